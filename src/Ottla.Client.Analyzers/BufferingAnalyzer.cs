@@ -99,12 +99,14 @@ public sealed class BufferingAnalyzer : DiagnosticAnalyzer
         var isCollecting = !isParallel && !StreamingOperators.Contains(method.Name);
         if (FindConsumeCall(source, isCollecting) is not { } consume)
             return;
+        // Reading ahead is harmless for a consumer that never commits automatically. A share consumer acknowledges
+        // records instead of committing offsets, so this exception does not apply to it.
         var isShareConsumer = consume.TargetMethod.ContainingType.Name == "IKafkaShareConsumer";
         if (!isShareConsumer && NeverCommits(consume.Instance))
             return;
 
         // Ottla.Client's own Chunk, applied directly to ConsumeAsync, loses no records but can wait without limit.
-        var isOwnChunk =
+        var isOttlaChunkOnConsumer =
             IsOttlaClientMethod(method)
             && source == consume
             && !isShareConsumer
@@ -112,7 +114,7 @@ public sealed class BufferingAnalyzer : DiagnosticAnalyzer
         var advice = isShareConsumer
             ? "Process each record inside the loop, and run several share consumers for more throughput"
             : $"Use {(isParallel ? "ProcessAsync" : "ConsumeBatchesAsync")}, or set AutoCommit = false and commit after processing";
-        var rule = isOwnChunk ? WaitsWithoutLimit : LosesRecords;
+        var rule = isOttlaChunkOnConsumer ? WaitsWithoutLimit : LosesRecords;
         context.ReportDiagnostic(Diagnostic.Create(rule, call.Syntax.GetLocation(), method.Name, advice));
     }
 
@@ -162,6 +164,7 @@ public sealed class BufferingAnalyzer : DiagnosticAnalyzer
 
     private static bool TurnsOffAutoCommit(IOperation target, IOperation value)
     {
+        // Several options may be assigned at once, as in (o.AutoCommit, o.Other) = (false, value).
         if (target is ITupleOperation targets && ResolveExpression(value) is ITupleOperation values)
             return targets.Elements.Zip(values.Elements, TurnsOffAutoCommit).Contains(true);
         return target is IPropertyReferenceOperation { Property.Name: "AutoCommit" }

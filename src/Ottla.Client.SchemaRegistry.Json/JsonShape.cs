@@ -95,7 +95,7 @@ internal sealed class JsonShape
     private IEnumerable<JsonNode> ValuesOf(string keyword) => _parts.Select(part => part[keyword]).OfType<JsonNode>();
 
     /// <summary>
-    /// Adds a schema object and those that it includes. Anything that cannot be followed makes the shape partial.
+    /// Adds a schema object and those that it includes. Anything that cannot be followed makes the shape incomplete.
     /// </summary>
     private void Add(JsonNode? schema)
     {

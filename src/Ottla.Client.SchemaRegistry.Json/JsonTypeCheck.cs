@@ -68,12 +68,12 @@ internal sealed class JsonTypeCheck
     private string? FindWriteProblem(JsonTypeInfo? type, JsonShape derived, JsonShape registered)
     {
         // Every integer is also a number.
-        var allowed = registered.Types.Contains("number") ? [.. registered.Types, "integer"] : registered.Types;
+        var allowedTypes = registered.Types.Contains("number") ? [.. registered.Types, "integer"] : registered.Types;
         if (derived.Types.Contains("number") && registered.ForbidsFractions)
             _needsValueCheck = true;
-        else if (AreDisjoint(derived.Types, allowed))
-            return $"the type writes {derived.Types[0]}, but the schema requires {allowed[0]}. Change the type or add a [JsonConverter]";
-        // Names are the string values of an enum.
+        else if (AreDisjoint(derived.Types, allowedTypes))
+            return $"the type writes {derived.Types[0]}, but the schema requires {allowedTypes[0]}. Change the type or add a [JsonConverter]";
+
         if (AreDisjoint(derived.Names, registered.Names))
             return $"the schema does not allow the value \"{derived.Names[0]}\". Use [JsonStringEnumMemberName]";
         // A forbidden property is acceptable if the serializer may omit it. Each value is then checked when it is
@@ -107,6 +107,7 @@ internal sealed class JsonTypeCheck
             when (failed is NotSupportedException or InvalidOperationException or ArgumentException or JsonException)
         {
             // System.Text.Json derives no schema for some options, and rejects some schemas that a registry accepts.
+            // The two cannot be compared then, so the type is accepted.
         }
 
         return null;

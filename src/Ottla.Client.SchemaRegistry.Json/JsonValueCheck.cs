@@ -80,8 +80,16 @@ internal sealed class JsonValueCheck(string typeName, string schema)
 
         public Dictionary<string, JsonNode?> Properties { get; } = shape.Properties;
 
+        /// <summary>
+        /// The schema of the properties that are not in <see cref="Properties"/>. Null leaves them unchecked, as is
+        /// necessary if an unresolved part of the schema may define them.
+        /// </summary>
         public JsonNode? OtherProperties { get; } = shape.IsPartial ? null : shape.Keyword("additionalProperties");
 
+        /// <summary>
+        /// The schema of every array element. Null for a tuple (<c>prefixItems</c>), whose elements have different
+        /// schemas and are not checked.
+        /// </summary>
         public JsonNode? Items { get; } = shape.Keyword("prefixItems") is null ? shape.Keyword("items") : null;
     }
 }

@@ -12,6 +12,7 @@ internal static class MessageIndexes
 {
     private const byte ContinuationBit = 0x80;
 
+    /// <summary>Encodes the path to a message type in the file.</summary>
     /// <exception cref="FormatException">The file has no such message type.</exception>
     public static byte[] Of(MessageDescriptor message, FileDescriptorProto file)
     {
@@ -41,8 +42,9 @@ internal static class MessageIndexes
     }
 
     /// <summary>
-    /// The file with its generated map entry types last, so that a path is the same whether a reader counts them or
-    /// not.
+    /// Returns a copy of the file with the map entry types last. For each map field, protoc generates a nested entry
+    /// type that the .proto text does not show. With those types last, a path is the same whether a reader counts them
+    /// or not.
     /// </summary>
     public static FileDescriptorProto WithMapEntriesLast(FileDescriptor file)
     {
@@ -67,7 +69,8 @@ internal static class MessageIndexes
         if (payload.IsEmpty || payload[0] >= ContinuationBit || payload[0] % 2 != 0)
             throw Invalid();
         var at = 1;
-        // Skip that many varints. Each ends with a byte that has no continuation bit.
+        // Zigzag encoding doubles the count. Skip that many varints. Each ends with a byte that has no continuation
+        // bit.
         for (var indexesLeft = payload[0] / 2; indexesLeft > 0; at++)
         {
             if (at == payload.Length)

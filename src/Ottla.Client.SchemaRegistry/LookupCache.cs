@@ -33,8 +33,8 @@ internal sealed class LookupCache<TKey, TValue>(
     private readonly Queue<TKey> _oldestFirst = new();
 
     /// <summary>
-    /// Selects the failures after which an expired result stays in use. If this is set, the expired result is also used
-    /// while a lookup is slow.
+    /// Returns true for the lookup failures that indicate an outage, after which an expired value stays in use. Setting
+    /// this function also lets callers use the expired value if a lookup takes longer than <see cref="RefreshWait"/>.
     /// </summary>
     public Func<Exception, bool>? IsOutage { get; init; }
 

@@ -98,13 +98,17 @@ internal sealed class RegistryConnection : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static Uri ParseUrl(string text) =>
-        Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url)
-        && url is { Scheme: "http" or "https", UserInfo: "" }
-            ? url
-            : throw new ArgumentException(
-                "Each registry URL must start with http:// or https://. For a login, set Username and Password."
-            );
+    private static Uri ParseUrl(string text)
+    {
+        // Without a trailing slash, a relative path would replace the URL's last segment.
+        var baseUrl = text.TrimEnd('/') + "/";
+        if (Uri.TryCreate(baseUrl, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" })
+            return url;
+
+        throw new ArgumentException(
+            "Each registry URL must start with http:// or https://. For a login, set Username and Password."
+        );
+    }
 
     private static SocketsHttpHandler CreateHandler(string? caCertificatesPem)
     {

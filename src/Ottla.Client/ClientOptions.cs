@@ -139,11 +139,10 @@ public sealed record ClientOptions
         // for a login.
         _ = settings.OneOf(
             "client.dns.lookup",
-            "use_all_dns_ips",
+            byDefault: "use_all_dns_ips",
             "use_all_dns_ips",
             "resolve_canonical_bootstrap_servers_only"
         );
-        // Each lookup takes the config's name, its default, and then its minimum or its allowed values.
         return new ClientOptions
         {
             BootstrapServers = Settings.BootstrapServers.Parse(
@@ -152,23 +151,27 @@ public sealed record ClientOptions
             ToControllers = settings.Has("bootstrap.controllers"),
             Security = settings.ReadSecurity(),
             ClientId = settings.Text("client.id", "ottla"),
-            RequestTimeoutMs = settings.Int("request.timeout.ms", 30_000, 0),
-            ApiTimeoutMs = settings.Int("default.api.timeout.ms", 60_000, 0),
-            ConnectTimeoutMs = settings.Int("socket.connection.setup.timeout.ms", 10_000, 0),
-            ConnectTimeoutMaxMs = settings.LongAsInt("socket.connection.setup.timeout.max.ms", 0, 0),
-            ConnectionsMaxIdleMs = settings.LongAsInt("connections.max.idle.ms", 540_000, -1),
-            SendBufferBytes = settings.Int("send.buffer.bytes", -1, -1),
-            ReceiveBufferBytes = settings.Int("receive.buffer.bytes", -1, -1),
-            RetryBackoffMs = settings.Int("retry.backoff.ms", 100, 0),
-            RetryBackoffMaxMs = settings.Int("retry.backoff.max.ms", 1_000, 0),
-            ReconnectBackoffMs = settings.Int("reconnect.backoff.ms", 50, 0),
-            ReconnectBackoffMaxMs = settings.Int("reconnect.backoff.max.ms", 1_000, 0),
-            MetadataMaxAgeMs = settings.Int("metadata.max.age.ms", 300_000, 0),
+            RequestTimeoutMs = settings.Int("request.timeout.ms", byDefault: 30_000, least: 0),
+            ApiTimeoutMs = settings.Int("default.api.timeout.ms", byDefault: 60_000, least: 0),
+            ConnectTimeoutMs = settings.Int("socket.connection.setup.timeout.ms", byDefault: 10_000, least: 0),
+            ConnectTimeoutMaxMs = settings.LongAsInt("socket.connection.setup.timeout.max.ms", byDefault: 0, least: 0),
+            ConnectionsMaxIdleMs = settings.LongAsInt("connections.max.idle.ms", byDefault: 540_000, least: -1),
+            SendBufferBytes = settings.Int("send.buffer.bytes", byDefault: -1, least: -1),
+            ReceiveBufferBytes = settings.Int("receive.buffer.bytes", byDefault: -1, least: -1),
+            RetryBackoffMs = settings.Int("retry.backoff.ms", byDefault: 100, least: 0),
+            RetryBackoffMaxMs = settings.Int("retry.backoff.max.ms", byDefault: 1_000, least: 0),
+            ReconnectBackoffMs = settings.Int("reconnect.backoff.ms", byDefault: 50, least: 0),
+            ReconnectBackoffMaxMs = settings.Int("reconnect.backoff.max.ms", byDefault: 1_000, least: 0),
+            MetadataMaxAgeMs = settings.Int("metadata.max.age.ms", byDefault: 300_000, least: 0),
             Rebootstraps =
-                settings.OneOfAnyCase("metadata.recovery.strategy", "rebootstrap", "rebootstrap", "none")
+                settings.OneOfAnyCase("metadata.recovery.strategy", byDefault: "rebootstrap", "rebootstrap", "none")
                 == "rebootstrap",
-            RebootstrapTriggerMs = settings.Int("metadata.recovery.rebootstrap.trigger.ms", 300_000, 0),
-            ResolveTimeoutMs = settings.Int("bootstrap.resolve.timeout.ms", 0, 0),
+            RebootstrapTriggerMs = settings.Int(
+                "metadata.recovery.rebootstrap.trigger.ms",
+                byDefault: 300_000,
+                least: 0
+            ),
+            ResolveTimeoutMs = settings.Int("bootstrap.resolve.timeout.ms", byDefault: 0, least: 0),
             ChecksNodes = settings.Bool("metadata.cluster.check.enable", true),
             PushesMetrics = settings.Bool("enable.metrics.push", true),
         };

@@ -26,7 +26,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
     /// <param name="broker">The broker's ID; null for any broker.</param>
     /// <param name="getMessage">Returns the broker's message for that error.</param>
     public Task<TResponse> Call<TRequest, TResponse>(
-        string name,
+        string operationName,
         Api<TRequest, TResponse> api,
         TRequest request,
         Func<TResponse, ErrorCode> getError,
@@ -40,12 +40,12 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         Func<CancellationToken, Task<Connection>> connect = broker is { } id
             ? token => ConnectToBroker(id, token)
             : ConnectToAny;
-        return SendWithRetries(name, api, request, getError, connect, cancellation, getMessage);
+        return SendWithRetries(operationName, api, request, getError, connect, cancellation, getMessage);
     }
 
     /// <summary>Sends a request to a coordinator, which is looked up again if it has moved.</summary>
     public Task<TResponse> Call<TRequest, TResponse>(
-        string name,
+        string operationName,
         Api<TRequest, TResponse> api,
         TRequest request,
         Func<TResponse, ErrorCode> getError,
@@ -55,7 +55,14 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
-        return SendWithRetries(name, api, request, GetErrorAndUpdateCoordinator, coordinator.Connect, cancellation);
+        return SendWithRetries(
+            operationName,
+            api,
+            request,
+            GetErrorAndUpdateCoordinator,
+            coordinator.Connect,
+            cancellation
+        );
 
         ErrorCode GetErrorAndUpdateCoordinator(TResponse response)
         {
@@ -67,7 +74,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
 
     /// <summary>Sends a request to every broker in the cluster's metadata.</summary>
     public async Task<IReadOnlyDictionary<int, TResponse>> CallAllBrokers<TRequest, TResponse>(
-        string name,
+        string operationName,
         Api<TRequest, TResponse> api,
         Func<TRequest> request,
         Func<TResponse, ErrorCode> getError,
@@ -76,19 +83,26 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
-        var metadata = await RefreshMetadata(name, cancellation).ConfigureAwait(false);
+        var metadata = await RefreshMetadata(operationName, cancellation).ConfigureAwait(false);
         var ids = metadata.Brokers.Keys.Order().ToList();
-        var responses = await Task.WhenAll(ids.Select(id => Call(name, api, request(), getError, cancellation, id)))
+        var responses = await Task.WhenAll(
+                ids.Select(id => Call(operationName, api, request(), getError, cancellation, id))
+            )
             .ConfigureAwait(false);
         return ids.Zip(responses).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
     /// <summary>Fetches the current list of nodes.</summary>
-    public Task<ClusterMetadata> RefreshMetadata(string name, CancellationToken cancellation) =>
-        Cluster.Retry(name, options.ApiTimeoutMs, token => Cluster.Refresh([], autoCreate: false, token), cancellation);
+    public Task<ClusterMetadata> RefreshMetadata(string operationName, CancellationToken cancellation) =>
+        Cluster.Retry(
+            operationName,
+            options.ApiTimeoutMs,
+            token => Cluster.Refresh([], autoCreate: false, token),
+            cancellation
+        );
 
     private Task<TResponse> SendWithRetries<TRequest, TResponse>(
-        string name,
+        string operationName,
         Api<TRequest, TResponse> api,
         TRequest request,
         Func<TResponse, ErrorCode> getError,
@@ -100,23 +114,25 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         where TResponse : IResponse<TResponse>
     {
         return options.AdminFilter is null
-            ? Cluster.Retry(name, options.ApiTimeoutMs, Attempt, cancellation)
+            ? Cluster.Retry(operationName, options.ApiTimeoutMs, Attempt, cancellation)
             : SendThroughFilter();
 
         // AdminFilter is an optional hook around each admin request. It receives the request and a function that sends
-        // it, so it can replace the request or the response. Attempt reads the captured request variable, which is
-        // therefore reassigned.
-        async Task<TResponse> SendThroughFilter() =>
-            (TResponse)
-                await options
-                    .AdminFilter(request, async filtered =>
-                    {
-                        request = (TRequest)filtered;
-                        return await Cluster
-                            .Retry(name, options.ApiTimeoutMs, Attempt, cancellation)
-                            .ConfigureAwait(false);
-                    })
-                    .ConfigureAwait(false);
+        // it, so it can replace the request or the response.
+        async Task<TResponse> SendThroughFilter()
+        {
+            var filteredResponse = await options
+                .AdminFilter(request, async filtered =>
+                {
+                    // Attempt sends whatever this variable holds.
+                    request = (TRequest)filtered;
+                    return await Cluster
+                        .Retry(operationName, options.ApiTimeoutMs, Attempt, cancellation)
+                        .ConfigureAwait(false);
+                })
+                .ConfigureAwait(false);
+            return (TResponse)filteredResponse;
+        }
 
         async Task<TResponse> Attempt(CancellationToken token)
         {
@@ -136,6 +152,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         if (!options.ToControllers)
             return await Cluster.ConnectToAny(cancellation).ConfigureAwait(false);
         var metadata = await Cluster.Refresh([], autoCreate: false, cancellation).ConfigureAwait(false);
+        // When the client is bootstrapped from controllers, Brokers lists the controllers.
         if (!metadata.Brokers.ContainsKey(metadata.ControllerId))
             throw new BrokerException(ErrorCode.NotController, "The quorum currently has no leader");
         return await Cluster.ConnectToNode(metadata.ControllerId, Purpose.Control, cancellation).ConfigureAwait(false);

@@ -15,8 +15,8 @@ internal readonly record struct ReplicaOffsets(Offset Start, Offset LastStable, 
 internal sealed class CommittedReplica(AdminCalls calls, TopicPartition partition, int broker)
 {
     /// <summary>The replica ID with which Kafka also lets a follower serve ListOffsets.</summary>
-    private const int DebuggingReplica = -2;
-    private const long Earliest = -2;
+    private const int DebuggingReplicaId = -2;
+    private const long EarliestTimestamp = -2;
     private const sbyte ReadCommitted = 1;
     private const int FetchBytes = 4 << 20;
     private const int RetryWaitMs = 500;
@@ -30,13 +30,13 @@ internal sealed class CommittedReplica(AdminCalls calls, TopicPartition partitio
     {
         var request = new ListOffsetsRequest
         {
-            ReplicaId = DebuggingReplica,
+            ReplicaId = DebuggingReplicaId,
             Topics =
             [
                 new()
                 {
                     Name = partition.Topic,
-                    Partitions = [new() { PartitionIndex = partition.Partition, Timestamp = Earliest }],
+                    Partitions = [new() { PartitionIndex = partition.Partition, Timestamp = EarliestTimestamp }],
                 },
             ],
         };
@@ -76,6 +76,7 @@ internal sealed class CommittedReplica(AdminCalls calls, TopicPartition partitio
                 onRecord(record);
             if (records.NextOffset.Value >= data.LastStableOffset)
                 return;
+            // Only consecutive fetches without progress count toward the limit.
             if (records.NextOffset > from)
                 emptyFetches = 0;
             from = records.NextOffset;

@@ -8,24 +8,34 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Admin;
 
 /// <summary>
-/// Interprets a dead letter: a record in a dead-letter topic whose headers name the origin (topic, partition and
-/// offset) of a record that a group failed to process. Brokers write dead letters for share groups (KIP-1191). Hosted
-/// consumers, Ottla's consumers that run as .NET background services, write their own with different headers. A letter
-/// may or may not contain a copy of the original's key and value.
+/// Interprets a dead letter: a record in a dead-letter topic that stands for an original record which a group failed to
+/// process.
 /// </summary>
-internal sealed class DeadLetter(ConsumedRecord letter, bool isHosted)
+/// <remarks>
+/// <para>
+/// The letter's headers name the origin: the original's topic, partition and offset. The letter may or may not contain
+/// a copy of the original's key and value.
+/// </para>
+/// <para>
+/// There are two sets of headers. Brokers write those of KIP-1191 for share groups (<see cref="DeadLetters"/>). Hosted
+/// consumers, which run as .NET background services, write their own (<see cref="HostedDeadLetters"/>).
+/// </para>
+/// </remarks>
+internal sealed class DeadLetter(ConsumedRecord letter, bool isFromHostedConsumer)
 {
     public ConsumedRecord Record => letter;
 
     /// <summary>Whether the letter is known to have the key, the value and the headers of the original.</summary>
-    public bool IsComplete => isHosted && Header(letter, HostedDeadLetters.OmittedHeader) is null;
+    public bool IsComplete => isFromHostedConsumer && Header(letter, HostedDeadLetters.OmittedHeader) is null;
 
     /// <summary>Interprets a record as a dead letter of this group, or returns null if it is not one.</summary>
     public static DeadLetter? Of(ConsumedRecord record, string group)
     {
         if (Header(record, DeadLetters.GroupHeader) == group)
-            return new DeadLetter(record, isHosted: false);
-        return Header(record, HostedDeadLetters.GroupHeader) == group ? new DeadLetter(record, isHosted: true) : null;
+            return new DeadLetter(record, isFromHostedConsumer: false);
+        return Header(record, HostedDeadLetters.GroupHeader) == group
+            ? new DeadLetter(record, isFromHostedConsumer: true)
+            : null;
     }
 
     /// <summary>
@@ -33,9 +43,11 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isHosted)
     /// </summary>
     public (TopicPartition Partition, Offset Offset)? Origin()
     {
-        var topic = Header(letter, isHosted ? HostedDeadLetters.TopicHeader : DeadLetters.TopicHeader);
-        var partition = NumericHeader(isHosted ? HostedDeadLetters.PartitionHeader : DeadLetters.PartitionHeader);
-        var offset = NumericHeader(isHosted ? HostedDeadLetters.OffsetHeader : DeadLetters.OffsetHeader);
+        var topic = Header(letter, isFromHostedConsumer ? HostedDeadLetters.TopicHeader : DeadLetters.TopicHeader);
+        var partition = NumericHeader(
+            isFromHostedConsumer ? HostedDeadLetters.PartitionHeader : DeadLetters.PartitionHeader
+        );
+        var offset = NumericHeader(isFromHostedConsumer ? HostedDeadLetters.OffsetHeader : DeadLetters.OffsetHeader);
         if (topic is null || partition is null || offset is null)
             return null;
         if (partition.Value < 0 || partition.Value > int.MaxValue || offset.Value < 0)
@@ -56,7 +68,7 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isHosted)
     {
         if (ChooseSource(found) is not { } source)
             return null;
-        var prefix = isHosted ? HostedDeadLetters.HeaderPrefix : DeadLetters.HeaderPrefix;
+        var prefix = isFromHostedConsumer ? HostedDeadLetters.HeaderPrefix : DeadLetters.HeaderPrefix;
         return new ProducerRecord(origin.Topic)
         {
             Partition = origin.Partition,
@@ -88,7 +100,7 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isHosted)
             return letter;
         // A hosted consumer omits the value of a record that is too large, so only the original can be resent. The
         // letter has the original's timestamp, which shows whether the found record is still that one.
-        if (isHosted)
+        if (isFromHostedConsumer)
             return found?.TimestampMs == NumericHeader(HostedDeadLetters.TimestampHeader) ? found : null;
 
         // A broker's letter may consist of headers only. There is then nothing to compare with.

@@ -45,7 +45,7 @@ public sealed record RedriveResult(long Sent, long Skipped, IReadOnlyList<string
 public sealed class DeadLetterAdmin
 {
     private const string ShareVersion = "share.version";
-    private const short DeadLettersLevel = 2;
+    private const short FirstShareVersionWithDeadLetters = 2;
 
     private readonly AdminClient _admin;
     private readonly AdminCalls _calls;
@@ -62,14 +62,19 @@ public sealed class DeadLetterAdmin
         if (await FindDeadLetterTopic(groupId, cancellationToken).ConfigureAwait(false) is not { } name)
             return null;
         var (features, _) = await _admin.Features.Describe(cancellation: cancellationToken).ConfigureAwait(false);
-        if (!features.Any(static feature => feature is { Name: ShareVersion, Finalized: >= DeadLettersLevel }))
+        if (
+            !features.Any(static feature =>
+                feature is { Name: ShareVersion, Finalized: >= FirstShareVersionWithDeadLetters }
+            )
+        )
             return new(
                 name,
-                $"{ShareVersion} is below {DeadLettersLevel}. "
+                $"{ShareVersion} is below {FirstShareVersionWithDeadLetters}. "
                     + "Run ottla features --bootstrap-server HOST:PORT "
-                    + $"upgrade --feature {ShareVersion}={DeadLettersLevel}"
+                    + $"upgrade --feature {ShareVersion}={FirstShareVersionWithDeadLetters}"
             );
         var cluster = await _admin.DescribeCluster(cancellationToken).ConfigureAwait(false);
+        // The broker configs are read from one broker, which stands for all of them.
         var brokerId = cluster.Brokers.Keys.Min();
         var brokerConfigs = await DescribeDeadLetterConfigs(
                 ConfigResourceType.Broker,
@@ -81,12 +86,12 @@ public sealed class DeadLetterAdmin
             .ConfigureAwait(false);
 
         // Null means that the topic does not exist.
-        bool? isEnabled = topicConfigs is null
+        bool? topicAcceptsDeadLetters = topicConfigs is null
             ? null
             : topicConfigs.GetValueOrDefault(DeadLetters.EnableConfig) == "true";
         var requiredPrefix = brokerConfigs?.GetValueOrDefault(DeadLetters.PrefixConfig) ?? "";
         var isAutoCreated = brokerConfigs?.GetValueOrDefault(DeadLetters.AutoCreateConfig) == "true";
-        return new(name, DeadLetters.WhyUnusable(name, isEnabled, requiredPrefix, isAutoCreated));
+        return new(name, DeadLetters.WhyUnusable(name, topicAcceptsDeadLetters, requiredPrefix, isAutoCreated));
     }
 
     /// <summary>

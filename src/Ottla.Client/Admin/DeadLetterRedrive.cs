@@ -26,8 +26,8 @@ internal sealed class DeadLetterRedrive(
     RedriveOptions options
 ) : IAsyncDisposable
 {
-    private const long Latest = -1;
-    private const long Earliest = -2;
+    private const long LatestTimestamp = -1;
+    private const long EarliestTimestamp = -2;
     private const int PollMs = 200;
     private const int SkipReasonsMax = 10;
 
@@ -73,7 +73,7 @@ internal sealed class DeadLetterRedrive(
     /// The records of the last read from an original partition. They are kept because consecutive letters usually refer
     /// to neighboring records.
     /// </summary>
-    private IReadOnlyList<ConsumedRecord> _lastRead = [];
+    private IReadOnlyList<ConsumedRecord> _cachedOriginals = [];
     private Producer? _compressingProducer;
     private long _sent;
     private long _skipped;
@@ -86,24 +86,23 @@ internal sealed class DeadLetterRedrive(
         CancellationToken cancellation
     )
     {
-        _consumedEndOffsets = await ListOffsetsOrThrow(consumed, Latest, cancellation).ConfigureAwait(false);
+        _consumedEndOffsets = await ListOffsetsOrThrow(consumed, LatestTimestamp, cancellation).ConfigureAwait(false);
         var described = (await admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0];
         BrokerException.ThrowIf(
             described.Error,
             $"Cannot read the dead-letter topic {topic}: {described.Error.UsualMessage()}"
         );
         var partitions = described.Partitions.Select(partition => new TopicPartition(topic, partition.Index)).ToList();
-        var starts = await ListOffsetsOrThrow(partitions, Earliest, cancellation).ConfigureAwait(false);
-        var ends = await ListOffsetsOrThrow(partitions, Latest, cancellation).ConfigureAwait(false);
+        var starts = await ListOffsetsOrThrow(partitions, EarliestTimestamp, cancellation).ConfigureAwait(false);
+        var ends = await ListOffsetsOrThrow(partitions, LatestTimestamp, cancellation).ConfigureAwait(false);
         var progress = await admin
             .Groups.Offsets(DeadLetterAdmin.ProgressGroupOf(group), cancellation)
             .ConfigureAwait(false);
         foreach (var partition in partitions)
         {
-            var from =
-                !options.FromBeginning && progress.TryGetValue(partition, out var committed)
-                    ? committed.Offset
-                    : Offset.Zero;
+            var from = Offset.Zero;
+            if (!options.FromBeginning && progress.TryGetValue(partition, out var committed))
+                from = committed.Offset;
             await RedrivePartition(
                     partition,
                     Offset.Max(from, starts[partition].Offset),
@@ -158,6 +157,7 @@ internal sealed class DeadLetterRedrive(
         {
             List<PendingSend> pendingSends = [];
             var letters = await Poll(_letterConsumer, partition, end, cancellation).ConfigureAwait(false);
+            // The remaining offsets hold no records, for example because they are transaction markers.
             if (letters.Count == 0)
                 next = end;
             foreach (var letter in letters)
@@ -217,7 +217,7 @@ internal sealed class DeadLetterRedrive(
     {
         foreach (var (letter, record, delivery) in pendingSends)
         {
-            if (delivery is not null && await AwaitUnlessTooLarge(delivery).ConfigureAwait(false))
+            if (delivery is not null && await WasDelivered(delivery).ConfigureAwait(false))
                 continue;
             _compressingProducer ??= new(
                 client,
@@ -225,7 +225,7 @@ internal sealed class DeadLetterRedrive(
                 platform
             );
             var compressedDelivery = await _compressingProducer.Enqueue(record, cancellation).ConfigureAwait(false);
-            if (await AwaitUnlessTooLarge(compressedDelivery).ConfigureAwait(false))
+            if (await WasDelivered(compressedDelivery).ConfigureAwait(false))
                 continue;
             // It was counted as sent when it was queued.
             _sent--;
@@ -235,7 +235,7 @@ internal sealed class DeadLetterRedrive(
         pendingSends.Clear();
 
         // Returns true if the record was delivered, and false if it was rejected as too large.
-        async Task<bool> AwaitUnlessTooLarge(Task delivery)
+        async Task<bool> WasDelivered(Task delivery)
         {
             try
             {
@@ -294,21 +294,23 @@ internal sealed class DeadLetterRedrive(
             );
     }
 
+    /// <summary>Returns the record at an offset, or null if it was deleted or cannot be decoded.</summary>
     private async Task<ConsumedRecord?> ReadOriginal(
         TopicPartition originPartition,
         Offset offset,
         CancellationToken cancellation
     )
     {
-        if (FindInLastRead() is { } known)
+        if (FindCachedOriginal() is { } known)
             return known;
         _originalConsumer.Assign(new Dictionary<TopicPartition, StartAt?> { [originPartition] = StartAt.At(offset) });
         _originalConsumer.Seek(originPartition, StartAt.At(offset));
-        _lastRead = await Poll(_originalConsumer, originPartition, offset + 1, cancellation).ConfigureAwait(false);
-        return FindInLastRead();
+        _cachedOriginals = await Poll(_originalConsumer, originPartition, offset + 1, cancellation)
+            .ConfigureAwait(false);
+        return FindCachedOriginal();
 
-        ConsumedRecord? FindInLastRead() =>
-            _lastRead.FirstOrDefault(record =>
+        ConsumedRecord? FindCachedOriginal() =>
+            _cachedOriginals.FirstOrDefault(record =>
                 record.Offset == offset
                 && record.Partition == originPartition.Partition
                 && record.Topic == originPartition.Topic

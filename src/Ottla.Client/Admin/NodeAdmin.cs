@@ -17,8 +17,8 @@ public readonly record struct ApiVersionRange(short Key, VersionRange Versions);
 /// <remarks>It is thread-safe, and reports errors like <see cref="AdminClient"/>.</remarks>
 public sealed class NodeAdmin
 {
-    private const sbyte Brokers = 1;
-    private const sbyte Controllers = 2;
+    private const sbyte BrokerEndpointType = 1;
+    private const sbyte ControllerEndpointType = 2;
 
     private readonly AdminCalls _calls;
 
@@ -30,7 +30,7 @@ public sealed class NodeAdmin
     {
         var request = new DescribeClusterRequest
         {
-            EndpointType = _calls.Options.ToControllers ? Controllers : Brokers,
+            EndpointType = _calls.Options.ToControllers ? ControllerEndpointType : BrokerEndpointType,
             IncludeFencedBrokers = includeFenced,
         };
         var response = await _calls

@@ -52,12 +52,13 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     /// <returns>Null if the quorum has a leader, or if its state cannot be determined from this machine.</returns>
     public async Task<QuorumOutage?> FindOutage(IReadOnlyList<NodeAddress> servers, bool trustsLeader = false)
     {
-        if (await FirstResult(servers.Select(Describe)).ConfigureAwait(false) is not { } cluster)
+        if (await FirstSuccessfulListing(servers.Select(ListNodes)).ConfigureAwait(false) is not { } cluster)
             return null;
         var quorumAtLeader = await DescribeQuorumAtLeader(cluster.Address).ConfigureAwait(false);
 
-        // A responding leader is enough if the caller trusts it, if it is the only voter, or if the cluster is secured,
-        // where controllers would log each probe as a failed authentication.
+        // A leader keeps responding for a few seconds after it has lost its majority, so the voters are normally probed
+        // anyway. A secured cluster is an exception, because its controllers would log each probe as a failed
+        // authentication.
         if (quorumAtLeader is not null)
         {
             var isSecured = platform.Security is not null;
@@ -89,7 +90,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
         }
 
         return new QuorumOutage(
-            Headline(voters.Count, [.. down.Select(failed => failed.Voter.Name)]),
+            BuildSummary(voters.Count, [.. down.Select(failed => failed.Voter.Name)]),
             string.Concat(down.Select(failed => $"Node {failed.Voter.Name}: {failed.Error.Text.TrimEnd('.')}. "))
                 + "Without a quorum, no partition gets a new leader and no topic or config can be changed.",
             [.. down.Select(failed => failed.Voter.Id).OfType<int>()]
@@ -100,7 +101,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     private async Task<List<(Node Voter, LinkError Error)>> FindDownVoters(
         IReadOnlyList<Node> voters,
         int respondingNodeId,
-        Cluster cluster
+        NodeListing cluster
     )
     {
         // The responding node is known to be up, so it is not probed.
@@ -121,7 +122,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
 
     /// <summary>Builds the summary, such as "No controller quorum: 1 of 3 voters is up. Start node 2 or 3."</summary>
     /// <param name="down">The voters that are down; too many for a majority.</param>
-    private static string Headline(int voterCount, IReadOnlyList<string> down)
+    private static string BuildSummary(int voterCount, IReadOnlyList<string> down)
     {
         var upCount = voterCount - down.Count;
         var missingForMajority = (voterCount / 2) + 1 - upCount;
@@ -134,7 +135,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     }
 
     /// <summary>Returns the first non-null result in order of completion, or null if there is none.</summary>
-    private static async Task<Cluster?> FirstResult(IEnumerable<Task<Cluster?>> attempts)
+    private static async Task<NodeListing?> FirstSuccessfulListing(IEnumerable<Task<NodeListing?>> attempts)
     {
         await foreach (var attempt in Task.WhenEach(attempts).ConfigureAwait(false))
         {
@@ -149,7 +150,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     /// Lists the brokers if the address is a broker's listener, or the controllers if it is a controller's. Returns
     /// null if the request fails.
     /// </summary>
-    private async Task<Cluster?> Describe(NodeAddress address)
+    private async Task<NodeListing?> ListNodes(NodeAddress address)
     {
         var response = await SendOnNewConnection(
                 address,
@@ -170,7 +171,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
         var nodes = response
             .Brokers.OrderBy(node => node.BrokerId)
             .Select(node => new Node(node.BrokerId, new(node.Host, node.Port)));
-        return new Cluster(address, [.. nodes]);
+        return new NodeListing(address, [.. nodes]);
     }
 
     /// <summary>The quorum as its leader describes it; null if no leader responds.</summary>
@@ -190,7 +191,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     /// The ID of the responding node, and the voters; -1 and none if they cannot be read. For a dynamic quorum, the
     /// registered controllers are used as the voters.
     /// </summary>
-    private async Task<(int RespondingNodeId, IReadOnlyList<Node> Voters)> FindVoters(Cluster cluster)
+    private async Task<(int RespondingNodeId, IReadOnlyList<Node> Voters)> FindVoters(NodeListing cluster)
     {
         // A node describes only its own configs, and its ID is not known yet. Request those of all nodes: the one
         // result without an error identifies it.
@@ -216,7 +217,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
             return (respondingNodeId, staticVoters);
 
         var controllers = ParseNodeList(own.Configs.Find(config => config.Name == BootstrapServersConfig)?.Value);
-        var registered = await FirstResult(controllers.Select(controller => Describe(controller.Address)))
+        var registered = await FirstSuccessfulListing(controllers.Select(controller => ListNodes(controller.Address)))
             .ConfigureAwait(false);
         return (respondingNodeId, registered?.Nodes ?? controllers);
     }
@@ -243,7 +244,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     /// Connects to a voter, and returns null if it is up, or else the connection error. A combined node is also tried
     /// at its broker listener, which clients can reach.
     /// </summary>
-    private async Task<LinkError?> Probe(Node voter, Cluster cluster)
+    private async Task<LinkError?> Probe(Node voter, NodeListing cluster)
     {
         var addresses = cluster
             .Nodes.Where(node => node.Id == voter.Id)
@@ -262,7 +263,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
                 })
             )
             .ConfigureAwait(false);
-        // A TLS listener rejects the request, but its node is up.
+        // A TLS listener rejects the plaintext request (OtherProtocol), which still proves that its node is up.
         var isUp = Array.Exists(errors, error => error is null or { Failure: LinkFailure.OtherProtocol });
         return isUp ? null : errors[0];
     }
@@ -291,5 +292,5 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
 
     /// <summary>The brokers or controllers that one node has listed.</summary>
     /// <param name="Address">The node that responded.</param>
-    private sealed record Cluster(NodeAddress Address, IReadOnlyList<Node> Nodes);
+    private sealed record NodeListing(NodeAddress Address, IReadOnlyList<Node> Nodes);
 }

@@ -72,6 +72,7 @@ public sealed class ScramAdmin
         CancellationToken cancellation = default
     )
     {
+        // Hashing a password needs the system's OpenSSL library.
         if (set.Count > 0 && OpenSsl.IsMissing)
             throw new BrokerException(ErrorCode.UnsupportedSaslMechanism, OpenSsl.Advice);
         var request = new AlterUserScramCredentialsRequest

@@ -68,11 +68,15 @@ internal static class TopicMessages
             p.EligibleLeaderReplicas ?? [],
             p.LastKnownElr ?? []
         ));
-        described[name] = described.TryGetValue(name, out var before)
-            ? before with
-            {
-                Partitions = [.. before.Partitions, .. partitions],
-            }
-            : new TopicDescription(name, topic.TopicId, topic.ErrorCode, topic.IsInternal, [.. partitions]);
+        if (described.TryGetValue(name, out var earlier))
+            described[name] = earlier with { Partitions = [.. earlier.Partitions, .. partitions] };
+        else
+            described[name] = new TopicDescription(
+                name,
+                topic.TopicId,
+                topic.ErrorCode,
+                topic.IsInternal,
+                [.. partitions]
+            );
     }
 }

@@ -158,8 +158,7 @@ public sealed class TransactionAdmin
                 .ConfigureAwait(false);
         }
 
-        // The request for a specific replica reports no error to the retry logic, so a partition error is thrown
-        // without a retry.
+        // The caller chose this broker, so a partition error is thrown instead of retried at the leader.
         var reply = await _calls
             .Call("describeProducers", Apis.DescribeProducers, request, _ => ErrorCode.None, cancellation, broker)
             .ConfigureAwait(false);

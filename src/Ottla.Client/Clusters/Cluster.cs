@@ -14,22 +14,36 @@ namespace Ottla.Client.Clusters;
 /// </summary>
 internal enum Purpose
 {
+    /// <summary>Metadata, offset lookups and admin requests.</summary>
     Control,
+
+    /// <summary>Produce and fetch requests.</summary>
     Data,
+
+    /// <summary>Requests to a group or transaction coordinator.</summary>
     Coordination,
 }
 
 /// <summary>
-/// One client's view of a cluster: its brokers, the connections to them, and the latest metadata. A link
-/// (<see cref="NodeLink"/>) holds one connection to a broker, and reopens it when needed.
+/// One client's view of a cluster: its brokers, the connections to them, and the latest metadata. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Thread-safe. Links are created on demand, and replaced if a broker's address changes. <see cref="Metadata"/> is
-/// replaced as a whole and not refreshed automatically: callers refresh it after an error that stale metadata can
-/// explain, or when <see cref="IsMetadataStale"/> is true.
+/// <para>
+/// A link (<see cref="NodeLink"/>) holds one connection to a broker, and reopens it when needed. Links are created on
+/// demand, and replaced if a broker's address changes.
+/// </para>
+/// <para>
+/// <see cref="Metadata"/> is replaced as a whole and not refreshed automatically. Callers refresh it after an error
+/// that stale metadata can explain, or when <see cref="IsMetadataStale"/> is true.
+/// </para>
+/// <para>
 /// The bootstrap servers are tried when no known broker is reachable (KIP-899). The client discards all known brokers
 /// and rebootstraps if they have returned no metadata for too long, or return REBOOTSTRAP_REQUIRED (KIP-1102).
+/// </para>
 /// </remarks>
+/// <param name="metricsClientKind">
+/// The client's kind in its metrics, such as "consumer". Null collects no metrics.
+/// </param>
 internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, string? metricsClientKind = null)
     : IDisposable
 {
@@ -44,7 +58,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     private volatile NodeLink? _lastUsedLink;
     private readonly long _createdAt = platform.Time.GetTimestamp();
     private long _refreshedAt;
-    private long? _failingSince;
+    private long? _refreshFailingSince;
     private UnresponsiveBrokerMonitor? _unresponsiveBrokerMonitor;
     private bool _disposed;
 
@@ -141,14 +155,15 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             else
                 await RequestMetadata(connection, topics, autoCreate, cancellation).ConfigureAwait(false);
             Volatile.Write(ref _refreshedAt, platform.Time.GetTimestamp());
-            _failingSince = null;
+            _refreshFailingSince = null;
             return _metadata;
         }
         catch (BrokerException failed) when (options.Rebootstraps)
         {
-            _failingSince ??= startTimestamp;
+            _refreshFailingSince ??= startTimestamp;
             var isRebootstrapDue =
-                platform.Time.GetElapsedTime(_failingSince.Value).TotalMilliseconds >= options.RebootstrapTriggerMs;
+                platform.Time.GetElapsedTime(_refreshFailingSince.Value).TotalMilliseconds
+                >= options.RebootstrapTriggerMs;
             if (!isRebootstrapDue && failed.Code != ErrorCode.RebootstrapRequired)
                 throw;
             Rebootstrap();
@@ -250,7 +265,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     /// </summary>
     private void Rebootstrap()
     {
-        _failingSince = null;
+        _refreshFailingSince = null;
         _lastUsedLink = null;
         lock (_lock)
             _metadata = _metadata with { Brokers = ClusterMetadata.Empty.Brokers };
@@ -399,9 +414,9 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     {
         // Kafka's clients use this node ID for the metrics of a coordinator connection.
         var traffic = Traffic?.Node(purpose == Purpose.Coordination ? int.MaxValue - id : id);
-        // With both IDs, a broker rejects a connection that was meant for another node. They are sent only together: a
-        // coordinator can be contacted before the cluster ID is known, and brokers reject a node ID without a cluster
-        // ID.
+        // Given the expected cluster ID and node ID, a broker rejects a connection that was meant for another node
+        // (KIP-1242). Brokers do not accept a node ID alone, so neither is sent while the cluster ID is unknown, as it
+        // can be when a coordinator is contacted first.
         var clusterId = options.ChecksNodes && options.Rebootstraps ? _metadata.ClusterId : null;
         return _linkOptions with { Traffic = traffic, ClusterId = clusterId, NodeId = clusterId is null ? -1 : id };
     }
@@ -415,35 +430,34 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             .Brokers.Values.Select(node => GetOrCreateLink(node.Id, node.Address, Purpose.Control))
             .ToArray();
         var bootstrapServers = options.BootstrapServers.ToArray();
+        // The platform's Random is shared and not thread-safe.
         lock (platform.Random)
         {
             platform.Random.Shuffle(known);
             platform.Random.Shuffle(bootstrapServers);
         }
 
-        var all = new List<NodeLink>(known);
+        var candidates = new List<NodeLink>(known);
         var bootstrapTraffic = Traffic?.Node(ClientTraffic.Bootstrap);
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
+            // Without rebootstrapping, the bootstrap servers are used only until a broker is known.
+            if (!options.Rebootstraps && known.Length > 0)
+                return candidates;
+
             foreach (var address in bootstrapServers)
             {
-                // Without rebootstrapping, the bootstrap servers are used only until a broker is known.
-                if (!options.Rebootstraps && known.Length > 0)
-                    break;
                 if (!_bootstrapLinks.TryGetValue(address, out var link))
-                    _bootstrapLinks[address] = link = new NodeLink(
-                        address,
-                        _linkOptions with
-                        {
-                            Traffic = bootstrapTraffic,
-                        },
-                        Platform
-                    );
-                all.Add(link);
+                {
+                    link = new NodeLink(address, _linkOptions with { Traffic = bootstrapTraffic }, Platform);
+                    _bootstrapLinks[address] = link;
+                }
+
+                candidates.Add(link);
             }
         }
 
-        return all;
+        return candidates;
     }
 }

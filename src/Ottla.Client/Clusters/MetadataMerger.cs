@@ -16,6 +16,7 @@ internal static class MetadataMerger
     {
         var brokers = ById(response.Brokers.Select(b => new BrokerNode(b.NodeId, b.Host, b.Port, b.Rack)));
         var topics = (keepOthers ? known.Topics : ImmutableDictionary<string, TopicMetadata>.Empty).ToBuilder();
+        // Many partitions have equal replica lists, which share one instance to save memory.
         var brokerLists = new BrokerListInterner();
         foreach (var topic in response.Topics)
         {
@@ -82,11 +83,9 @@ internal static class MetadataMerger
         var partitions = new PartitionMetadata[topic.Partitions.Count];
         foreach (var reported in topic.Partitions)
         {
-            if (
-                reported.PartitionIndex < 0
-                || reported.PartitionIndex >= partitions.Length
-                || partitions[reported.PartitionIndex] is not null
-            )
+            var isIndexInRange = reported.PartitionIndex >= 0 && reported.PartitionIndex < partitions.Length;
+            var isDuplicate = isIndexInRange && partitions[reported.PartitionIndex] is not null;
+            if (!isIndexInRange || isDuplicate)
                 throw new BrokerException(
                     ErrorCode.UnknownServerError,
                     $"The metadata of {topic.Name} names partition {reported.PartitionIndex} of {partitions.Length}"

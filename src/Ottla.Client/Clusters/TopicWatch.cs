@@ -4,7 +4,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Clusters;
 
 /// <summary>
-/// Reports once that a consumer's topic or partition is missing, or that a topic has a new ID. One caller at a time.
+/// Detects that a consumer's topic or partition is missing, or that a topic was deleted and created again. It warns the
+/// application once about each case, through the callback <see cref="ClientOptions.Waiting"/>. It is not thread-safe.
 /// </summary>
 internal sealed class TopicWatch(Cluster cluster)
 {
@@ -15,9 +16,9 @@ internal sealed class TopicWatch(Cluster cluster)
     private const int GraceMs = 1_500;
 
     /// <summary>When to report each missing topic or partition. Null once it has been reported.</summary>
-    private readonly Dictionary<string, Deadline?> _missing = [];
+    private readonly Dictionary<string, Deadline?> _warningDeadlines = [];
 
-    private readonly Dictionary<string, Uuid> _ids = [];
+    private readonly Dictionary<string, Uuid> _lastSeenTopicIds = [];
     private readonly HashSet<string> _recreated = [];
 
     public bool WasRecreated(string topic) => _recreated.Contains(topic);
@@ -35,19 +36,19 @@ internal sealed class TopicWatch(Cluster cluster)
         var missingPartitions = partitions.Where(p =>
             metadata.Topic(p.Topic) is not null && metadata.Partition(p) is null
         );
-        HashSet<string> names =
+        HashSet<string> missingNames =
         [
             .. missingTopics.Select(topic => $"Topic {topic}"),
             .. missingPartitions.Select(p => $"Partition {p}"),
         ];
-        foreach (var noLongerMissing in _missing.Keys.Except(names).ToList())
-            _missing.Remove(noLongerMissing);
-        foreach (var name in names)
+        foreach (var noLongerMissing in _warningDeadlines.Keys.Except(missingNames).ToList())
+            _warningDeadlines.Remove(noLongerMissing);
+        foreach (var name in missingNames)
         {
-            _missing.TryAdd(name, Deadline.In(cluster.Platform.Time, GraceMs));
-            if (_missing[name] is not { Passed: true })
+            _warningDeadlines.TryAdd(name, Deadline.In(cluster.Platform.Time, GraceMs));
+            if (_warningDeadlines[name] is not { Passed: true })
                 continue;
-            _missing[name] = null;
+            _warningDeadlines[name] = null;
             cluster.Options.Waiting?.Invoke(
                 $"{name} does not exist, and the consumer waits for it. Check the name, or create it."
             );
@@ -63,7 +64,7 @@ internal sealed class TopicWatch(Cluster cluster)
         var id = cluster.Metadata.Topic(topic)?.Id ?? default;
         if (id == default)
             return null;
-        if (_ids.TryGetValue(topic, out var known) && known != id)
+        if (_lastSeenTopicIds.TryGetValue(topic, out var known) && known != id)
         {
             _recreated.Add(topic);
             cluster.Options.Waiting?.Invoke(
@@ -71,6 +72,6 @@ internal sealed class TopicWatch(Cluster cluster)
             );
         }
 
-        return _ids[topic] = id;
+        return _lastSeenTopicIds[topic] = id;
     }
 }

@@ -4,18 +4,18 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Clusters;
 
 /// <summary>
-/// Closes the connections to a silent broker, which is one whose response is overdue. It does so only after another
-/// broker's metadata shows that the silent broker is fenced, or that one of its partitions has a new leader.
+/// Closes the connections to a broker whose response is overdue, once another broker's metadata shows that it is fenced
+/// or that one of its partitions has a new leader.
 /// </summary>
 /// <remarks>
 /// Without this, requests to a frozen broker would wait for the request timeout although their partitions have new
-/// leaders. Silence alone closes nothing, because a slow leader is still the right one. One check runs at a time, on a
-/// timer.
+/// leaders. An overdue response alone closes nothing, because a slow leader is still the right one. One check runs at a
+/// time, on a timer.
 /// </remarks>
 internal sealed class UnresponsiveBrokerMonitor : IDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(400);
-    private static readonly TimeSpan _silenceThreshold = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _overdueThreshold = TimeSpan.FromSeconds(1);
 
     private readonly Cluster _cluster;
     private readonly TimeProvider _time;
@@ -67,11 +67,11 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
         try
         {
             UpdatePendingRequests();
-            var silent = _pendingRequests
-                .Values.Where(request => _time.GetElapsedTime(request.DueAt) >= _silenceThreshold)
+            var overdue = _pendingRequests
+                .Values.Where(request => _time.GetElapsedTime(request.DueAt) >= _overdueThreshold)
                 .ToList();
-            if (silent.Count > 0)
-                await DisconnectFencedOrReplacedBrokers(silent).ConfigureAwait(false);
+            if (overdue.Count > 0)
+                await DisconnectFencedBrokersAndFormerLeaders(overdue).ConfigureAwait(false);
         }
         catch (Exception failed)
             when (failed is BrokerException or OperationCanceledException or ObjectDisposedException)
@@ -103,38 +103,40 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
     }
 
     /// <summary>
-    /// Gets metadata from another broker. Then closes all connections to a silent broker that is fenced, and the silent
-    /// connections to one that has lost a leadership.
+    /// Checks the brokers with overdue responses against another broker's metadata. A fenced broker loses all its
+    /// connections. A former leader loses only those on which a response is overdue.
     /// </summary>
-    private async Task DisconnectFencedOrReplacedBrokers(List<PendingRequest> silent)
+    private async Task DisconnectFencedBrokersAndFormerLeaders(List<PendingRequest> overdue)
     {
-        var latestMetadata = await QueryAnotherBroker(silent).ConfigureAwait(false);
+        var latestMetadata = await QueryAnotherBroker(overdue).ConfigureAwait(false);
         if (latestMetadata is null)
             return;
         // A changed due time means that the response has arrived during the refresh.
-        foreach (var request in silent.Where(request => request.Link.ResponseDueAt == request.DueAt))
+        foreach (var request in overdue.Where(request => request.Link.ResponseDueAt == request.DueAt))
         {
+            // Metadata responses do not list fenced brokers.
             var isFenced = !latestMetadata.Brokers.ContainsKey(request.Broker);
-            var isReplaced =
+            var hasLostLeadership =
                 request.Purpose == Purpose.Data
                 && request.MetadataAroundSend.Any(before => HasLostLeadership(request.Broker, before, latestMetadata));
             if (isFenced)
                 _cluster.Disconnect(link => link.Address == request.Link.Address);
-            else if (isReplaced)
-                _cluster.Disconnect(link => link.Address == request.Link.Address && IsSilent(link));
+            else if (hasLostLeadership)
+                _cluster.Disconnect(link => link.Address == request.Link.Address && HasOverdueResponse(link));
         }
     }
 
     /// <summary>
-    /// Fetches metadata, if possible from a broker that is not silent. Returns null if no broker is known.
+    /// Fetches metadata, if possible from a broker without overdue responses. Returns null if no broker is known.
     /// </summary>
-    private async Task<ClusterMetadata?> QueryAnotherBroker(List<PendingRequest> silent)
+    private async Task<ClusterMetadata?> QueryAnotherBroker(List<PendingRequest> overdue)
     {
         var candidates = _cluster
-            .Metadata.Brokers.Values.Where(node => !silent.Exists(request => request.Broker == node.Id))
+            .Metadata.Brokers.Values.Where(node => !overdue.Exists(request => request.Broker == node.Id))
             .ToList();
 
-        // All brokers can be silent because their acks=all writes wait for one frozen follower. Then query any of them.
+        // All brokers can be overdue because their acks=all writes wait for one frozen follower. Then query any of
+        // them.
         if (candidates.Count == 0)
             candidates = [.. _cluster.Metadata.Brokers.Values];
         if (candidates.Count == 0)
@@ -142,7 +144,7 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
 
         // Advance before the query, so that a broker that fails is not queried twice in a row.
         _queriedBrokerIndex = (_queriedBrokerIndex + 1) % candidates.Count;
-        using var timeout = new CancellationTokenSource(_silenceThreshold, _time);
+        using var timeout = new CancellationTokenSource(_overdueThreshold, _time);
         var metadata = await _cluster.RefreshFrom(candidates[_queriedBrokerIndex], timeout.Token).ConfigureAwait(false);
 
         // The broker has responded, so step back by one (modulo Count) to query the same broker next time.
@@ -150,7 +152,10 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
         return metadata;
     }
 
-    private bool IsSilent(NodeLink link) => link.ResponseDueAt <= _time.GetTimestamp();
+    /// <summary>
+    /// A response is due as soon as its request is sent, or for a long-polling fetch, when its maximum wait has ended.
+    /// </summary>
+    private bool HasOverdueResponse(NodeLink link) => link.ResponseDueAt <= _time.GetTimestamp();
 
     /// <summary>A request that is waiting for its response.</summary>
     /// <param name="MetadataAroundSend">

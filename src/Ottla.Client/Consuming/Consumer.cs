@@ -26,9 +26,9 @@ public sealed class Consumer : IAsyncDisposable
     private readonly NetworkPlatform _platform;
     private readonly Fetcher _fetcher;
     private readonly ConsumerMetrics _metrics;
-    private readonly MetricsPush _metricsPush;
+    private readonly MetricsPush _telemetryReporter;
     private readonly RetryNotifier _retryNotifier;
-    private readonly TopicWatch _topicWatch;
+    private readonly TopicWatch _topicChanges;
     private readonly Dictionary<TopicPartition, PartitionState> _assigned = [];
     private readonly FetchBuffer _fetchBuffer;
     private readonly PartitionPositions _positions;
@@ -39,14 +39,12 @@ public sealed class Consumer : IAsyncDisposable
     private readonly HashSet<TopicPartition> _committedSincePoll = [];
 
     /// <summary>
-    /// The result of the last poll, which tracks how far the application has iterated over it. For example, if a
-    /// <c>foreach</c> over five records is at the third, or was left there:
-    /// - <c>Received</c> is 3, including the current record. An explicit commit covers these.
-    /// - <c>Processed</c> is 2, excluding it. Closing commits these.
-    /// - <c>Consumed</c> is 3 if the loop was left, but 5 while it still runs. The next poll returns the rest again.
+    /// The result of the last poll, which counts the records that the application has read. If a <c>foreach</c> over
+    /// five records is left at the third, an explicit commit covers three, and the next poll returns the last two
+    /// again. Closing commits only two, because the third may have failed.
     /// </summary>
     private PolledRecords _lastPoll = new([]);
-    private IMembership? _member;
+    private IMembership? _membership;
     private IRebalanceListener? _listener;
     private Subscription? _subscription;
     private Task<IReadOnlyCollection<TopicPartition>>? _pendingJoin;
@@ -57,8 +55,8 @@ public sealed class Consumer : IAsyncDisposable
     /// field, so that it survives a failed attempt to apply the assignment.
     /// </summary>
     private bool _hasRevokedPartitions;
-    private bool _refreshNeeded;
-    private long _refreshedAt;
+    private bool _needsMetadataRefresh;
+    private long _metadataRefreshedAt;
 
     /// <summary>Creates the client, which connects on first use.</summary>
     /// <exception cref="Settings.SettingException">An option is invalid.</exception>
@@ -71,9 +69,9 @@ public sealed class Consumer : IAsyncDisposable
         _metrics = new ConsumerMetrics(platform.Time);
         _fetcher = new Fetcher(_cluster, options, _metrics);
         _retryNotifier = new RetryNotifier(client.Waiting, platform.Time);
-        _topicWatch = new TopicWatch(_cluster);
-        _metricsPush = new MetricsPush(_cluster, () => Metrics, TelemetryLabels);
-        _metricsPush.Start();
+        _topicChanges = new TopicWatch(_cluster);
+        _telemetryReporter = new MetricsPush(_cluster, () => Metrics, TelemetryLabels);
+        _telemetryReporter.Start();
         GroupOffsets? groupOffsets = null;
         if (options.GroupId is not null)
         {
@@ -84,16 +82,16 @@ public sealed class Consumer : IAsyncDisposable
         _fetchBuffer = new FetchBuffer(_assigned, options, _metrics, acceptsRecordsOf: partition =>
             Backpressure?.Accepts(partition) ?? true
         );
-        _positions = new PartitionPositions(_assigned, options, _cluster, _topicWatch, groupOffsets, platform.Time);
+        _positions = new PartitionPositions(_assigned, options, _cluster, _topicChanges, groupOffsets, platform.Time);
         _committer = new OffsetCommitter(
             _assigned,
             options,
             _cluster,
-            _topicWatch,
+            _topicChanges,
             groupOffsets,
             platform.Time,
             _metrics,
-            currentIdentity: () => _member?.Identity ?? MemberIdentity.None
+            currentIdentity: () => _membership?.Identity ?? MemberIdentity.None
         );
     }
 
@@ -118,7 +116,7 @@ public sealed class Consumer : IAsyncDisposable
     {
         get
         {
-            var identity = _member?.Identity ?? MemberIdentity.None;
+            var identity = _membership?.Identity ?? MemberIdentity.None;
             return new GroupMetadata(
                 _options.GroupId ?? throw new InvalidOperationException("This consumer has no group.id."),
                 identity.Generation,
@@ -166,7 +164,7 @@ public sealed class Consumer : IAsyncDisposable
         foreach (var (partition, start) in partitions)
             _assigned[partition] = new PartitionState(partition, start);
         _metrics.UpdateAssignment(_assigned.Keys);
-        _refreshNeeded = true;
+        _needsMetadataRefresh = true;
     }
 
     /// <summary>Changes the position in a partition.</summary>
@@ -185,7 +183,7 @@ public sealed class Consumer : IAsyncDisposable
     /// <summary>
     /// Whether a topic was deleted and created again while this consumer read it, so that its offsets started over.
     /// </summary>
-    public bool WasRecreated(string topic) => _topicWatch.WasRecreated(topic);
+    public bool WasRecreated(string topic) => _topicChanges.WasRecreated(topic);
 
     /// <summary>Stops or resumes fetching from a partition that stays assigned.</summary>
     public void Pause(TopicPartition partition, bool paused) => GetAssignedState(partition).Paused = paused;
@@ -203,7 +201,7 @@ public sealed class Consumer : IAsyncDisposable
         cancellation.ThrowIfCancellationRequested();
         RewindToUnreadRecords(_lastPoll.Consumed);
         _metrics.RecordPollStart();
-        _member?.SetPolling(true);
+        _membership?.SetPolling(true);
         try
         {
             _lastPoll = new(
@@ -215,7 +213,7 @@ public sealed class Consumer : IAsyncDisposable
         }
         finally
         {
-            _member?.SetPolling(false);
+            _membership?.SetPolling(false);
             _metrics.RecordPollEnd();
         }
     }
@@ -288,7 +286,7 @@ public sealed class Consumer : IAsyncDisposable
     internal IBackpressure? Backpressure { get; set; }
 
     /// <summary>The membership has ended, and other members may already own the assigned partitions.</summary>
-    internal bool HasLostPartitions => _member?.HasLostPartitions == true;
+    internal bool HasLostPartitions => _membership?.HasLostPartitions == true;
 
     /// <summary>
     /// Does what a poll does except for returning records: takes part in rebalances and resets
@@ -296,14 +294,14 @@ public sealed class Consumer : IAsyncDisposable
     /// </summary>
     internal async Task KeepAlive(CancellationToken cancellation)
     {
-        _member?.SetPolling(true);
+        _membership?.SetPolling(true);
         try
         {
             await PrepareToFetch(Deadline.In(_platform.Time, 0), cancellation).ConfigureAwait(false);
         }
         finally
         {
-            _member?.SetPolling(false);
+            _membership?.SetPolling(false);
         }
     }
 
@@ -318,15 +316,15 @@ public sealed class Consumer : IAsyncDisposable
         try
         {
             await RevokePartitions([.. _assigned.Keys], closeTimeout).ConfigureAwait(false);
-            if (_member is not null)
-                await _member.Leave(closeTimeout).ConfigureAwait(false);
+            if (_membership is not null)
+                await _membership.Leave(closeTimeout).ConfigureAwait(false);
         }
         catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
         {
             // Safe to ignore: uncommitted records are consumed again, and the session timeout frees the partitions.
         }
 
-        await _metricsPush.DisposeAsync().ConfigureAwait(false);
+        await _telemetryReporter.DisposeAsync().ConfigureAwait(false);
         await _closed.CancelAsync().ConfigureAwait(false);
         _cluster.Dispose();
         await Task.WhenAll(_fetcher.InFlight).ConfigureAwait(false);
@@ -335,7 +333,7 @@ public sealed class Consumer : IAsyncDisposable
             await _pendingJoin
                 .ContinueWith(static joining => _ = joining.Exception, TaskScheduler.Default)
                 .ConfigureAwait(false);
-        _member?.Dispose();
+        _membership?.Dispose();
         _closed.Dispose();
     }
 
@@ -352,7 +350,7 @@ public sealed class Consumer : IAsyncDisposable
             var backpressureRelieved = Backpressure?.Relieved;
             var records = _fetchBuffer.Drain();
             var hasUnfetchablePartitions = _fetcher.SendFetches(_assigned.Values, _closed.Token);
-            _refreshNeeded |= hasUnfetchablePartitions;
+            _needsMetadataRefresh |= hasUnfetchablePartitions;
             if (records.Count > 0 || deadline.Passed)
                 return records;
             await WaitForActivity(deadline, hasUnfetchablePartitions, backpressureRelieved, cancellation)
@@ -400,7 +398,7 @@ public sealed class Consumer : IAsyncDisposable
         yield return KeyValuePair.Create("group_id", group);
         if (_options.GroupInstanceId is { } instance)
             yield return KeyValuePair.Create("group_instance_id", instance);
-        if (_member?.Identity.MemberId is { Length: > 0 } member)
+        if (_membership?.Identity.MemberId is { Length: > 0 } member)
             yield return KeyValuePair.Create("group_member_id", member);
     }
 
@@ -408,17 +406,17 @@ public sealed class Consumer : IAsyncDisposable
     {
         if (_coordinator is null)
             throw new InvalidOperationException("Subscribing requires a group: set group.id, or assign partitions.");
-        if (_subscription?.Pattern is not null || (_member is not null && subscription.Pattern is not null))
+        if (_subscription?.Pattern is not null || (_membership is not null && subscription.Pattern is not null))
             throw new InvalidOperationException(
                 "A server-side pattern subscription cannot be changed; create a new consumer."
             );
         _subscription = subscription;
         _listener = listener;
-        _member ??=
+        _membership ??=
             _options.GroupProtocol == GroupProtocol.Consumer
                 ? new ConsumerMembership(_cluster, _options, _coordinator) { Pattern = subscription.Pattern }
                 : new ClassicMembership(_cluster, _options, _coordinator);
-        _refreshNeeded = true;
+        _needsMetadataRefresh = true;
     }
 
     private PartitionState GetAssignedState(TopicPartition partition) =>
@@ -435,7 +433,7 @@ public sealed class Consumer : IAsyncDisposable
         try
         {
             await RefreshMetadata(cancellation).ConfigureAwait(false);
-            if (_member is not null)
+            if (_membership is not null)
                 await RejoinIfNeeded(deadline, cancellation).ConfigureAwait(false);
             _positions.ResetRecreatedPartitions(Restarted);
             await _committer.AutoCommitIfDue(cancellation).ConfigureAwait(false);
@@ -445,7 +443,7 @@ public sealed class Consumer : IAsyncDisposable
         catch (BrokerException failed) when (IsRetriableInPoll(failed.Code))
         {
             _retryNotifier.OnFailure(failed);
-            _refreshNeeded = true;
+            _needsMetadataRefresh = true;
             await deadline
                 .Pause(TimeSpan.FromMilliseconds(MetadataRefreshBackoffMs), cancellation)
                 .ConfigureAwait(false);
@@ -464,10 +462,10 @@ public sealed class Consumer : IAsyncDisposable
 
     private async Task RefreshMetadata(CancellationToken cancellation)
     {
-        var age = _platform.Time.GetElapsedTime(_refreshedAt).TotalMilliseconds;
+        var age = _platform.Time.GetElapsedTime(_metadataRefreshedAt).TotalMilliseconds;
         var hasMissingTopics = _subscription?.Names is not null && SubscribedPartitionCounts().ContainsValue(0);
         var isRefreshDue =
-            (_refreshNeeded && age > MetadataRefreshBackoffMs)
+            (_needsMetadataRefresh && age > MetadataRefreshBackoffMs)
             || (hasMissingTopics && age > MissingTopicsRefreshIntervalMs);
         if (!isRefreshDue && !_cluster.IsMetadataStale)
             return;
@@ -476,11 +474,11 @@ public sealed class Consumer : IAsyncDisposable
             ? _subscription.Names
             : [.. _assigned.Keys.Select(p => p.Topic).Distinct()];
         await _cluster.Refresh(names, _options.AllowAutoCreateTopics, cancellation).ConfigureAwait(false);
-        _refreshedAt = _platform.Time.GetTimestamp();
-        _refreshNeeded = false;
+        _metadataRefreshedAt = _platform.Time.GetTimestamp();
+        _needsMetadataRefresh = false;
         ThrowOnFatalTopicError(names);
         // Warn the application of topics and partitions that stay missing.
-        _topicWatch.CheckExistence(names ?? [], _assigned.Keys);
+        _topicChanges.CheckExistence(names ?? [], _assigned.Keys);
     }
 
     private void ThrowOnFatalTopicError(IReadOnlyList<string>? names)
@@ -517,11 +515,11 @@ public sealed class Consumer : IAsyncDisposable
         if (_pendingJoin is null)
         {
             var topics = SubscribedPartitionCounts();
-            if (!_member!.NeedsAssignment && !_member.HasSubscriptionChanged(topics))
+            if (!_membership!.NeedsAssignment && !_membership.HasSubscriptionChanged(topics))
                 return;
-            if (_member.UsesEagerRebalance || _member.HasLostPartitions)
+            if (_membership.UsesEagerRebalance || _membership.HasLostPartitions)
                 await RevokePartitions([.. _assigned.Keys], cancellation).ConfigureAwait(false);
-            _pendingJoin = _member.RequestAssignment(topics, [.. _assigned.Keys], _closed.Token);
+            _pendingJoin = _membership.RequestAssignment(topics, [.. _assigned.Keys], _closed.Token);
             _joinStartedAt = _platform.Time.GetTimestamp();
         }
 
@@ -561,10 +559,10 @@ public sealed class Consumer : IAsyncDisposable
         foreach (var partition in added)
             _assigned[partition] = new PartitionState(partition, null);
         if (added.Any(p => _cluster.Metadata.Partition(p) is null))
-            _refreshNeeded = true;
+            _needsMetadataRefresh = true;
         _metrics.UpdateAssignment(_assigned.Keys);
         _metrics.RecordRebalance(_platform.Time.GetElapsedTime(_joinStartedAt));
-        _member!.OnAssignmentApplied(_assigned.Keys, _hasRevokedPartitions);
+        _membership!.OnAssignmentApplied(_assigned.Keys, _hasRevokedPartitions);
         _hasRevokedPartitions = false;
         if (_listener is not null)
             await _listener.Assigned(added).ConfigureAwait(false);
@@ -622,6 +620,7 @@ public sealed class Consumer : IAsyncDisposable
                     _fetchBuffer.Add(state, fetchOffset, data, response);
                     break;
                 case ErrorCode.None:
+                    // The response omitted the partition, or the fetcher falls back from a read replica to the leader.
                     break;
                 case ErrorCode.OffsetOutOfRange:
                     state.Seek(_positions.PositionFromResetPolicy(state.Partition));
@@ -631,7 +630,7 @@ public sealed class Consumer : IAsyncDisposable
                     break;
                 case ErrorCode.BrokerNotAvailable:
                 case var retriable when retriable.IsRetriable():
-                    _refreshNeeded = true;
+                    _needsMetadataRefresh = true;
                     break;
                 default:
                     throw new BrokerException(
@@ -650,18 +649,19 @@ public sealed class Consumer : IAsyncDisposable
     private async Task WaitForActivity(
         Deadline deadline,
         bool hasUnfetchablePartitions,
-        Task? relieved,
+        Task? backpressureRelieved,
         CancellationToken cancellation
     )
     {
         var events = new List<Task>(_fetcher.InFlight);
-        if (_member is { NeedsAssignment: false })
-            events.Add(_member.Changed);
+        // While an assignment is needed, Changed may already be complete and would end every wait at once.
+        if (_membership is { NeedsAssignment: false })
+            events.Add(_membership.Changed);
         if (_pendingJoin is not null)
             events.Add(_pendingJoin);
-        if (relieved is not null)
-            events.Add(relieved);
-        var shouldRetrySoon = hasUnfetchablePartitions || _refreshNeeded || _fetcher.InFlight.Count == 0;
+        if (backpressureRelieved is not null)
+            events.Add(backpressureRelieved);
+        var shouldRetrySoon = hasUnfetchablePartitions || _needsMetadataRefresh || _fetcher.InFlight.Count == 0;
         var pause = shouldRetrySoon ? TimeSpan.FromMilliseconds(MetadataRefreshBackoffMs) : deadline.Left;
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         events.Add(deadline.Pause(pause, waiting.Token));

@@ -142,7 +142,6 @@ public sealed record ConsumerOptions
     public static ConsumerOptions From(ClientSettings settings)
     {
         var (reset, duration) = ParseAutoOffsetReset(settings);
-        // Each lookup takes the config's name, its default, and then its minimum or its allowed values.
         return new()
         {
             GroupId = settings.TextOrNull("group.id"),
@@ -152,21 +151,21 @@ public sealed record ConsumerOptions
             GroupProtocol = ParseGroupProtocol(settings),
             RemoteAssignor = settings.TextOrNull("group.remote.assignor"),
             AutoCommit = settings.Bool("enable.auto.commit", true),
-            AutoCommitIntervalMs = settings.Int("auto.commit.interval.ms", 5_000, 0),
+            AutoCommitIntervalMs = settings.Int("auto.commit.interval.ms", byDefault: 5_000, least: 0),
             IsolationLevel =
-                settings.OneOf("isolation.level", "read_uncommitted", "read_committed", "read_uncommitted")
+                settings.OneOf("isolation.level", byDefault: "read_uncommitted", "read_committed", "read_uncommitted")
                 == "read_committed"
                     ? IsolationLevel.ReadCommitted
                     : IsolationLevel.ReadUncommitted,
             AllowAutoCreateTopics = settings.Bool("allow.auto.create.topics", true),
-            FetchMinBytes = settings.Int("fetch.min.bytes", 1, 0),
-            FetchMaxBytes = settings.Int("fetch.max.bytes", 50 << 20, 0),
-            FetchMaxWaitMs = settings.Int("fetch.max.wait.ms", 500, 0),
-            MaxPartitionFetchBytes = settings.Int("max.partition.fetch.bytes", 1 << 20, 0),
-            MaxPollRecords = settings.Int("max.poll.records", 500, 1),
-            MaxPollIntervalMs = settings.Int("max.poll.interval.ms", 300_000, 1),
-            SessionTimeoutMs = settings.Int("session.timeout.ms", 45_000, 0),
-            HeartbeatIntervalMs = settings.Int("heartbeat.interval.ms", 3_000, 1),
+            FetchMinBytes = settings.Int("fetch.min.bytes", byDefault: 1, least: 0),
+            FetchMaxBytes = settings.Int("fetch.max.bytes", byDefault: 50 << 20, least: 0),
+            FetchMaxWaitMs = settings.Int("fetch.max.wait.ms", byDefault: 500, least: 0),
+            MaxPartitionFetchBytes = settings.Int("max.partition.fetch.bytes", byDefault: 1 << 20, least: 0),
+            MaxPollRecords = settings.Int("max.poll.records", byDefault: 500, least: 1),
+            MaxPollIntervalMs = settings.Int("max.poll.interval.ms", byDefault: 300_000, least: 1),
+            SessionTimeoutMs = settings.Int("session.timeout.ms", byDefault: 45_000, least: 0),
+            HeartbeatIntervalMs = settings.Int("heartbeat.interval.ms", byDefault: 3_000, least: 1),
             Assignors = ParseAssignors(settings.Text("partition.assignment.strategy", "range,cooperative-sticky")),
             RackId = settings.Text("client.rack", ""),
             ExcludeInternalTopics = settings.Bool("exclude.internal.topics", true),
@@ -217,7 +216,7 @@ public sealed record ConsumerOptions
             );
         }
 
-        return settings.OneOf("auto.offset.reset", "latest", "latest", "earliest", "none") switch
+        return settings.OneOf("auto.offset.reset", byDefault: "latest", "latest", "earliest", "none") switch
         {
             "earliest" => (AutoOffsetReset.Earliest, TimeSpan.Zero),
             "none" => (AutoOffsetReset.None, TimeSpan.Zero),
@@ -231,7 +230,7 @@ public sealed record ConsumerOptions
     /// </summary>
     private static GroupProtocol ParseGroupProtocol(ClientSettings settings)
     {
-        var protocol = settings.OneOfAnyCase("group.protocol", "classic", "classic", "consumer");
+        var protocol = settings.OneOfAnyCase("group.protocol", byDefault: "classic", "classic", "consumer");
         if (!protocol.Equals("consumer", StringComparison.OrdinalIgnoreCase))
         {
             if (settings.TextOrNull("group.remote.assignor") is not null)

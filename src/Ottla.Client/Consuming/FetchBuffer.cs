@@ -92,6 +92,7 @@ internal sealed class FetchBuffer(
                 _completedFetches.Enqueue(new CompletedFetch(state, fetched));
             }
 
+            // The entry was read or queued again, or a seek or a revocation has made it obsolete.
             _completedFetches.Dequeue();
         }
 

@@ -66,8 +66,7 @@ internal sealed class FetchedRecords(
                 return null;
         }
 
-        var record = _decodedRecords.Dequeue();
-        return record;
+        return _decodedRecords.Dequeue();
     }
 
     private static (Offset Offset, LeaderEpoch Epoch) FindLastBatchEnd(ReadOnlySpan<byte> batches, Offset from)
@@ -165,6 +164,7 @@ internal sealed class FetchedRecords(
         using var records = BatchRecords.Open(batch);
         foreach (var record in records)
         {
+            // A broker returns whole batches, so the first one can start before the requested offset.
             if (record.Offset < _fetchOffset)
                 continue;
             _decodedRecords.Enqueue(

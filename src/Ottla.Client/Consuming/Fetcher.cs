@@ -84,6 +84,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         // A leader without an address has just died, and fetches would fail in a tight loop.
         if (!metadata.Brokers.ContainsKey(broker))
             return null;
+        // The position in a recreated topic is invalid, so wait until the consumer has reset it.
         var wasTopicRecreated = state.HasDifferentTopicId(metadata.Topic(state.Partition.Topic)!.Id);
         return wasTopicRecreated ? null : broker;
     }
@@ -142,12 +143,12 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     private FetchOutcome RetryIfLeaderIsStale(FetchOutcome outcome)
     {
         var state = outcome.State;
-        if (outcome.MetadataAtRequest is not { } known)
+        if (outcome.MetadataAtRequest is not { } metadataAtRequest)
             return outcome;
-        var leaderEpochAtRequest = known.Partition(state.Partition)!.LeaderEpoch;
+        var leaderEpochAtRequest = metadataAtRequest.Partition(state.Partition)!.LeaderEpoch;
         if (outcome.Error == ErrorCode.None)
             state.StaleLeaderDeadline = null;
-        // FetchEpoch is the leader epoch of the record before the fetch offset.
+        // The leader is stale if the consumer has already read a record of a newer leader epoch.
         var isLeaderStale = leaderEpochAtRequest != LeaderEpoch.None && leaderEpochAtRequest < state.FetchEpoch;
         if (outcome.Error != ErrorCode.OffsetOutOfRange || !isLeaderStale)
             return outcome;
@@ -169,7 +170,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         CancellationToken closed
     )
     {
-        var requested = states.ToDictionary(
+        var awaitingOutcome = states.ToDictionary(
             state => state.Partition,
             state => (State: state, Position: state.NextFetchOffset!.Value)
         );
@@ -196,7 +197,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             if (partitionsWithRecords == 0)
                 pooledResponse.Dispose();
             var sharedBuffer = new SharedResponseBuffer(pooledResponse, partitionsWithRecords);
-            var outcomes = ReadOutcomes(response, version, sharedBuffer, requested, metadata);
+            var outcomes = ReadOutcomes(response, version, sharedBuffer, awaitingOutcome, metadata);
             outcomes.AddRange(OutcomesForRemaining(ErrorCode.None));
             return outcomes;
         }
@@ -218,7 +219,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         // Returns an outcome without data for each requested partition that has none yet.
         List<FetchOutcome> OutcomesForRemaining(ErrorCode error, Exception? fault = null) =>
             [
-                .. requested.Values.Select(entry => new FetchOutcome(
+                .. awaitingOutcome.Values.Select(entry => new FetchOutcome(
                     entry.State,
                     entry.Position,
                     error,
@@ -230,13 +231,13 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
 
     /// <summary>
     /// Returns an outcome for each requested partition in the response, and removes those partitions from
-    /// <paramref name="requested"/>.
+    /// <paramref name="awaitingOutcome"/>.
     /// </summary>
     private List<FetchOutcome> ReadOutcomes(
         FetchResponse response,
         short version,
         SharedResponseBuffer sharedBuffer,
-        Dictionary<TopicPartition, (PartitionState State, Offset Position)> requested,
+        Dictionary<TopicPartition, (PartitionState State, Offset Position)> awaitingOutcome,
         ClusterMetadata metadata
     )
     {
@@ -251,7 +252,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             foreach (var data in topic.Partitions)
             {
                 var partition = new TopicPartition(name ?? "", data.PartitionIndex);
-                if (!requested.Remove(partition, out var entry))
+                if (!awaitingOutcome.Remove(partition, out var entry))
                     continue;
 
                 var hasNewLeader = ApplyLeaderHint(partition, data, response, metadata);

@@ -14,7 +14,7 @@ internal sealed class OffsetCommitter(
     Dictionary<TopicPartition, PartitionState> assigned,
     ConsumerOptions options,
     Cluster cluster,
-    TopicWatch topicWatch,
+    TopicWatch topicChanges,
     GroupOffsets? groupOffsets,
     TimeProvider time,
     ConsumerMetrics metrics,
@@ -46,6 +46,10 @@ internal sealed class OffsetCommitter(
             assigned[partition].Committed = offset;
     }
 
+    /// <summary>
+    /// Commits offsets without retrying retriable errors. If a topic was deleted, the request is repeated without that
+    /// topic.
+    /// </summary>
     public async Task CommitOnce(IReadOnlyDictionary<TopicPartition, Offset> offsets, CancellationToken cancellation)
     {
         var startedAt = time.GetTimestamp();
@@ -60,7 +64,7 @@ internal sealed class OffsetCommitter(
             string[] topics = [.. offsets.Keys.Select(partition => partition.Topic).Distinct()];
             await cluster.Refresh(topics, autoCreate: false, cancellation).ConfigureAwait(false);
             var offsetsOfExistingTopics = offsets
-                .Where(o => topicWatch.CurrentId(o.Key.Topic) == TopicIdOf(o.Key))
+                .Where(o => topicChanges.CurrentId(o.Key.Topic) == TopicIdOf(o.Key))
                 .ToDictionary();
             await Send(offsetsOfExistingTopics).ConfigureAwait(false);
         }

@@ -33,6 +33,10 @@ internal static class OffsetFinder
         );
     }
 
+    /// <summary>
+    /// Returns the function that <see cref="LeaderCalls"/> calls for each leader, to send ListOffsets for that leader's
+    /// partitions.
+    /// </summary>
     public static LeaderRequest<FoundOffset> CreateRequest(
         Cluster cluster,
         IReadOnlyDictionary<TopicPartition, long> timestamps,

@@ -13,7 +13,7 @@ internal sealed class PartitionPositions(
     Dictionary<TopicPartition, PartitionState> assigned,
     ConsumerOptions options,
     Cluster cluster,
-    TopicWatch topicWatch,
+    TopicWatch topicChanges,
     GroupOffsets? groupOffsets,
     TimeProvider time
 )
@@ -37,6 +37,7 @@ internal sealed class PartitionPositions(
         var found = await OffsetFinder
             .ListOffsets(cluster, timestamps, options.IsolationLevel, cancellation)
             .ConfigureAwait(false);
+        // An error is thrown only after the loop, so that the other partitions get their positions.
         BrokerException? failure = null;
         foreach (var (partition, offset) in found)
         {
@@ -58,19 +59,19 @@ internal sealed class PartitionPositions(
     /// Resets the partitions of recreated topics, because a position is valid for one topic ID only. Replacing the
     /// state also discards the responses in flight.
     /// </summary>
-    public void ResetRecreatedPartitions(Action<TopicPartition>? onRestarted)
+    public void ResetRecreatedPartitions(Action<TopicPartition>? onRecreated)
     {
-        List<PartitionState>? restarted = null;
+        List<PartitionState>? newStates = null;
         foreach (var state in assigned.Values)
         {
-            if (topicWatch.CurrentId(state.Partition.Topic) is not { } id)
+            if (topicChanges.CurrentId(state.Partition.Topic) is not { } id)
                 continue;
             state.TopicId ??= id;
             if (state.TopicId == id)
                 continue;
-            restarted ??= [];
-            // NothingCommitted prevents the lookup of the committed offset, which belongs to the old topic.
-            restarted.Add(
+            newStates ??= [];
+            // A committed offset would belong to the old topic, so it must not be looked up.
+            newStates.Add(
                 new PartitionState(state.Partition, null)
                 {
                     TopicId = id,
@@ -80,12 +81,12 @@ internal sealed class PartitionPositions(
             );
         }
 
-        if (restarted is null)
+        if (newStates is null)
             return;
-        foreach (var state in restarted)
+        foreach (var state in newStates)
         {
             assigned[state.Partition] = state;
-            onRestarted?.Invoke(state.Partition);
+            onRecreated?.Invoke(state.Partition);
         }
     }
 
@@ -145,7 +146,7 @@ internal sealed class PartitionPositions(
     /// all its records were written after the consumer started.
     /// </summary>
     private StartAt InitialPosition(TopicPartition partition) =>
-        options.AutoOffsetReset != AutoOffsetReset.None && topicWatch.WasRecreated(partition.Topic)
+        options.AutoOffsetReset != AutoOffsetReset.None && topicChanges.WasRecreated(partition.Topic)
             ? StartAt.Earliest
             : PositionFromResetPolicy(partition);
 }

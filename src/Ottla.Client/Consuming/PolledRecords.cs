@@ -7,14 +7,15 @@ namespace Ottla.Client.Consuming;
 /// The result of a poll. It tracks how far the application has read, so that unread records are not committed.
 /// </summary>
 /// <remarks>
-/// Suppose that a <c>foreach</c> over five records throws at the third:
-/// - <see cref="Received"/> is 3, because the application has taken three records from the list.
-/// - <see cref="Processed"/> is 2, because a record counts only once the loop has moved past it.
-/// - <see cref="Consumed"/> is 3, so the next poll returns the last two again. While the loop still runs, it is 5.
-/// The end of a <c>for</c> loop cannot be detected, so the indexer counts the last record as processed as soon as it is
-/// received.
+/// <para>
+/// A record is received when the application takes it from the list, and processed once the loop has moved past it.
+/// Suppose that a <c>foreach</c> over five records throws at the third. An explicit commit covers the three received
+/// records, and the next poll returns the last two again. Closing the consumer commits only the two processed records.
+/// </para>
+/// <para>
 /// Another thread may still read the list during the next poll. The consumer then uses the counts as they are at that
 /// moment.
+/// </para>
 /// </remarks>
 internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyList<ConsumedRecord>
 {
@@ -35,7 +36,7 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
     /// </summary>
     public int Consumed => Volatile.Read(ref _activeEnumerators) > 0 ? records.Count : Received;
 
-    /// <summary>How many records closing the consumer commits.</summary>
+    /// <summary>How many records closing the consumer commits: the processed ones.</summary>
     public int Processed { get; private set; }
 
     public ConsumedRecord this[int index]
@@ -45,6 +46,9 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
             var record = records[index];
             // Reading only the first record by index, for example to get its partition, does not start a loop.
             var received = index == 0 ? 0 : index + 1;
+
+            // The end of a for loop cannot be detected, so the last record counts as processed as soon as it is
+            // received.
             var isLast = index + 1 == records.Count;
             Advance(received, processed: isLast ? index + 1 : index);
             return record;

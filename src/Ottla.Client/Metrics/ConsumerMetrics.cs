@@ -22,9 +22,9 @@ internal sealed class ConsumerMetrics(TimeProvider time)
     private readonly Series _rebalanceLatencyMs = new(time);
     private readonly Series _betweenPollsMs = new(time);
     private readonly Series _pollIdleRatio = new(time);
-    private long _polledAt = time.GetTimestamp();
-    private long _returnedAt = time.GetTimestamp();
-    private volatile int _assigned;
+    private long _pollStartedAt = time.GetTimestamp();
+    private long _pollEndedAt = time.GetTimestamp();
+    private volatile int _assignedPartitionCount;
 
     public void RecordFetch(TimeSpan latency, int throttledMs)
     {
@@ -53,15 +53,15 @@ internal sealed class ConsumerMetrics(TimeProvider time)
 
     public void UpdateAssignment(IReadOnlyCollection<TopicPartition> partitions)
     {
-        _assigned = partitions.Count;
+        _assignedPartitionCount = partitions.Count;
         foreach (var partition in _lags.Keys.Except(partitions))
             _lags.TryRemove(partition, out _);
     }
 
     public void RecordPollStart()
     {
-        _betweenPollsMs.Add(time.GetElapsedTime(_polledAt).TotalMilliseconds);
-        _polledAt = time.GetTimestamp();
+        _betweenPollsMs.Add(time.GetElapsedTime(_pollStartedAt).TotalMilliseconds);
+        _pollStartedAt = time.GetTimestamp();
     }
 
     /// <summary>
@@ -70,9 +70,9 @@ internal sealed class ConsumerMetrics(TimeProvider time)
     public void RecordPollEnd()
     {
         var now = time.GetTimestamp();
-        if (now > _returnedAt)
-            _pollIdleRatio.Add((now - _polledAt) / (double)(now - _returnedAt));
-        _returnedAt = now;
+        if (now > _pollEndedAt)
+            _pollIdleRatio.Add((now - _pollStartedAt) / (double)(now - _pollEndedAt));
+        _pollEndedAt = now;
     }
 
     public void AddTo(MetricList list)
@@ -103,7 +103,7 @@ internal sealed class ConsumerMetrics(TimeProvider time)
             );
         }
 
-        list.Add(CoordinatorGroup, "assigned-partitions", _assigned);
+        list.Add(CoordinatorGroup, "assigned-partitions", _assignedPartitionCount);
         list.AddAverageAndMax(CoordinatorGroup, "commit-latency", _commitLatencyMs);
         list.AddCount(CoordinatorGroup, "commit", _commitLatencyMs);
         list.AddAverageAndMax(CoordinatorGroup, "rebalance-latency", _rebalanceLatencyMs);
@@ -114,7 +114,7 @@ internal sealed class ConsumerMetrics(TimeProvider time)
         list.Add(
             ConsumerGroup,
             "last-poll-seconds-ago",
-            Math.Floor(time.GetElapsedTime(Volatile.Read(ref _polledAt)).TotalSeconds)
+            Math.Floor(time.GetElapsedTime(Volatile.Read(ref _pollStartedAt)).TotalSeconds)
         );
     }
 

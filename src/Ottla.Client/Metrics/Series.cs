@@ -28,18 +28,18 @@ internal sealed class Series(TimeProvider time)
     private Window _previous = EmptyWindow(time.GetTimestamp());
     private Window _current = EmptyWindow(time.GetTimestamp());
     private double _sum;
-    private long _events;
+    private long _sampleCount;
 
     public void Add(double value)
     {
         lock (_lock)
         {
             RotateWindows();
-            _events++;
+            _sampleCount++;
             _sum += value;
             _current = new(
                 _current.StartedAt,
-                _current.Events + 1,
+                _current.Count + 1,
                 _current.Sum + value,
                 double.MaxNumber(_current.Max, value)
             );
@@ -51,15 +51,15 @@ internal sealed class Series(TimeProvider time)
         lock (_lock)
         {
             RotateWindows();
-            var (events, sum) = (_previous.Events + _current.Events, _previous.Sum + _current.Sum);
+            var (recentCount, recentSum) = (_previous.Count + _current.Count, _previous.Sum + _current.Sum);
             // Use at least one second, because a rate over a shorter time is meaningless.
             var seconds = Math.Max(1, time.GetElapsedTime(_previous.StartedAt).TotalSeconds);
             return new(
                 _sum,
-                _events,
-                sum / seconds,
-                events / seconds,
-                events == 0 ? double.NaN : sum / events,
+                _sampleCount,
+                recentSum / seconds,
+                recentCount / seconds,
+                recentCount == 0 ? double.NaN : recentSum / recentCount,
                 double.MaxNumber(_previous.Max, _current.Max)
             );
         }
@@ -71,11 +71,12 @@ internal sealed class Series(TimeProvider time)
         if (elapsed < _windowLength)
             return;
         var now = time.GetTimestamp();
+        // After a long pause, even the current window is too old to count as recent.
         _previous = elapsed < 2 * _windowLength ? _current : EmptyWindow(now);
         _current = EmptyWindow(now);
     }
 
-    private static Window EmptyWindow(long startedAt) => new(startedAt, Events: 0, Sum: 0, Max: double.NaN);
+    private static Window EmptyWindow(long startedAt) => new(startedAt, Count: 0, Sum: 0, Max: double.NaN);
 
-    private readonly record struct Window(long StartedAt, long Events, double Sum, double Max);
+    private readonly record struct Window(long StartedAt, long Count, double Sum, double Max);
 }

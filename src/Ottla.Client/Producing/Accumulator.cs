@@ -43,7 +43,7 @@ internal sealed class Accumulator
 
     /// <summary>From <c>partitioner.availability.timeout.ms</c>. 0 disables the check.</summary>
     private readonly long _availabilityTimeoutTicks;
-    private TaskCompletionSource _wake = NewSignal();
+    private TaskCompletionSource _senderWakeUp = NewSignal();
 
     /// <summary>Non-null while a flush is in progress. Concurrent flushes share it.</summary>
     private TaskCompletionSource? _pendingFlush;
@@ -68,7 +68,7 @@ internal sealed class Accumulator
         get
         {
             lock (_lock)
-                return _wake.Task;
+                return _senderWakeUp.Task;
         }
     }
 
@@ -136,21 +136,25 @@ internal sealed class Accumulator
     public void WakeSender()
     {
         lock (_lock)
-            _wake.TrySetResult();
+            _senderWakeUp.TrySetResult();
     }
 
     /// <summary>
-    /// Removes and returns each partition's oldest batch, if it is ready and <paramref name="canSend"/> accepts it.
+    /// Removes and returns each partition's oldest batch, if it is ready and <paramref name="tryAddToRequest"/> accepts
+    /// it.
     /// <paramref name="nextCheckDelay"/> receives the time until another batch becomes ready or expires.
     /// </summary>
     /// <param name="expired">
     /// Receives the batches that were removed because they exceeded <c>delivery.timeout.ms</c>.
     /// </param>
     /// <param name="getIdentity">Returns the current producer ID and epoch.</param>
-    /// <param name="canSend">Takes a batch's partition and size in bytes. It is called under the lock.</param>
+    /// <param name="tryAddToRequest">
+    /// Takes a batch's partition and size in bytes, and returns whether the next request to its leader can carry the
+    /// batch. It is called under the lock.
+    /// </param>
     public List<ProducerBatch> Drain(
         Func<ProducerIdentity> getIdentity,
-        Func<TopicPartition, int, bool> canSend,
+        Func<TopicPartition, int, bool> tryAddToRequest,
         List<ProducerBatch> expired,
         out TimeSpan nextCheckDelay
     )
@@ -158,8 +162,8 @@ internal sealed class Accumulator
         var taken = new List<ProducerBatch>();
         lock (_lock)
         {
-            if (_wake.Task.IsCompleted)
-                _wake = NewSignal();
+            if (_senderWakeUp.Task.IsCompleted)
+                _senderWakeUp = NewSignal();
             var now = _platform.Time.GetTimestamp();
             // Read the identity under the lock. If it were read earlier, records of the next transaction could be added
             // in between, and would be sent with the previous transaction's epoch.
@@ -167,32 +171,33 @@ internal sealed class Accumulator
             var nextCheckAt = Never;
             foreach (var queue in _queues.Values)
             {
-                if (queue.MustWaitForInFlight(identity) || queue.OldestBatch is not { } first)
+                if (queue.MustWaitForInFlight(identity) || queue.OldestBatch is not { } oldest)
                     continue;
-                if (now - first.CreatedAt >= _deliveryTimeoutTicks)
+                if (now - oldest.CreatedAt >= _deliveryTimeoutTicks)
                 {
-                    queue.Remove(first);
-                    expired.Add(first);
+                    queue.Remove(oldest);
+                    expired.Add(oldest);
+                    // The next batch of this partition may have expired too, or be ready.
                     nextCheckAt = now;
                 }
                 else if (!queue.IsReady(now, _lingerTicks, isFlushing: _pendingFlush is not null))
                 {
                     // A retried batch does not linger.
-                    var lingerEndsAt = first.Attempts > 0 ? 0 : first.CreatedAt + _lingerTicks;
+                    var lingerEndsAt = oldest.Attempts > 0 ? 0 : oldest.CreatedAt + _lingerTicks;
                     var readyAt = Math.Max(queue.BackoffEndsAt, lingerEndsAt);
                     nextCheckAt = Math.Min(nextCheckAt, readyAt);
                 }
-                else if (canSend(queue.Partition, first.SizeBytes))
+                else if (tryAddToRequest(queue.Partition, oldest.SizeBytes))
                 {
                     taken.Add(queue.Dequeue(identity));
                     // A request holds only one batch per partition, so make the sender drain again for the next batch.
                     if (!queue.MustWaitForInFlight(identity))
-                        _wake.TrySetResult();
+                        _senderWakeUp.TrySetResult();
                 }
                 else
                 {
                     // The batch is ready, but cannot be sent now. Check again when it expires, at the latest.
-                    nextCheckAt = Math.Min(nextCheckAt, first.CreatedAt + _deliveryTimeoutTicks);
+                    nextCheckAt = Math.Min(nextCheckAt, oldest.CreatedAt + _deliveryTimeoutTicks);
                 }
             }
 
@@ -240,7 +245,7 @@ internal sealed class Accumulator
             queue.Requeue(batch, split);
             var backoffTicks = (long)(backoff.TotalSeconds * _platform.Time.TimestampFrequency);
             queue.BackoffEndsAt = Math.Max(queue.BackoffEndsAt, _platform.Time.GetTimestamp() + backoffTicks);
-            _wake.TrySetResult();
+            _senderWakeUp.TrySetResult();
         }
     }
 
@@ -259,7 +264,7 @@ internal sealed class Accumulator
                 _pendingFlush?.TrySetResult();
                 _pendingFlush = null;
             }
-            _wake.TrySetResult();
+            _senderWakeUp.TrySetResult();
         }
     }
 
@@ -273,7 +278,7 @@ internal sealed class Accumulator
             if (_incompleteRecords == 0)
                 return Task.CompletedTask;
             _pendingFlush ??= NewSignal();
-            _wake.TrySetResult();
+            _senderWakeUp.TrySetResult();
             return _pendingFlush.Task;
         }
     }
@@ -290,8 +295,8 @@ internal sealed class Accumulator
                     continue;
                 var isStuck =
                     _availabilityTimeoutTicks > 0
-                    && queue.OldestBatch is { } first
-                    && now - first.CreatedAt > _lingerTicks + _availabilityTimeoutTicks;
+                    && queue.OldestBatch is { } oldest
+                    && now - oldest.CreatedAt > _lingerTicks + _availabilityTimeoutTicks;
                 loads[i] = new(queue.IncompleteBatchCount, isStuck);
             }
         }
@@ -328,7 +333,7 @@ internal sealed class Accumulator
             );
             _incompleteRecords++;
             if (wasEmpty || filledBatch)
-                _wake.TrySetResult();
+                _senderWakeUp.TrySetResult();
         }
     }
 

@@ -5,10 +5,13 @@ namespace Ottla.Client.Producing;
 
 /// <summary>The queued batches of one partition, oldest first. The accumulator's lock guards it.</summary>
 /// <remarks>
-/// Normally a batch keeps filling until the previous batch is acknowledged. A pipelined batch is sent while earlier
-/// batches are still in flight. Only full batches of an idempotent producer are pipelined, and only right after a
-/// successful write, when the leader knows the next sequence number and rejects any other. After a failure, all batches
-/// in flight are requeued in their original order and retried one at a time, so retries never reorder records.
+/// <para>Normally one batch is in flight, and the next keeps filling until the first is acknowledged.</para>
+/// <para>
+/// An idempotent producer may also pipeline full batches, which means sending them while earlier ones are in flight. It
+/// does so only after a successful write. The leader then knows the next sequence number and rejects any other, so a
+/// batch cannot overtake one that has failed.
+/// </para>
+/// <para>After a failure, all batches in flight are requeued in their original order and retried one at a time.</para>
 /// </remarks>
 internal sealed class PartitionQueue(TopicPartition partition)
 {
@@ -20,13 +23,13 @@ internal sealed class PartitionQueue(TopicPartition partition)
     /// <summary>The producer ID and epoch to which <see cref="_nextSequence"/> belongs.</summary>
     private ProducerIdentity _sequenceIdentity = ProducerIdentity.None;
     private int _nextSequence;
-    private int _inFlight;
+    private int _inFlightCount;
 
     /// <summary>
     /// Whether the last attempt was written under the current producer ID, so that the leader knows the next sequence
     /// number.
     /// </summary>
-    private bool _canPipeline;
+    private bool _leaderKnowsNextSequence;
 
     public TopicPartition Partition => partition;
 
@@ -38,7 +41,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
     public bool IsEmpty => _batches.Count == 0;
 
     /// <summary>The number of batches that are queued or in flight.</summary>
-    public int IncompleteBatchCount => _batches.Count + _inFlight;
+    public int IncompleteBatchCount => _batches.Count + _inFlightCount;
 
     /// <summary>
     /// Adds a record to the last batch, or to a new one if it does not fit. Returns whether a batch became full.
@@ -62,17 +65,21 @@ internal sealed class PartitionQueue(TopicPartition partition)
     }
 
     /// <summary>Whether the oldest batch must wait for the batches in flight.</summary>
-    public bool MustWaitForInFlight(ProducerIdentity identity) => _inFlight > 0 && !CanPipelineFirstBatch(identity);
+    public bool MustWaitForInFlight(ProducerIdentity identity) =>
+        _inFlightCount > 0 && !CanPipelineOldestBatch(identity);
 
     /// <summary>
     /// Whether a batch has its producer ID, epoch and sequence number. It gets them when it is first sent.
     /// </summary>
     private static bool HasSequence(ProducerBatch batch) => !batch.Identity.IsNone;
 
-    private bool CanPipelineFirstBatch(ProducerIdentity identity)
+    private bool CanPipelineOldestBatch(ProducerIdentity identity)
     {
         var isFullAndUnsent = OldestBatch is { IsClosed: true } oldest && !HasSequence(oldest);
-        return _canPipeline && _inFlight < InFlightMax && identity == _sequenceIdentity && isFullAndUnsent;
+        return _leaderKnowsNextSequence
+            && _inFlightCount < InFlightMax
+            && identity == _sequenceIdentity
+            && isFullAndUnsent;
     }
 
     /// <summary>
@@ -81,12 +88,12 @@ internal sealed class PartitionQueue(TopicPartition partition)
     /// </summary>
     public bool IsReady(long now, long lingerTicks, bool isFlushing)
     {
-        if (OldestBatch is not { } first || now < BackoffEndsAt)
+        if (OldestBatch is not { } oldest || now < BackoffEndsAt)
             return false;
 
-        var isFull = first.IsClosed || _batches.Count > 1;
-        var isRetry = first.Attempts > 0;
-        var hasLingered = now - first.CreatedAt >= lingerTicks;
+        var isFull = oldest.IsClosed || _batches.Count > 1;
+        var isRetry = oldest.Attempts > 0;
+        var hasLingered = now - oldest.CreatedAt >= lingerTicks;
         return isFlushing || isFull || isRetry || hasLingered;
     }
 
@@ -98,39 +105,51 @@ internal sealed class PartitionQueue(TopicPartition partition)
         batch.IsClosed = true;
         batch.Attempts++;
         batch.IsInFlight = true;
-        batch.IsPipelined = _inFlight > 0;
-        _inFlight++;
+        batch.IsPipelined = _inFlightCount > 0;
+        _inFlightCount++;
         // Pipelining stops until the next successful write in two cases: this batch was sent before, or the producer
         // ID or epoch has changed.
         if (HasSequence(batch) || identity != _sequenceIdentity)
-            _canPipeline = false;
+            _leaderKnowsNextSequence = false;
 
-        // A batch gets its sequence number on the first attempt, and a retry keeps that number, so that the broker can
-        // detect a duplicate. A batch that is known to be unwritten is renumbered if the producer ID or epoch changed.
-        var needsSequence = !HasSequence(batch) || (batch.IsKnownUnwritten && batch.Identity != identity);
+        AssignSequenceIfNeeded(batch, identity);
+
+        // The attempt that starts now may write the batch.
         batch.IsKnownUnwritten = false;
-        // A producer without idempotence has no identity, and uses no sequences.
-        if (identity.IsNone || !needsSequence)
-            return batch;
+        return batch;
+    }
+
+    private void AssignSequenceIfNeeded(ProducerBatch batch, ProducerIdentity identity)
+    {
+        // A producer without idempotence has no producer ID, and uses no sequences.
+        if (identity.IsNone)
+            return;
+
+        // A retry keeps its sequence number, so that the broker can detect a duplicate. Only a batch that is known to
+        // be unwritten can safely move to a new producer ID or epoch.
+        var mustRenumber = batch.IsKnownUnwritten && batch.Identity != identity;
+        if (HasSequence(batch) && !mustRenumber)
+            return;
+
         if (_sequenceIdentity != identity)
             (_sequenceIdentity, _nextSequence) = (identity, 0);
+
         (batch.Identity, batch.BaseSequence) = (identity, _nextSequence);
         _nextSequence = BatchHeader.AddToSequence(_nextSequence, batch.Records.Count);
-        return batch;
     }
 
     /// <summary>Marks a batch as no longer in flight. It may also be called for a batch that was never sent.</summary>
     public void CompleteAttempt(ProducerBatch batch, bool isWritten)
     {
         if (batch.IsInFlight)
-            _inFlight--;
+            _inFlightCount--;
         batch.IsInFlight = false;
 
         var isIdempotent = !_sequenceIdentity.IsNone;
-        var leaderKnowsNextSequence = isWritten && isIdempotent && batch.Identity == _sequenceIdentity;
+        var isSequenceConfirmed = isWritten && isIdempotent && batch.Identity == _sequenceIdentity;
         // Pipelining stops when the queue is empty: after an idle time, the leader may have expired the producer and
         // would accept any first sequence.
-        _canPipeline = leaderKnowsNextSequence && IncompleteBatchCount > 0;
+        _leaderKnowsNextSequence = isSequenceConfirmed && IncompleteBatchCount > 0;
     }
 
     /// <summary>Returns a batch to its original position, to be retried with the same sequence numbers.</summary>

@@ -32,7 +32,7 @@ public sealed class Producer : IAsyncDisposable
     private readonly Sender _sender;
     private readonly Task _senderTask;
     private readonly ProducerMetrics _metrics;
-    private readonly MetricsPush _metricsPush;
+    private readonly MetricsPush _telemetryReporter;
     private readonly CancellationTokenSource _closed = new();
 
     /// <summary>Creates the client, which connects on first use.</summary>
@@ -49,8 +49,8 @@ public sealed class Producer : IAsyncDisposable
         _metrics = new ProducerMetrics(platform.Time);
         _sender = new Sender(_cluster, options, _accumulator, _metrics, _transactions);
         _senderTask = _sender.Run(_closed.Token);
-        _metricsPush = new MetricsPush(_cluster, () => Metrics, GetTelemetryLabels);
-        _metricsPush.Start();
+        _telemetryReporter = new MetricsPush(_cluster, () => Metrics, GetTelemetryLabels);
+        _telemetryReporter.Start();
     }
 
     /// <summary>The producer's metrics, with the names of the Java client.</summary>
@@ -251,7 +251,7 @@ public sealed class Producer : IAsyncDisposable
         if (_closed.IsCancellationRequested)
             return;
         await Flush(flushCancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _metricsPush.DisposeAsync().ConfigureAwait(false);
+        await _telemetryReporter.DisposeAsync().ConfigureAwait(false);
         _sender.Stop(
             new BrokerException(
                 ErrorCode.RequestTimedOut,

@@ -126,30 +126,29 @@ public sealed record ProducerOptions
             "lz4",
             "zstd"
         );
-        // The two numbers after a setting's name are its default and its minimum.
         return new ProducerOptions
         {
             CompressionLevel = ParseCompressionLevel(compression, settings),
             IsAdaptive = settings.Bool("partitioner.adaptive.partitioning.enable", true),
-            AvailabilityTimeoutMs = settings.Int("partitioner.availability.timeout.ms", 0, 0),
+            AvailabilityTimeoutMs = settings.Int("partitioner.availability.timeout.ms", byDefault: 0, least: 0),
             IsRoundRobin = UsesRoundRobinPartitioner(settings),
             IgnoresKeys = settings.Bool("partitioner.ignore.keys", false),
             PrefersRack = settings.Bool("partitioner.rack.aware", false),
             RackId = settings.Text("client.rack", ""),
             TransactionalId = transactionalId,
-            TransactionTimeoutMs = settings.Int("transaction.timeout.ms", 60_000, 1),
+            TransactionTimeoutMs = settings.Int("transaction.timeout.ms", byDefault: 60_000, least: 1),
             Acks = acks,
             Idempotent = idempotent,
-            BatchSizeBytes = settings.Int("batch.size", 16_384, 0),
-            LingerMs = settings.Int("linger.ms", 5, 0),
+            BatchSizeBytes = settings.Int("batch.size", byDefault: 16_384, least: 0),
+            LingerMs = settings.Int("linger.ms", byDefault: 5, least: 0),
             Compression = ParseCompressionType(compression),
-            BufferBytes = settings.Int("buffer.memory", 32 << 20, 0),
-            MaxBlockMs = settings.Int("max.block.ms", 60_000, 0),
-            DeliveryTimeoutMs = settings.Int("delivery.timeout.ms", 120_000, 0),
-            Retries = settings.Int("retries", int.MaxValue, 0),
-            MaxRequestSizeBytes = settings.Int("max.request.size", 1 << 20, 0),
-            MaxInFlightPerBroker = settings.Int("max.in.flight.requests.per.connection", 5, 1),
-            MetadataMaxIdleMs = settings.LongAsInt("metadata.max.idle.ms", 300_000, 0),
+            BufferBytes = settings.Int("buffer.memory", byDefault: 32 << 20, least: 0),
+            MaxBlockMs = settings.Int("max.block.ms", byDefault: 60_000, least: 0),
+            DeliveryTimeoutMs = settings.Int("delivery.timeout.ms", byDefault: 120_000, least: 0),
+            Retries = settings.Int("retries", byDefault: int.MaxValue, least: 0),
+            MaxRequestSizeBytes = settings.Int("max.request.size", byDefault: 1 << 20, least: 0),
+            MaxInFlightPerBroker = settings.Int("max.in.flight.requests.per.connection", byDefault: 5, least: 1),
+            MetadataMaxIdleMs = settings.LongAsInt("metadata.max.idle.ms", byDefault: 300_000, least: 0),
         };
     }
 

@@ -70,8 +70,13 @@ public sealed record ProducerRecord(string Topic)
     /// <summary>
     /// Maps the default memory, which a null array converts to, back to null. An empty array stays empty.
     /// </summary>
-    private static ReadOnlyMemory<byte>? NullIfDefault(ReadOnlyMemory<byte>? bytes) =>
-        bytes?.Equals(default) == false ? bytes : default;
+    private static ReadOnlyMemory<byte>? NullIfDefault(ReadOnlyMemory<byte>? bytes)
+    {
+        if (bytes is { } memory && memory.Equals(ReadOnlyMemory<byte>.Empty))
+            return default;
+
+        return bytes;
+    }
 }
 
 /// <summary>Where a record was written.</summary>

@@ -102,14 +102,16 @@ internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, C
 
     private async Task RefreshPeriodically()
     {
-        var maxAge = TimeSpan.FromMilliseconds(
+        // The lower bounds prevent a busy loop if metadata.max.age.ms is 0.
+        var refreshInterval = TimeSpan.FromMilliseconds(
             Math.Max(1, Math.Max(cluster.Options.MetadataMaxAgeMs, cluster.Options.RetryBackoffMs))
         );
-        for (var failures = 0; ; )
+        var failures = 0;
+        while (true)
         {
             try
             {
-                await Task.Delay(failures == 0 ? maxAge : cluster.RetryBackoff(failures), _time, closed)
+                await Task.Delay(failures == 0 ? refreshInterval : cluster.RetryBackoff(failures), _time, closed)
                     .ConfigureAwait(false);
                 // The refresh does not auto-create topics, because only a send may recreate a deleted one.
                 var activeTopics = DropIdleTopics();

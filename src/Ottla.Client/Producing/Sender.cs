@@ -13,13 +13,18 @@ namespace Ottla.Client.Producing;
 /// The producer's loop that drains batches from the <see cref="Accumulator"/> and sends them to the partition leaders.
 /// </summary>
 /// <remarks>
+/// <para>
 /// The loop never waits for a Produce response. Each request runs as its own task, up to
 /// <see cref="ProducerOptions.MaxInFlightPerBroker"/>.
+/// </para>
+/// <para>
 /// A retriable error requeues the batch. A leader change also refreshes the metadata, unless the response names the new
-/// leader, to which the batch then goes immediately (KIP-951). After a batch has failed permanently, an idempotent
-/// producer gets a new producer ID, because its next sequence number might not match.
+/// leader, to which the batch then goes immediately (KIP-951).
+/// </para>
+/// <para>
 /// An unexpected exception fails the affected batches, or all queued ones if it ends the loop, so that no caller waits
 /// forever.
+/// </para>
 /// </remarks>
 internal sealed class Sender(
     Cluster cluster,
@@ -42,6 +47,10 @@ internal sealed class Sender(
     /// </summary>
     private readonly Dictionary<int, Task> _lastSendByBroker = [];
     private readonly NetworkPlatform _platform = cluster.Platform;
+
+    /// <summary>
+    /// The errors after which batches were retried, for warnings and for the message of a later timeout.
+    /// </summary>
     private readonly RetriedErrors _retriedErrors = new(cluster.Options.Waiting, cluster.Platform.Time);
 
     /// <summary>The producer ID and epoch of an idempotent producer without transactions.</summary>
@@ -179,6 +188,7 @@ internal sealed class Sender(
                 return false;
 
             var requestBytes = bytesByLeader.GetValueOrDefault(partitionMetadata.Leader) + size;
+            // The first batch of a request may exceed the limit, because it could otherwise never be sent.
             var isFirstBatch = requestBytes == size;
             if (requestBytes > options.MaxRequestSizeBytes && !isFirstBatch)
                 return false;
@@ -197,29 +207,29 @@ internal sealed class Sender(
             _inFlightByBroker[leader] = _inFlightByBroker.GetValueOrDefault(leader) + 1;
         // A pipelined batch is one that is sent while earlier batches of its partition are still in flight.
         var pipelinedBatches = batches.Where(static batch => batch.IsPipelined);
-        var earlierDeliveries = Task.WhenAll(
+        var earlierResponsesHandled = Task.WhenAll(
             pipelinedBatches.Select(batch => _lastResponseHandlingByPartition[batch.Partition])
         );
-        var delivery = SendAndHandleResponse(leader, batches, earlierDeliveries, closed);
+        var responseHandled = SendAndHandleResponse(leader, batches, earlierResponsesHandled, closed);
         foreach (var batch in batches)
-            _lastResponseHandlingByPartition[batch.Partition] = delivery;
+            _lastResponseHandlingByPartition[batch.Partition] = responseHandled;
     }
 
     /// <summary>Sends one Produce request, and then completes, retries or fails each of its batches.</summary>
-    /// <param name="earlierDeliveries">
+    /// <param name="earlierResponsesHandled">
     /// The requests with earlier batches of these partitions. Results are handled in send order, whichever response
     /// arrives first.
     /// </param>
     private async Task SendAndHandleResponse(
         int leader,
         List<ProducerBatch> batches,
-        Task earlierDeliveries,
+        Task earlierResponsesHandled,
         CancellationToken closed
     )
     {
         var metadataAtSend = cluster.Metadata;
         var request = SendProduceRequest(leader, batches, closed);
-        await earlierDeliveries.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await earlierResponsesHandled.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             var outcomes = await request.ConfigureAwait(false);
@@ -267,8 +277,8 @@ internal sealed class Sender(
         // Requests to a broker must reach the connection in order, so each waits until the previous one has been sent.
         // These lines run on the sender loop, before the first await, so _lastSendByBroker needs no lock.
         var previousSend = _lastSendByBroker.GetValueOrDefault(leader, Task.CompletedTask);
-        var sent = new TaskCompletionSource();
-        _lastSendByBroker[leader] = sent.Task;
+        var passedToConnection = new TaskCompletionSource();
+        _lastSendByBroker[leader] = passedToConnection.Task;
         try
         {
             // Leave the sender loop, so that requests are compressed in parallel. They are still sent in order.
@@ -281,18 +291,18 @@ internal sealed class Sender(
             // Encode the request and parse its response with the same metadata, so that the topic IDs match even if a
             // topic is recreated meanwhile.
             var metadata = cluster.Metadata;
-            using var call = ProduceCall.Encode(batches, metadata, options, cluster.Options.RequestTimeoutMs);
+            using var encoded = ProduceCall.Encode(batches, metadata, options, cluster.Options.RequestTimeoutMs);
             await previousSend.ConfigureAwait(false);
             metrics.RecordSend(batches);
             if (options.Acks == Acks.None)
             {
-                await connection.SendWithoutResponse(api, call.Request, closed).ConfigureAwait(false);
+                await connection.SendWithoutResponse(api, encoded.Request, closed).ConfigureAwait(false);
                 return null;
             }
 
             var startedAt = _platform.Time.GetTimestamp();
-            var pendingResponse = connection.SendRequest(api, call.Request, closed);
-            sent.SetResult();
+            var pendingResponse = connection.SendRequest(api, encoded.Request, closed);
+            passedToConnection.SetResult();
             var response = await pendingResponse.ConfigureAwait(false);
             cluster.Traffic?.Node(leader).RecordLatency(_platform.Time.GetElapsedTime(startedAt));
             metrics.RecordThrottleTime(response.ThrottleTimeMs);
@@ -300,7 +310,7 @@ internal sealed class Sender(
         }
         finally
         {
-            sent.TrySetResult();
+            passedToConnection.TrySetResult();
             ReleaseInFlightSlot(leader);
         }
     }

@@ -42,13 +42,13 @@ internal sealed class MetricsPush(
     /// <summary>Null if the next request must be GetTelemetrySubscriptions.</summary>
     private GetTelemetrySubscriptionsResponse? _subscription;
     private Uuid _clientInstanceId;
-    private DateTimeOffset _periodStart;
+    private DateTimeOffset _counterStartTime;
     private Task _loopTask = Task.CompletedTask;
 
     /// <summary>Starts the loop if <c>enable.metrics.push</c> is on.</summary>
     public void Start()
     {
-        _periodStart = _time.GetUtcNow();
+        _counterStartTime = _time.GetUtcNow();
         if (cluster.Options.PushesMetrics)
             _loopTask = Run();
     }
@@ -76,7 +76,8 @@ internal sealed class MetricsPush(
 
     private async Task Run()
     {
-        for (var wait = _initialDelay; ; )
+        var wait = _initialDelay;
+        while (true)
         {
             await Task.Delay(wait, _time, _closed.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_closed.IsCancellationRequested)
@@ -133,7 +134,13 @@ internal sealed class MetricsPush(
             .Where(metric => !double.IsNaN(metric.Value) && IsSubscribed(subscription, OtlpPayload.NameOf(metric)))
             .ToList();
         var reportedMetrics = subscription.DeltaTemporality ? metrics.Select(ToDelta) : metrics;
-        var payload = OtlpPayload.Write(reportedMetrics, getLabels(), _periodStart, now, subscription.DeltaTemporality);
+        var payload = OtlpPayload.Write(
+            reportedMetrics,
+            getLabels(),
+            _counterStartTime,
+            now,
+            subscription.DeltaTemporality
+        );
         var (codec, compressed) = Compress(subscription.AcceptedCompressionTypes, payload);
         var connection = await cluster.ConnectToAny(cancellation).ConfigureAwait(false);
         var request = new PushTelemetryRequest
@@ -152,11 +159,13 @@ internal sealed class MetricsPush(
                     break;
                 foreach (var metric in metrics.Where(metric => metric.IsTotal))
                     _lastPushedTotals[KeyOf(metric)] = metric.Value;
-                _periodStart = now;
+                _counterStartTime = now;
                 break;
             case ErrorCode.ThrottlingQuotaExceeded:
+                // The push came too early. The subscription is still valid.
                 break;
             case ErrorCode.UnknownSubscriptionId:
+                // The subscription has changed, so fetch the new one at once.
                 _subscription = null;
                 return TimeSpan.Zero;
             case ErrorCode.InvalidRequest or ErrorCode.InvalidRecord:

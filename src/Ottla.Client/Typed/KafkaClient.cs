@@ -17,10 +17,12 @@ namespace Ottla.Client;
 public sealed class KafkaClient : IKafkaClient, IDisposable
 {
     private readonly Lock _lock = new();
+
+    /// <summary>Uses .NET's asynchronous sockets instead of polling threads of its own.</summary>
     private readonly OsTransport _transport = new(polls: false);
 
     /// <summary>The open producers and consumers. The value is true for a producer.</summary>
-    private readonly Dictionary<IAsyncDisposable, bool> _open = [];
+    private readonly Dictionary<IAsyncDisposable, bool> _isProducerByOpenClient = [];
 
     private readonly KafkaProducerOptions _producerDefaults;
     private readonly KafkaConsumerOptions _consumerDefaults;
@@ -55,7 +57,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         _producerDefaults = options.Producer.CopyTo(new KafkaProducerOptions());
         _consumerDefaults = options.Consumer.CopyTo(new KafkaConsumerOptions());
         _properties = new Dictionary<string, string>(options.Properties);
-        _context = new ClientContext(clientOptions, _transport, log, options.CloseTimeout, Forget)
+        _context = new ClientContext(clientOptions, _transport, log, options.CloseTimeout, Unregister)
         {
             Shutdown = shutdown,
         };
@@ -91,27 +93,27 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     public IKafkaConsumer<TKey, TValue> CreateConsumer<TKey, TValue>(
         string? groupId,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure = null
-    ) => NewConsumer(groupId, ConsumerOptions(null, configure));
+    ) => NewConsumer(groupId, BuildConsumerOptions(null, configure));
 
     /// <inheritdoc/>
     public IKafkaConsumer<TKey, TValue> CreateConsumer<TKey, TValue>(
         string? groupId,
         JsonTypeInfo<TValue> valueType,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure = null
-    ) => NewConsumer(groupId, ConsumerOptions(KafkaSerializers.Json(valueType), configure));
+    ) => NewConsumer(groupId, BuildConsumerOptions(KafkaSerializers.Json(valueType), configure));
 
     /// <inheritdoc/>
     public IKafkaShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
         string groupId,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure = null
-    ) => NewShareConsumer(groupId, ConsumerOptions(null, configure));
+    ) => NewShareConsumer(groupId, BuildConsumerOptions(null, configure));
 
     /// <inheritdoc/>
     public IKafkaShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
         string groupId,
         JsonTypeInfo<TValue> valueType,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure = null
-    ) => NewShareConsumer(groupId, ConsumerOptions(KafkaSerializers.Json(valueType), configure));
+    ) => NewShareConsumer(groupId, BuildConsumerOptions(KafkaSerializers.Json(valueType), configure));
 
     /// <summary>
     /// Creates a low-level admin client, which has all operations of Kafka's admin tools. The caller disposes it.
@@ -130,7 +132,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         lock (_lock)
         {
             _isDisposed = true;
-            foreach (var (client, isProducer) in _open)
+            foreach (var (client, isProducer) in _isProducerByOpenClient)
             {
                 if (isProducer)
                     openProducers.Add(client);
@@ -165,13 +167,13 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
             .Where(property => !options.IgnoredProperties.Contains(property.Key))
             .ToDictionary();
         Warn(IneffectiveSettings.FindOverridden(options.ToProperties(), _producerDefaults.ToProperties(), properties));
-        return Track(
+        return CreateAndRegister(
             () => new KafkaProducer<TKey, TValue>(_context, options, options.ToProducerOptions(properties)),
             isProducer: true
         );
     }
 
-    private KafkaConsumerOptions<TKey, TValue> ConsumerOptions<TKey, TValue>(
+    private KafkaConsumerOptions<TKey, TValue> BuildConsumerOptions<TKey, TValue>(
         IKafkaDeserializer<TValue>? values,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure
     )
@@ -195,7 +197,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
                 _properties
             )
         );
-        return Track(
+        return CreateAndRegister(
             () => new KafkaConsumer<TKey, TValue>(_context, new KafkaAdmin(_admin), options, effective),
             isProducer: false
         );
@@ -208,7 +210,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(groupId);
         Warn(IneffectiveSettings.FindForShareConsumer(groupId, options, _consumerDefaults, _properties));
-        return Track(
+        return CreateAndRegister(
             () =>
                 new KafkaShareConsumer<TKey, TValue>(
                     _context,
@@ -227,21 +229,21 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
             ClientLog.IneffectiveSetting(_context.Log, problem);
     }
 
-    private T Track<T>(Func<T> create, bool isProducer)
+    private T CreateAndRegister<T>(Func<T> create, bool isProducer)
         where T : IAsyncDisposable
     {
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             var created = create();
-            _open.Add(created, isProducer);
+            _isProducerByOpenClient.Add(created, isProducer);
             return created;
         }
     }
 
-    private void Forget(IAsyncDisposable closed)
+    private void Unregister(IAsyncDisposable closed)
     {
         lock (_lock)
-            _open.Remove(closed);
+            _isProducerByOpenClient.Remove(closed);
     }
 }

@@ -21,8 +21,8 @@ internal sealed class ShutdownBudget(TimeProvider time)
 
     private readonly Lock _lock = new();
     private volatile bool _hasBegun;
-    private int _waiters;
-    private long _changedAt;
+    private int _waitingClientCount;
+    private long _spentUpdatedAt;
     private TimeSpan _spent;
 
     public void Begin() => _hasBegun = true;
@@ -60,10 +60,10 @@ internal sealed class ShutdownBudget(TimeProvider time)
         lock (_lock)
         {
             var now = time.GetTimestamp();
-            if (_waiters > 0)
-                _spent += time.GetElapsedTime(_changedAt, now);
-            _changedAt = now;
-            _waiters += addedWaiters;
+            if (_waitingClientCount > 0)
+                _spent += time.GetElapsedTime(_spentUpdatedAt, now);
+            _spentUpdatedAt = now;
+            _waitingClientCount += addedWaiters;
             return _spent;
         }
     }

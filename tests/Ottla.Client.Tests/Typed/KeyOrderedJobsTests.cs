@@ -32,7 +32,7 @@ public sealed class KeyOrderedJobsTests
                 jobs.EndJob(job, hasSucceeded: true);
                 Assert.Equal(Enumerable.Range(0, 61).Except(done).First(), Position(jobs));
                 if (done.Count == stopAt)
-                    jobs.Stop([Partition], fillsGaps: true);
+                    jobs.Stop([Partition], runsOvertaken: true);
             }
 
             Assert.Equal(Enumerable.Range(0, done.Count), done.Order());
@@ -84,7 +84,7 @@ public sealed class KeyOrderedJobsTests
         var jobs = Jobs("aab");
         var running = StartAll(jobs);
         jobs.Seek(Partition, StartAt.Latest);
-        jobs.Stop([Partition], fillsGaps: false);
+        jobs.Stop([Partition], runsOvertaken: false);
         foreach (var job in running)
             jobs.EndJob(job, hasSucceeded: true);
         Assert.Empty(StartAll(jobs));

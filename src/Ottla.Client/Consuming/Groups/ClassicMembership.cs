@@ -31,7 +31,9 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
 
     /// <summary>The current generation, or -1 before the first join and after the membership was lost.</summary>
     private volatile int _generation = -1;
-    private TaskCompletionSource _changed = NewSignal();
+    private TaskCompletionSource _rejoinRequested = NewSignal();
+
+    // The volatile fields are shared between the polling thread and the heartbeat loop.
     private volatile bool _needsJoin = true;
     private volatile bool _isJoining;
     private volatile BrokerException? _fencedError;
@@ -52,7 +54,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
 
     public bool HasLostPartitions => _generation < 0;
 
-    public Task Changed => _changed.Task;
+    public Task Changed => _rejoinRequested.Task;
 
     /// <summary>
     /// Whether the topics or their partition counts differ from those at the last join. That needs a rejoin, because
@@ -83,7 +85,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     {
         if (_fencedError is { } fencedError)
             throw fencedError;
-        _changed = NewSignal();
+        _rejoinRequested = NewSignal();
         _needsJoin = false;
         _isJoining = true;
         _partitionCountsAtJoin = topics;
@@ -93,24 +95,20 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
             var joined = await SendJoin(connection, [.. topics.Keys], owned, cancellation).ConfigureAwait(false);
             var mustAssign = joined.Leader == joined.MemberId && !joined.SkipAssignment;
             var assignments = mustAssign ? await PerformAssignment(joined, cancellation).ConfigureAwait(false) : [];
+            var syncRequest = new SyncGroupRequest
+            {
+                GroupId = _groupId,
+                GenerationId = joined.GenerationId,
+                MemberId = joined.MemberId,
+                GroupInstanceId = options.GroupInstanceId,
+                ProtocolType = ProtocolType,
+                ProtocolName = joined.ProtocolName,
+                Assignments = assignments,
+            };
             var synced = await connection
-                .SendRequest(
-                    Apis.SyncGroup,
-                    new SyncGroupRequest
-                    {
-                        GroupId = _groupId,
-                        GenerationId = joined.GenerationId,
-                        MemberId = joined.MemberId,
-                        GroupInstanceId = options.GroupInstanceId,
-                        ProtocolType = ProtocolType,
-                        ProtocolName = joined.ProtocolName,
-                        Assignments = assignments,
-                    },
-                    cancellation,
-                    options.MaxPollIntervalMs + JoinSlackMs
-                )
+                .SendRequest(Apis.SyncGroup, syncRequest, cancellation, options.MaxPollIntervalMs + JoinSlackMs)
                 .ConfigureAwait(false);
-            ApplyErrorAndThrow(synced.ErrorCode);
+            ThrowOnGroupError(synced.ErrorCode);
             _assignmentMemberId = joined.MemberId;
             _generation = _assignmentGeneration = joined.GenerationId;
             if (_heartbeats.IsCompleted)
@@ -149,7 +147,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private void RequestRejoin()
     {
         _needsJoin = true;
-        _changed.TrySetResult();
+        _rejoinRequested.TrySetResult();
     }
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -196,7 +194,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
                 continue;
             }
 
-            ApplyErrorAndThrow(response.ErrorCode);
+            ThrowOnGroupError(response.ErrorCode);
             _memberId = response.MemberId;
             return response;
         }
@@ -272,7 +270,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
                     .ConfigureAwait(false);
                 // Ignore the response if a rejoin has begun since the request was sent.
                 if (generation == _generation && !_isJoining)
-                    ApplyErrorAndThrow(response.ErrorCode);
+                    ThrowOnGroupError(response.ErrorCode);
             }
             catch (BrokerException failed)
             {
@@ -317,7 +315,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     }
 
     /// <summary>Throws if there is an error. If the error ends the membership, resets the generation first.</summary>
-    private void ApplyErrorAndThrow(ErrorCode error)
+    private void ThrowOnGroupError(ErrorCode error)
     {
         if (error == ErrorCode.None)
             return;

@@ -42,12 +42,12 @@ internal sealed class ConsumerMembership : IMembership
     /// membership is lost.
     /// </summary>
     private TaskCompletionSource _joined = NewSignal();
-    private int _epoch = JoinEpoch;
+    private int _memberEpoch = JoinEpoch;
 
     /// <summary>
     /// Whether the polling thread must call <see cref="RequestAssignment"/>, for a new assignment or a fatal error.
     /// </summary>
-    private bool _hasUnreadAssignment = true;
+    private bool _mustRequestAssignment = true;
 
     /// <summary>
     /// The epoch at which the membership was lost, which commits use until the consumer has dropped its partitions.
@@ -81,7 +81,7 @@ internal sealed class ConsumerMembership : IMembership
         get
         {
             lock (_lock)
-                return new MemberIdentity(_memberId, _lostEpoch ?? _epoch, _options.GroupInstanceId);
+                return new MemberIdentity(_memberId, _lostEpoch ?? _memberEpoch, _options.GroupInstanceId);
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class ConsumerMembership : IMembership
         get
         {
             lock (_lock)
-                return _hasUnreadAssignment || _lostEpoch is not null;
+                return _mustRequestAssignment || _lostEpoch is not null;
         }
     }
 
@@ -157,7 +157,7 @@ internal sealed class ConsumerMembership : IMembership
                 throw failure;
             }
 
-            _hasUnreadAssignment = false;
+            _mustRequestAssignment = false;
             _changed = NewSignal();
             target = _targetAssignment;
         }
@@ -195,6 +195,7 @@ internal sealed class ConsumerMembership : IMembership
         {
             try
             {
+                // A pattern subscription has no topic names, so it requests all topics (null).
                 metadata = await _cluster
                     .Refresh(Pattern is null ? _topics : null, _options.AllowAutoCreateTopics, cancellation)
                     .ConfigureAwait(false);
@@ -202,7 +203,7 @@ internal sealed class ConsumerMembership : IMembership
             catch (BrokerException)
             {
                 lock (_lock)
-                    _hasUnreadAssignment = true;
+                    _mustRequestAssignment = true;
                 throw;
             }
         }
@@ -215,7 +216,7 @@ internal sealed class ConsumerMembership : IMembership
             if (metadata.Topic(id) is not { } topic)
             {
                 lock (_lock)
-                    _hasUnreadAssignment = true;
+                    _mustRequestAssignment = true;
                 continue;
             }
 
@@ -258,7 +259,7 @@ internal sealed class ConsumerMembership : IMembership
         );
         lock (_lock)
         {
-            (_epoch, _needsFullHeartbeat) = (response.MemberEpoch, false);
+            (_memberEpoch, _needsFullHeartbeat) = (response.MemberEpoch, false);
             // A collection that was replaced while the request was in flight still has to be sent.
             if (ReferenceEquals(topics, _topics))
                 _isSubscriptionSent = true;
@@ -269,10 +270,10 @@ internal sealed class ConsumerMembership : IMembership
                 _targetAssignment = assignment
                     .TopicPartitions.GroupBy(t => t.TopicId)
                     .ToDictionary(t => t.Key, t => t.SelectMany(p => p.Partitions).ToList());
-                _hasUnreadAssignment = true;
+                _mustRequestAssignment = true;
             }
 
-            if (_hasUnreadAssignment)
+            if (_mustRequestAssignment)
                 _changed.TrySetResult();
             _joined.TrySetResult();
             return response.HeartbeatIntervalMs;
@@ -281,14 +282,14 @@ internal sealed class ConsumerMembership : IMembership
 
     private ConsumerGroupHeartbeatRequest BuildHeartbeat()
     {
-        var isJoining = _epoch == JoinEpoch;
+        var isJoining = _memberEpoch == JoinEpoch;
         var isFull = isJoining || _needsFullHeartbeat;
         // Null and -1 mean that a field is unchanged since the last heartbeat.
         var request = new ConsumerGroupHeartbeatRequest
         {
             GroupId = _groupId,
             MemberId = _memberId,
-            MemberEpoch = _epoch,
+            MemberEpoch = _memberEpoch,
             InstanceId = _options.GroupInstanceId,
             RackId = isFull && _options.RackId.Length > 0 ? _options.RackId : null,
             RebalanceTimeoutMs = isFull ? _options.MaxPollIntervalMs : -1,
@@ -327,12 +328,13 @@ internal sealed class ConsumerMembership : IMembership
             return true;
         }
 
+        // An instance ID is released when its previous member leaves or its session expires.
         if (failed.Code.IsRetriable() || failed.Code == ErrorCode.UnreleasedInstanceId)
             return true;
         lock (_lock)
         {
             _fatalError = failed;
-            _hasUnreadAssignment = true;
+            _mustRequestAssignment = true;
             _joined.TrySetResult();
             _changed.TrySetResult();
         }
@@ -344,11 +346,11 @@ internal sealed class ConsumerMembership : IMembership
     {
         lock (_lock)
         {
-            _lostEpoch ??= _epoch;
-            _epoch = JoinEpoch;
+            _lostEpoch ??= _memberEpoch;
+            _memberEpoch = JoinEpoch;
             _targetAssignment = [];
             _owned = [];
-            _hasUnreadAssignment = true;
+            _mustRequestAssignment = true;
             if (_joined.Task.IsCompleted)
                 _joined = NewSignal();
             _changed.TrySetResult();
@@ -359,7 +361,7 @@ internal sealed class ConsumerMembership : IMembership
     {
         lock (_lock)
         {
-            if (_epoch == JoinEpoch)
+            if (_memberEpoch == JoinEpoch)
                 return;
         }
 

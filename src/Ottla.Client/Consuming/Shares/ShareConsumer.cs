@@ -20,19 +20,18 @@ public sealed class ShareConsumer : IAsyncDisposable
     /// The last poll's records whose acknowledgement is not queued yet. The value is null until the application
     /// acknowledges the record.
     /// </summary>
-    private readonly Dictionary<(TopicPartition Partition, long Offset), AcknowledgeType?> _unacknowledged = [];
+    private readonly Dictionary<(TopicPartition Partition, long Offset), AcknowledgeType?> _unqueuedAcknowledgements =
+    [];
 
     /// <summary>
     /// The fetch result of each partition in the last poll, through which its records are acknowledged.
     /// </summary>
-    private readonly Dictionary<TopicPartition, ShareFetchedRecords> _sourceByPartition = [];
+    private readonly Dictionary<TopicPartition, ShareFetchedRecords> _fetchResults = [];
 
     /// <summary>
-    /// The result of the last poll, which tracks how far the application has iterated over it. For example, if a
-    /// <c>foreach</c> over five records is at the third, or was left there:
-    /// - <c>Received</c> is 3, including the current record. A commit accepts these.
-    /// - <c>Processed</c> is 2, excluding the current record. Closing accepts these.
-    /// - <c>Consumed</c> is 3 if the loop was left, but 5 while it still runs. The next poll accepts these.
+    /// The result of the last poll, which counts the records that the application has read. If a <c>foreach</c> over
+    /// five records is left at the third, a commit or the next poll accepts three. Closing accepts only two, because
+    /// the third may have failed.
     /// </summary>
     private PolledRecords _lastPoll = new([]);
 
@@ -55,7 +54,7 @@ public sealed class ShareConsumer : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_fetcher.IsClosed, this);
         cancellation.ThrowIfCancellationRequested();
-        if (_options.ExplicitAcknowledgement && _unacknowledged.ContainsValue(null))
+        if (_options.ExplicitAcknowledgement && _unqueuedAcknowledgements.ContainsValue(null))
             throw new InvalidOperationException(
                 "With share.acknowledgement.mode=explicit, acknowledge every record before the next poll."
             );
@@ -63,9 +62,9 @@ public sealed class ShareConsumer : IAsyncDisposable
         var records = new List<ConsumedRecord>();
         foreach (var fetched in await _fetcher.Poll(timeoutMs, recordsMax: null, cancellation).ConfigureAwait(false))
         {
-            _sourceByPartition[fetched.Partition] = fetched;
+            _fetchResults[fetched.Partition] = fetched;
             foreach (var record in fetched.Records)
-                _unacknowledged[(fetched.Partition, record.Offset.Value)] = null;
+                _unqueuedAcknowledgements[(fetched.Partition, record.Offset.Value)] = null;
             records.AddRange(fetched.Records);
         }
 
@@ -79,11 +78,11 @@ public sealed class ShareConsumer : IAsyncDisposable
     {
         var partition = new TopicPartition(record.Topic, record.Partition);
         var key = (partition, record.Offset.Value);
-        if (!_unacknowledged.ContainsKey(key))
+        if (!_unqueuedAcknowledgements.ContainsKey(key))
             throw new InvalidOperationException(
                 $"{partition} at offset {record.Offset} was not returned by the last poll."
             );
-        _unacknowledged[key] = type;
+        _unqueuedAcknowledgements[key] = type;
     }
 
     /// <summary>Sends the acknowledgements now, and returns the result for each partition.</summary>
@@ -126,10 +125,10 @@ public sealed class ShareConsumer : IAsyncDisposable
     private void FinishPoll(int readCount)
     {
         QueueAcknowledgements(readCount);
-        foreach (var record in _unacknowledged.Keys)
+        foreach (var record in _unqueuedAcknowledgements.Keys)
             QueueAcknowledgement(record, AcknowledgeType.Release);
-        _unacknowledged.Clear();
-        _sourceByPartition.Clear();
+        _unqueuedAcknowledgements.Clear();
+        _fetchResults.Clear();
         _lastPoll = new([]);
     }
 
@@ -139,21 +138,21 @@ public sealed class ShareConsumer : IAsyncDisposable
     /// </summary>
     private void QueueAcknowledgements(int readCount)
     {
-        // After(0) enumerates all records without marking them as read by the application.
+        // Enumerating the list itself would mark its records as read by the application.
         foreach (var (index, record) in _lastPoll.After(0).Index())
         {
             var key = (new TopicPartition(record.Topic, record.Partition), record.Offset.Value);
-            if (!_unacknowledged.TryGetValue(key, out var type))
+            if (!_unqueuedAcknowledgements.TryGetValue(key, out var type))
                 continue;
 
             var isImplicitlyAccepted = index < readCount && !_options.ExplicitAcknowledgement;
             if (type is null && !isImplicitlyAccepted)
                 continue;
             QueueAcknowledgement(key, type ?? AcknowledgeType.Accept);
-            _unacknowledged.Remove(key);
+            _unqueuedAcknowledgements.Remove(key);
         }
     }
 
     private void QueueAcknowledgement((TopicPartition Partition, long Offset) record, AcknowledgeType type) =>
-        _sourceByPartition[record.Partition].Acknowledge(record.Offset, type);
+        _fetchResults[record.Partition].Acknowledge(record.Offset, type);
 }

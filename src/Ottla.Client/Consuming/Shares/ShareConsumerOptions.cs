@@ -44,18 +44,22 @@ public sealed record ShareConsumerOptions(string GroupId)
                 ?? throw new SettingException("A share consumer needs a group: set group.id")
         )
         {
-            // Each lookup takes the config's name, its default, and then its minimum or its allowed values.
-            FetchMinBytes = settings.Int("fetch.min.bytes", 1, 0),
-            FetchMaxBytes = settings.Int("fetch.max.bytes", 50 << 20, 0),
-            FetchMaxWaitMs = settings.Int("fetch.max.wait.ms", 500, 0),
-            MaxPollRecords = settings.Int("max.poll.records", 500, 1),
+            FetchMinBytes = settings.Int("fetch.min.bytes", byDefault: 1, least: 0),
+            FetchMaxBytes = settings.Int("fetch.max.bytes", byDefault: 50 << 20, least: 0),
+            FetchMaxWaitMs = settings.Int("fetch.max.wait.ms", byDefault: 500, least: 0),
+            MaxPollRecords = settings.Int("max.poll.records", byDefault: 500, least: 1),
             RackId = settings.Text("client.rack", ""),
             CheckCrcs = settings.Bool("check.crcs", true),
             ExplicitAcknowledgement =
-                settings.OneOfAnyCase("share.acknowledgement.mode", "implicit", "implicit", "explicit") == "explicit",
+                settings.OneOfAnyCase("share.acknowledgement.mode", byDefault: "implicit", "implicit", "explicit")
+                == "explicit",
             LimitsRecords =
-                settings.OneOfAnyCase("share.acquire.mode", "batch_optimized", "batch_optimized", "record_limit")
-                == "record_limit",
+                settings.OneOfAnyCase(
+                    "share.acquire.mode",
+                    byDefault: "batch_optimized",
+                    "batch_optimized",
+                    "record_limit"
+                ) == "record_limit",
         };
 
     /// <exception cref="SettingException">An option is invalid.</exception>

@@ -16,8 +16,8 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     private const int RetryBackoffMs = 100;
     private const int MissingTopicsRefreshIntervalMs = 1_000;
 
-    private readonly ShareMembership _member = new(cluster, options);
-    private readonly TopicWatch _topicWatch = new(cluster);
+    private readonly ShareMembership _membership = new(cluster, options);
+    private readonly TopicWatch _topicChanges = new(cluster);
     private readonly RetryNotifier _retryNotifier = new(cluster.Options.Waiting, cluster.Platform.Time);
     private readonly Dictionary<int, ShareSession> _sessions = [];
     private readonly CancellationTokenSource _closed = new();
@@ -30,8 +30,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     public bool IsClosed => _closed.IsCancellationRequested;
 
     /// <summary>
-    /// The sessions without a request in flight. They can send acknowledgements. To start another fetch, a session must
-    /// also be idle, which means that the result of its last fetch has been collected.
+    /// The sessions that can send acknowledgements now. A share session allows only one request at a time.
     /// </summary>
     public IEnumerable<ShareSession> ReadySessions =>
         _sessions.Values.Where(session => session.PendingFetch.IsCompleted);
@@ -47,7 +46,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     public void Subscribe(IReadOnlyList<string> topics)
     {
         _topics = topics;
-        _member.Subscribe(topics);
+        _membership.Subscribe(topics);
     }
 
     /// <summary>Returns acquired records as soon as some are available, or an empty list after the timeout.</summary>
@@ -90,7 +89,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     public async Task<List<ShareFetchedRecords>> CollectCompletedFetches()
     {
         var acquired = new List<ShareFetchedRecords>();
-        // A session that is ready but not idle has a completed fetch whose records were not taken yet.
+        // A session cannot start another fetch until the records of its completed fetch have been taken.
         foreach (var session in ReadySessions.Where(session => !session.IsIdle))
         {
             try
@@ -129,10 +128,10 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             }
         }
 
-        await _member.Leave(closeTimeout).ConfigureAwait(false);
+        await _membership.Leave(closeTimeout).ConfigureAwait(false);
         await _closed.CancelAsync().ConfigureAwait(false);
         cluster.Dispose();
-        _member.Dispose();
+        _membership.Dispose();
         _closed.Dispose();
     }
 
@@ -143,18 +142,18 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     {
         if (cluster.Options.Waiting is null || cluster.MetadataAge.TotalMilliseconds < MissingTopicsRefreshIntervalMs)
             return;
-        if (_topics.All(topic => _topicWatch.CurrentId(topic) is not null))
+        if (_topics.All(topic => _topicChanges.CurrentId(topic) is not null))
             return;
         await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
-        _topicWatch.CheckExistence(_topics, []);
+        _topicChanges.CheckExistence(_topics, []);
     }
 
     /// <summary>
-    /// Refreshes the metadata if necessary, and starts a fetch at every leader whose session is idle.
+    /// Refreshes the metadata if necessary, and starts a fetch at every leader whose previous fetch has been collected.
     /// </summary>
     private async Task SendFetches(int? recordsMax, CancellationToken cancellation)
     {
-        var assignedByTopic = _member.Assigned;
+        var assignedByTopic = _membership.Assigned;
         try
         {
             await ReportMissingTopics(cancellation).ConfigureAwait(false);
@@ -192,12 +191,13 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
         var recordsPerLeader = recordsMax is { } total ? Math.Max(1, total / leaderCount) : options.MaxPollRecords;
         foreach (var (leader, partitions) in partitionsByLeader)
         {
+            // These partitions have no leader at present.
             if (leader < 0)
                 continue;
 
             if (!_sessions.TryGetValue(leader, out var session))
             {
-                session = new ShareSession(cluster, options, _member.MemberId, leader);
+                session = new ShareSession(cluster, options, _membership.MemberId, leader);
                 _sessions[leader] = session;
             }
 

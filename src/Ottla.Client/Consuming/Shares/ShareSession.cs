@@ -26,9 +26,9 @@ internal sealed record ShareFetchedRecords(
 
 /// <summary>The share session with one broker, which fetches and acknowledges records.</summary>
 /// <remarks>
-/// Only one request may be in flight, because the broker checks the session epoch (<see cref="_epoch"/>). The polling
-/// thread owns the state except during that request. Acknowledgements are sent with the next fetch. After a failure a
-/// new session starts, and the broker redelivers unacknowledged records.
+/// Only one request may be in flight, because the broker checks the session epoch (<see cref="_sessionEpoch"/>). The
+/// polling thread owns the state except during that request. Acknowledgements are sent with the next fetch. After a
+/// failure a new session starts, and the broker redelivers unacknowledged records.
 /// </remarks>
 internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options, string memberId, int brokerId)
 {
@@ -48,19 +48,19 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     private readonly Dictionary<(Uuid Topic, int Partition), Acknowledgements> _pendingAcknowledgements = [];
     private readonly RecordMemory _memory = new();
     private HashSet<(Uuid Topic, int Partition)> _sessionPartitions = [];
-    private int _epoch = InitialEpoch;
+    private int _sessionEpoch = InitialEpoch;
 
     /// <summary>The acquisition lock timeout in the last ShareAcknowledge response.</summary>
     private int _renewedLockTimeoutMs;
 
     /// <summary>
-    /// How often the session has failed and started over. Records that were fetched before a restart are no longer
-    /// held.
+    /// How often the session has failed and started over. A restart releases all records that were acquired before it.
     /// </summary>
     public int RestartCount { get; private set; }
 
     /// <summary>
-    /// The fetch that is in flight, or has completed but was not taken yet. An idle session has an empty placeholder.
+    /// The fetch that is in flight, or has completed but was not taken yet. Otherwise it is a completed task without
+    /// records.
     /// </summary>
     public Task<IReadOnlyList<ShareFetchedRecords>> PendingFetch { get; private set; } = _noFetch;
 
@@ -73,7 +73,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     /// <summary>A fetch failed in a way that a leader change explains.</summary>
     public bool NeedsMetadata { get; set; }
 
-    /// <summary>Takes the result of the last fetch and makes the session idle.</summary>
+    /// <summary>Takes the result of the last fetch so that the next one can start.</summary>
     /// <exception cref="BrokerException">The fetch failed.</exception>
     public async Task<IReadOnlyList<ShareFetchedRecords>> TakeFetched()
     {
@@ -107,7 +107,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     public Task<IReadOnlyDictionary<TopicPartition, ErrorCode>> CommitAcknowledgements(
         bool closesSession,
         CancellationToken cancellation
-    ) => SendAcknowledgements(closesSession, renews: false, cancellation);
+    ) => SendAcknowledgements(closesSession, isRenewal: false, cancellation);
 
     /// <summary>Renews the lock of records (KIP-1222), and returns the broker's result.</summary>
     /// <remarks>
@@ -120,7 +120,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         CancellationToken cancellation
     )
     {
-        if (_epoch == InitialEpoch)
+        if (_sessionEpoch == InitialEpoch)
             return ErrorCode.ShareSessionNotFound;
         Invariant.That(PendingFetch.IsCompleted && !HasPendingAcknowledgements);
         var connection = await cluster.ConnectToNode(brokerId, Purpose.Data, cancellation).ConfigureAwait(false);
@@ -129,7 +129,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         foreach (var offset in offsets)
             source.Acknowledge(offset, Renewal);
         var sentAt = cluster.Platform.Time.GetTimestamp();
-        var results = await SendAcknowledgements(closesSession: false, renews: true, cancellation)
+        var results = await SendAcknowledgements(closesSession: false, isRenewal: true, cancellation)
             .ConfigureAwait(false);
         // The request had exactly one partition.
         var error = results.Values.FirstOrDefault(ErrorCode.UnknownServerError);
@@ -140,20 +140,20 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
 
     private async Task<IReadOnlyDictionary<TopicPartition, ErrorCode>> SendAcknowledgements(
         bool closesSession,
-        bool renews,
+        bool isRenewal,
         CancellationToken cancellation
     )
     {
         var results = new Dictionary<TopicPartition, ErrorCode>();
         // At the initial epoch, the broker has no session to acknowledge in or to close.
-        if (_epoch == InitialEpoch || (!closesSession && !HasPendingAcknowledgements))
+        if (_sessionEpoch == InitialEpoch || (!closesSession && !HasPendingAcknowledgements))
             return results;
         var request = new ShareAcknowledgeRequest
         {
             GroupId = options.GroupId,
             MemberId = memberId,
-            ShareSessionEpoch = closesSession ? FinalEpoch : _epoch,
-            IsRenewAck = renews,
+            ShareSessionEpoch = closesSession ? FinalEpoch : _sessionEpoch,
+            IsRenewAck = isRenewal,
             Topics =
             [
                 .. DrainAcknowledgements()
@@ -168,10 +168,10 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         try
         {
             var connection = await cluster.ConnectToNode(brokerId, Purpose.Data, cancellation).ConfigureAwait(false);
-            var api = renews ? Apis.ShareRenew : Apis.ShareAcknowledge;
+            var api = isRenewal ? Apis.ShareRenew : Apis.ShareAcknowledge;
             var response = await connection.SendRequest(api, request, cancellation).ConfigureAwait(false);
             BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
-            (_epoch, _renewedLockTimeoutMs) = (NextEpoch(_epoch), response.AcquisitionLockTimeoutMs);
+            (_sessionEpoch, _renewedLockTimeoutMs) = (NextEpoch(_sessionEpoch), response.AcquisitionLockTimeoutMs);
             foreach (var topic in response.Responses)
             {
                 var name = cluster.Metadata.Topic(topic.TopicId)?.Name ?? $"{topic.TopicId}";
@@ -214,7 +214,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     )
     {
         // The first request of a session cannot carry acknowledgements. Their records are redelivered.
-        if (_epoch == InitialEpoch)
+        if (_sessionEpoch == InitialEpoch)
             _pendingAcknowledgements.Clear();
         var request = BuildFetchRequest(partitions, recordsMax);
         var (time, waitMs) = (cluster.Platform.Time, options.FetchMaxWaitMs);
@@ -228,7 +228,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                 .ConfigureAwait(false);
             var response = pooledResponse.Message;
             BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
-            (_epoch, _sessionPartitions) = (NextEpoch(_epoch), partitions);
+            (_sessionEpoch, _sessionPartitions) = (NextEpoch(_sessionEpoch), partitions);
             // The broker took the locks no later than the end of the fetch's maximum wait. If the response was delayed
             // beyond that, count the lock time from there.
             var lockedAt = Math.Min(time.GetTimestamp(), waitEnd);
@@ -267,13 +267,13 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         var acknowledgements = DrainAcknowledgements().ToDictionary(p => (p.Topic, p.Partition), p => p.Ranges);
         // An incremental request lists only new partitions and those with acknowledgements.
         var included = partitions
-            .Where(p => _epoch == InitialEpoch || !_sessionPartitions.Contains(p))
+            .Where(p => _sessionEpoch == InitialEpoch || !_sessionPartitions.Contains(p))
             .Union(acknowledgements.Keys);
         return new ShareFetchRequest
         {
             GroupId = options.GroupId,
             MemberId = memberId,
-            ShareSessionEpoch = _epoch,
+            ShareSessionEpoch = _sessionEpoch,
             MaxWaitMs = options.FetchMaxWaitMs,
             MinBytes = options.FetchMinBytes,
             MaxBytes = options.FetchMaxBytes,
@@ -296,7 +296,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                     }),
             ],
             ForgottenTopicsData =
-                _epoch == InitialEpoch ? [] : [.. ToForgottenTopics(_sessionPartitions.Except(partitions))],
+                _sessionEpoch == InitialEpoch ? [] : [.. ToForgottenTopics(_sessionPartitions.Except(partitions))],
         };
     }
 
@@ -395,7 +395,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                 {
                     // Acknowledge any offsets without a record before this one. That range is usually empty, and is
                     // then ignored.
-                    AcknowledgeMissing(
+                    AcknowledgeOffsetsWithoutRecord(
                         topic,
                         partition.Partition,
                         firstUnhandledOffset,
@@ -409,7 +409,13 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                 nextRecord = fetched.Next();
             }
 
-            AcknowledgeMissing(topic, partition.Partition, firstUnhandledOffset, range.LastOffset, unreadable);
+            AcknowledgeOffsetsWithoutRecord(
+                topic,
+                partition.Partition,
+                firstUnhandledOffset,
+                range.LastOffset,
+                unreadable
+            );
         }
 
         if (unreadable is [var batch, ..])
@@ -420,7 +426,13 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     /// Acknowledges acquired offsets for which no record was decoded. Those of an unreadable batch are released, so
     /// that another member or the dead-letter topic gets them. The others are gaps in the log.
     /// </summary>
-    private void AcknowledgeMissing(Uuid topic, int partition, long first, long last, List<UnreadableBatch> unreadable)
+    private void AcknowledgeOffsetsWithoutRecord(
+        Uuid topic,
+        int partition,
+        long first,
+        long last,
+        List<UnreadableBatch> unreadable
+    )
     {
         foreach (var batch in unreadable)
         {
@@ -445,7 +457,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
 
     private void Restart()
     {
-        _epoch = InitialEpoch;
+        _sessionEpoch = InitialEpoch;
         _sessionPartitions = [];
         RestartCount++;
         NeedsMetadata = true;

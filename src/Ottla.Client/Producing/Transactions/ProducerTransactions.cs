@@ -67,6 +67,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
     /// <exception cref="BrokerException">The request was rejected or timed out.</exception>
     public async Task Initialize(CancellationToken cancellation)
     {
+        // On the first call, both values are -1. Later, the current ones request an epoch bump (KIP-360).
         var current = Identity;
         var request = new InitProducerIdRequest
         {
@@ -285,6 +286,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
         // A failed transaction cannot be committed. After a fatal error, it cannot be aborted either.
         if (failure is not null && (commit || failure.Code.IsFatalToProducer()))
             throw FailedTransactionError(failure);
+        // The coordinator does not know of a transaction without partitions or offsets, so there is nothing to end.
         if (!isEmpty)
             await SendEndTxn(commit, cancellation).ConfigureAwait(false);
         lock (_lock)

@@ -10,9 +10,11 @@ namespace Ottla.Client;
 /// thread-safe.
 /// </summary>
 /// <remarks>
-/// The broker locks acquired records for this member for a limited time (KIP-932). The records of one partition in one
-/// ShareFetch response, called a source, share a lock. They are held until that lock expires or the share session ends.
-/// A failed acknowledgement or renewal is only logged, because the broker delivers those records again.
+/// <para>
+/// The broker locks acquired records for this member (KIP-932). All records of a fetch result, which is one partition's
+/// part of a ShareFetch response, share a lock. They stay acquired until that lock expires or the share session ends.
+/// </para>
+/// <para>A failed acknowledgement or renewal is only logged, because the broker delivers those records again.</para>
 /// </remarks>
 internal sealed class AcquiredRecords(
     ShareFetcher fetcher,
@@ -21,16 +23,17 @@ internal sealed class AcquiredRecords(
     ILogger log
 )
 {
-    private readonly Queue<HeldRecord> _waiting = new();
+    private readonly Queue<AcquiredRecord> _waiting = new();
 
     /// <summary>Limits each fetch to about as many records as the application finishes in a second.</summary>
     private readonly AcquireLimit _acquireLimit = new(options.MaxPollRecords);
-    private HeldRecord? _current;
+    private AcquiredRecord? _current;
     private long _currentStartedAt;
 
-    public bool HoldsCurrentRecordLock => _current?.Source.IsHeld == true;
+    public bool HoldsCurrentRecordLock => _current?.FetchResult.IsHeld == true;
 
-    private IEnumerable<HeldRecord> CurrentAndWaiting => _current is { } current ? _waiting.Prepend(current) : _waiting;
+    private IEnumerable<AcquiredRecord> CurrentAndWaiting =>
+        _current is { } current ? _waiting.Prepend(current) : _waiting;
 
     /// <summary>
     /// Makes the next record the current one, skipping records whose lock was lost. Returns null if none arrives within
@@ -50,7 +53,7 @@ internal sealed class AcquiredRecords(
 
         while (_waiting.TryDequeue(out var next))
         {
-            if (!next.Source.IsHeld)
+            if (!next.FetchResult.IsHeld)
                 continue;
             (_current, _currentStartedAt) = (next, time.GetTimestamp());
             return next.Record;
@@ -84,7 +87,7 @@ internal sealed class AcquiredRecords(
         // Release the records that have waited so long behind a slow record that their lock needs a renewal, so that
         // other members can process them. A release uses up a delivery attempt, so only records in their first delivery
         // are released.
-        ReleaseWaitingWhere(static held => held.Source.Lock.NeedsRenewal && held.Record.DeliveryCount == 1);
+        ReleaseWaitingWhere(static entry => entry.FetchResult.Lock.NeedsRenewal && entry.Record.DeliveryCount == 1);
         await Task.WhenAll(fetcher.ReadySessions.Select(session => AcknowledgeAndRenew(session, cancellationToken)))
             .ConfigureAwait(false);
     }
@@ -109,24 +112,24 @@ internal sealed class AcquiredRecords(
     /// </summary>
     private async Task AcknowledgeAndRenew(ShareSession session, CancellationToken cancellationToken)
     {
-        var offsetsBySource = CurrentAndWaiting
-            .Where(held => held.Source.Session == session)
-            .ToLookup(held => held.Source, held => held.Record.Offset.Value);
-        var sources = offsetsBySource.Select(static offsets => offsets.Key);
+        var offsetsByFetchResult = CurrentAndWaiting
+            .Where(entry => entry.FetchResult.Session == session)
+            .ToLookup(entry => entry.FetchResult, entry => entry.Record.Offset.Value);
+        var fetchResults = offsetsByFetchResult.Select(static offsets => offsets.Key);
         try
         {
-            await SendAcknowledgements(session, sources, cancellationToken).ConfigureAwait(false);
-            foreach (var offsets in offsetsBySource)
+            await SendAcknowledgements(session, fetchResults, cancellationToken).ConfigureAwait(false);
+            foreach (var offsets in offsetsByFetchResult)
             {
-                var source = offsets.Key;
-                if (source.Lock.NeedsRenewal)
-                    await RenewLock(source, offsets, cancellationToken).ConfigureAwait(false);
+                var fetchResult = offsets.Key;
+                if (fetchResult.Lock.NeedsRenewal)
+                    await RenewLock(fetchResult, offsets, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (Exception failed) when (failed is BrokerException or OperationCanceledException)
         {
-            foreach (var source in sources)
-                source.Lock.MarkLost();
+            foreach (var fetchResult in fetchResults)
+                fetchResult.Lock.MarkLost();
             ClientLog.CommitFailed(
                 log,
                 options.GroupId,
@@ -137,7 +140,7 @@ internal sealed class AcquiredRecords(
 
     private async Task SendAcknowledgements(
         ShareSession session,
-        IEnumerable<ShareFetchedRecords> sources,
+        IEnumerable<ShareFetchedRecords> fetchResults,
         CancellationToken cancellationToken
     )
     {
@@ -150,53 +153,53 @@ internal sealed class AcquiredRecords(
                 continue;
 
             ClientLog.CommitFailed(log, options.GroupId, $"{partition}: {error.ProtocolName()}");
-            foreach (var source in sources.Where(source => source.Partition == partition))
-                source.Lock.MarkLost();
+            foreach (var fetchResult in fetchResults.Where(fetchResult => fetchResult.Partition == partition))
+                fetchResult.Lock.MarkLost();
         }
     }
 
     private async Task RenewLock(
-        ShareFetchedRecords source,
+        ShareFetchedRecords fetchResult,
         IEnumerable<long> offsets,
         CancellationToken cancellationToken
     )
     {
-        var error = await source.Session.Renew(source, offsets, cancellationToken).ConfigureAwait(false);
+        var error = await fetchResult.Session.Renew(fetchResult, offsets, cancellationToken).ConfigureAwait(false);
         if (error == ErrorCode.None)
             return;
 
-        source.Lock.MarkLost();
-        ClientLog.RenewalFailed(log, options.GroupId, KafkaPartition.From(source.Partition), error.ProtocolName());
+        fetchResult.Lock.MarkLost();
+        ClientLog.RenewalFailed(log, options.GroupId, KafkaPartition.From(fetchResult.Partition), error.ProtocolName());
     }
 
     private void EnqueueRecords(List<ShareFetchedRecords> acquired)
     {
-        foreach (var source in acquired)
+        foreach (var fetchResult in acquired)
         {
-            foreach (var record in source.Records)
-                _waiting.Enqueue(new HeldRecord(record, source));
+            foreach (var record in fetchResult.Records)
+                _waiting.Enqueue(new AcquiredRecord(record, fetchResult));
         }
     }
 
-    private void ReleaseWaitingWhere(Func<HeldRecord, bool> shouldRelease)
+    private void ReleaseWaitingWhere(Func<AcquiredRecord, bool> shouldRelease)
     {
         // Cycle through the queue once, so that the remaining records keep their order. A record whose lock is lost is
         // dropped without an acknowledgement.
         for (var left = _waiting.Count; left > 0; left--)
         {
-            var held = _waiting.Dequeue();
-            if (!shouldRelease(held))
-                _waiting.Enqueue(held);
-            else if (held.Source.IsHeld)
-                held.Acknowledge(AcknowledgeType.Release);
+            var entry = _waiting.Dequeue();
+            if (!shouldRelease(entry))
+                _waiting.Enqueue(entry);
+            else if (entry.FetchResult.IsHeld)
+                entry.Acknowledge(AcknowledgeType.Release);
         }
     }
 
     /// <summary>
     /// A record and the fetched partition data that it came from, whose records share one acquisition lock.
     /// </summary>
-    private readonly record struct HeldRecord(ConsumedRecord Record, ShareFetchedRecords Source)
+    private readonly record struct AcquiredRecord(ConsumedRecord Record, ShareFetchedRecords FetchResult)
     {
-        public void Acknowledge(AcknowledgeType type) => Source.Acknowledge(Record.Offset.Value, type);
+        public void Acknowledge(AcknowledgeType type) => FetchResult.Acknowledge(Record.Offset.Value, type);
     }
 }

@@ -11,9 +11,15 @@ namespace Ottla.Client;
 /// offsets, and to parallel handlers.
 /// </summary>
 /// <remarks>
-/// A record is current while the application processes it, and finished afterwards. Only finished records may be
-/// committed. The iterators finish a record when the application requests the next one. Releasing a current record
-/// leaves it unfinished.
+/// <para>
+/// The poller adds records to a queue in <see cref="ConsumerState"/>. A record is current while the application
+/// processes it. The iterators mark it as finished when the application requests the next one, and only finished
+/// records may be committed.
+/// </para>
+/// <para>
+/// In each loop, <c>stop</c> is cancelled when the application cancels or the consumer closes. Only the application's
+/// own cancellation is thrown. A close ends the loop normally.
+/// </para>
 /// </remarks>
 internal sealed class ConsumeLoops<TKey, TValue>(
     IConsumerPoller poller,
@@ -43,8 +49,14 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                 var decoded = decoder.NeedsPreparation
                     ? await DecodeWhileKeepingAlive(record, stop.Token).ConfigureAwait(false)
                     : decoder.Decode(record);
-                if (decoded is null || ReleaseIfUndeliverable(record))
+                if (decoded is null)
                     continue;
+
+                if (WasInvalidatedWhileDecoding(record))
+                {
+                    state.ReleaseCurrent();
+                    continue;
+                }
                 yield return decoded;
                 state.Finish(record);
             }
@@ -74,8 +86,14 @@ internal sealed class ConsumeLoops<TKey, TValue>(
             {
                 var records = state.BeginNextBatch(maxSize);
                 var batch = await DecodeBatch(records, stop.Token).ConfigureAwait(false);
-                if (batch.Length == 0 || ReleaseIfUndeliverable(records))
+                if (batch.Length == 0)
                     continue;
+
+                if (WasInvalidatedWhileDecoding(records))
+                {
+                    state.ReleaseCurrent();
+                    continue;
+                }
                 if (KafkaTelemetry.Consumed.Enabled)
                     Array.ForEach(batch, record => ProcessObservation.Count(record, groupId));
                 yield return batch;
@@ -176,10 +194,9 @@ internal sealed class ConsumeLoops<TKey, TValue>(
         finally
         {
             await stop.CancelAsync().ConfigureAwait(false);
-            // Wait for the running handlers, and also run the gaps: records that have not started although a later
-            // record of their partition has. For example, if offset 7 is finished and 6 never ran, no commit could
-            // cover 7.
-            await handlers.Drain(handlers.Partitions(), fillsGaps: true).ConfigureAwait(false);
+            // Wait for the running handlers, and also run the records that a later one has overtaken. For example, if
+            // offset 7 is finished and 6 never ran, no commit could cover 7.
+            await handlers.Drain(handlers.Partitions(), runsOvertaken: true).ConfigureAwait(false);
             await state.EndParallel().ConfigureAwait(false);
             await poller.EndLoop().ConfigureAwait(false);
         }
@@ -263,16 +280,11 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     }
 
     /// <summary>
-    /// While a deserializer waits, the records' partition can be paused, revoked or moved by a seek. If that has
-    /// happened, this releases the records and returns true, and the caller must not pass them to the application.
+    /// Whether a partition of these records was paused, revoked or moved by a seek while a deserializer waited. The
+    /// application must not get the records then.
     /// </summary>
-    private bool ReleaseIfUndeliverable(params ReadOnlySpan<ConsumedRecord> records)
-    {
-        if (!decoder.NeedsPreparation || state.MayDeliver(records))
-            return false;
-        state.ReleaseCurrent();
-        return true;
-    }
+    private bool WasInvalidatedWhileDecoding(params ReadOnlySpan<ConsumedRecord> records) =>
+        decoder.NeedsPreparation && !state.MayDeliver(records);
 
     /// <summary>
     /// Makes the next queued record current. Returns null if there is none, a poll is due first, or the loop must end.

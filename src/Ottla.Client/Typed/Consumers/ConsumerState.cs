@@ -5,17 +5,19 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client;
 
 /// <summary>
-/// Holds a <see cref="Consumer"/> and the polled records that the application has not finished, and serializes access
-/// to both.
+/// Holds a <see cref="Consumer"/> and a queue of the polled records that the application has not finished processing,
+/// and serializes access to both.
 /// </summary>
 /// <remarks>
-/// The consumer is not thread-safe, so asynchronous operations such as a poll get exclusive access with
-/// <see cref="EnterExclusive"/> and <see cref="ExitExclusive"/>. A synchronous change, such as a pause or seek, runs
-/// immediately if no operation has that access. Otherwise it is deferred until the operation exits, which is before the
-/// application gets another record.
-/// The oldest record in the queue is the one that the application is processing (the current record), and it leaves the
-/// queue when the application has finished it. For example, if a poll has returned offsets 10 to 19 and the application
-/// is processing 12, the queue holds 12 to 19. The offset to commit is then 12, although the consumer's position is 20.
+/// <para>
+/// If a poll has returned offsets 10 to 19 and the application is processing 12 (the current record), the queue holds
+/// 12 to 19. The offset to commit is then 12, although the consumer's position is 20.
+/// </para>
+/// <para>
+/// The consumer is not thread-safe, so asynchronous operations such as a poll run between <see cref="EnterExclusive"/>
+/// and <see cref="ExitExclusive"/>. A synchronous change, such as a pause or seek, cannot wait for that access. If an
+/// operation is running, the change is deferred until it exits, which is before the application gets another record.
+/// </para>
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class ConsumerState(Func<Consumer> createConsumer)
@@ -77,7 +79,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
             foreach (var change in _deferredChanges)
                 change();
             _deferredChanges.Clear();
-            ApplyDueSeeks();
+            ApplyReadySeeks();
         }
 
         _consumerGate.Release();
@@ -159,7 +161,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         await EnterExclusive(CancellationToken.None).ConfigureAwait(false);
         lock (_lock)
         {
-            ApplyDueSeeks();
+            ApplyReadySeeks();
             var unfinished = Parallel!.FirstUnfinishedOffsets();
             DropRecordsOf([.. unfinished.Keys]);
             foreach (var partition in Consumer.Assignment.Where(unfinished.ContainsKey))
@@ -259,6 +261,8 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         return positions;
     }
 
+    /// <param name="isSubscribed">Tests whether a topic belongs to the new subscription.</param>
+    /// <param name="subscribe">Changes the subscription of the underlying consumer. The call may be deferred.</param>
     public void Subscribe(Func<string, bool> isSubscribed, Action<Consumer> subscribe)
     {
         lock (_lock)
@@ -330,10 +334,10 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
                 return;
             }
 
-            // With parallel handlers, the seek becomes due only after the partition's running handlers have finished.
+            // With parallel handlers, the seek is ready only after the partition's running handlers have finished.
             // If some are still running, a later ExitExclusive applies the seek.
             Parallel.Seek(target, start);
-            RunOrDefer(ApplyDueSeeks);
+            RunOrDefer(ApplyReadySeeks);
         }
     }
 
@@ -383,7 +387,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     }
 
     /// <summary>Applies the seeks that were waiting for parallel handlers which have finished by now.</summary>
-    private void ApplyDueSeeks()
+    private void ApplyReadySeeks()
     {
         if (Parallel is null)
             return;

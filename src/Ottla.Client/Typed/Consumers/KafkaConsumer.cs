@@ -46,13 +46,13 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     private BrokerException? _commitFailure;
 
     /// <summary>True while an unsubscribe or a close is shutting down the underlying consumer.</summary>
-    private volatile bool _isLeaving;
+    private volatile bool _isClosingUnderlyingConsumer;
 
     /// <summary>
     /// The token of the poll, unsubscribe or close that has exclusive access. It limits the commit of revoked
     /// partitions.
     /// </summary>
-    private CancellationToken _activeCallToken;
+    private CancellationToken _exclusiveOperationToken;
 
     public KafkaConsumer(
         ClientContext context,
@@ -88,6 +88,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
 
     public GroupMetadata GroupMetadata => _state.Consumer.Group;
 
+    /// <summary>Keeps the consumer in its group while a record waits for a deserializer or a retry.</summary>
     public CurrentRecords Current => _loops.Current;
 
     bool IConsumerPoller.IsPollDue => TimeProvider.System.GetTimestamp() - _lastPolledAt >= _pollIntervalTicks;
@@ -240,7 +241,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         ThrowIfClosing();
         using var cancellation = ClientContext.CreateTimeoutSource(_context.CloseTimeout, cancellationToken);
         await _state.EnterExclusive(cancellationToken).ConfigureAwait(false);
-        if (await LeaveAndExitExclusive(cancellation.Token).ConfigureAwait(false) is { } failure)
+        if (await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false) is { } failure)
             throw failure;
     }
 
@@ -277,7 +278,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     async ValueTask IRebalanceListener.Revoked(IReadOnlyCollection<TopicPartition> partitions)
     {
         var isLost = _state.Consumer.HasLostPartitions;
-        var cancellation = _activeCallToken;
+        var cancellation = _exclusiveOperationToken;
         if (isLost)
             ClientLog.MembershipLost(_context.Log, _groupId);
         await DrainParallelHandlers(partitions, isLost).ConfigureAwait(false);
@@ -289,7 +290,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             gracePeriod.CancelAfter(_lifetime.IsClosing ? TimeSpan.Zero : _context.LoopCommitTimeLeft)
         );
         // During an unsubscribe or close, the token is that call's timeout, which applies directly.
-        var commitToken = _isLeaving ? cancellation : gracePeriod.Token;
+        var commitToken = _isClosingUnderlyingConsumer ? cancellation : gracePeriod.Token;
         var callback = _callbacks.OnPartitionsRevoked;
         if (isLost && _callbacks.OnPartitionsLost is { } onLost)
             callback = onLost;
@@ -347,7 +348,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         {
             // Another thread is unsubscribing, and waits for a callback or for handlers. PollOnce returns immediately
             // meanwhile, so the delay prevents a busy loop.
-            if (_isLeaving)
+            if (_isClosingUnderlyingConsumer)
                 await Task.Delay(TimeSpan.FromMilliseconds(timeoutMs), TimeProvider.System, stop).ConfigureAwait(false);
             await PollOnce(minBufferedRecords, timeoutMs, stop).ConfigureAwait(false);
             RethrowCallbackFailure();
@@ -371,9 +372,9 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         await _state.EnterExclusive(stop).ConfigureAwait(false);
         try
         {
-            if (_isLeaving || !_state.HasSubscriptionOrAssignment)
+            if (_isClosingUnderlyingConsumer || !_state.HasSubscriptionOrAssignment)
                 return;
-            _activeCallToken = stop;
+            _exclusiveOperationToken = stop;
             _state.Consumer.Backpressure = _state.Parallel;
             await _committer.CommitIfDue(stop).ConfigureAwait(false);
             if (_state.UnfinishedCount >= minBufferedRecords)
@@ -413,15 +414,17 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     {
         ThrowIfNoGroup();
         // The revocation callback of a closing consumer may still commit, within the close timeout.
-        if (!_isLeaving)
+        if (!_isClosingUnderlyingConsumer)
             ThrowIfClosing();
-        using var cancellation = _isLeaving
-            ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _activeCallToken)
+        using var cancellation = _isClosingUnderlyingConsumer
+            ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _exclusiveOperationToken)
             : _lifetime.Link(cancellationToken);
         await _state.EnterExclusive(cancellation.Token).ConfigureAwait(false);
         try
         {
             var offsets = getOffsets();
+            // This commit replaces the last automatic one, so the next automatic commit must not be skipped as
+            // unchanged.
             _committer.ForgetCommittedOffsets(offsets.Keys);
             await _committer.CommitWithRetries(offsets, cancellation.Token).ConfigureAwait(false);
         }
@@ -439,20 +442,20 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         _context.Closed(this);
         using var shutdownTimer = _context.Shutdown.Measure();
         await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
-        return await LeaveAndExitExclusive(cancellation.Token).ConfigureAwait(false);
+        return await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Closes the underlying consumer, and releases the exclusive access that the caller has taken. Returns the error
     /// of the final commit, or null.
     /// </summary>
-    private async Task<BrokerException?> LeaveAndExitExclusive(CancellationToken cancellation)
+    private async Task<BrokerException?> CloseUnderlyingAndExitExclusive(CancellationToken cancellation)
     {
         try
         {
-            _activeCallToken = cancellation;
+            _exclusiveOperationToken = cancellation;
             _commitFailure = null;
-            _isLeaving = true;
+            _isClosingUnderlyingConsumer = true;
             // A subscription commits when its partitions are revoked, but a manual assignment must commit here.
             if (_state.IsAssignedManually)
             {
@@ -468,7 +471,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         }
         finally
         {
-            _isLeaving = false;
+            _isClosingUnderlyingConsumer = false;
             _state.ExitExclusive();
         }
 
@@ -486,11 +489,11 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             return;
         // The group removes a member that delays a rebalance for its whole poll interval.
         var timeoutMax = TimeSpan.FromMilliseconds(_options.MaxPollIntervalMs / 2);
-        // If offset 7 has started but 6 has not, then 6 is a gap, and must run before 7 can be committed. Lost
-        // partitions cannot be committed anyway, so their gaps are not filled.
+        // If offset 7 has overtaken 6, then 6 must still run before 7 can be committed. That is pointless for lost
+        // partitions, which cannot be committed anyway.
         var draining = handlers
-            .Drain([.. partitions], fillsGaps: !isLost, timeoutMax)
-            .WaitAsync(_isLeaving ? _activeCallToken : CancellationToken.None);
+            .Drain([.. partitions], runsOvertaken: !isLost, timeoutMax)
+            .WaitAsync(_isClosingUnderlyingConsumer ? _exclusiveOperationToken : CancellationToken.None);
         _state.ExitExclusive();
         await draining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
@@ -540,7 +543,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     {
         ArgumentNullException.ThrowIfNull(partitions);
         // The revocation callback of a closing consumer may still call it.
-        if (!_isLeaving)
+        if (!_isClosingUnderlyingConsumer)
             ThrowIfClosing();
         return [.. partitions.Select(partition => partition.ToProtocol()).Distinct()];
     }

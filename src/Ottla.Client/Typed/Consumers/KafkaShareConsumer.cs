@@ -25,7 +25,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     /// Limits one round of acknowledgements and lock renewals, so that a broker that hangs cannot delay the renewals at
     /// other brokers until their locks expire.
     /// </summary>
-    private static readonly TimeSpan MaintenanceTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RenewalRoundTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ClientContext _context;
     private readonly RecordDecoder<TKey, TValue> _decoder;
@@ -36,7 +36,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     private readonly SemaphoreSlim _recordsGate = new(1, 1);
 
     /// <summary>
-    /// Is cancelled when a close times out. That aborts the requests of the maintenance timer and of
+    /// Is cancelled when a close times out. That aborts the requests of the renewal loop and of
     /// <see cref="EndLoop"/>, so that they release the semaphore for which the close waits.
     /// </summary>
     private readonly CancellationTokenSource _closeTimedOut = new();
@@ -117,11 +117,11 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     {
         using var stop = _lifetime.BeginLoop(cancellationToken);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(ConsumerLifetime.PollMs), TimeProvider.System);
-        var maintenance = RunMaintenanceLoop(timer);
+        var renewalLoop = AcknowledgeAndRenewPeriodically(timer);
         try
         {
             _fetcher.Subscribe(topics);
-            while (!stop.IsCancellationRequested && !maintenance.IsFaulted)
+            while (!stop.IsCancellationRequested && !renewalLoop.IsFaulted)
             {
                 if (await AcknowledgeAndGetNext(stop.Token).ConfigureAwait(false) is not { } record)
                     continue;
@@ -139,10 +139,10 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         }
         finally
         {
-            // Disposing the timer ends the maintenance task.
+            // Disposing the timer ends the renewal loop.
             timer.Dispose();
             await EndLoop().ConfigureAwait(false);
-            await maintenance.ConfigureAwait(false);
+            await renewalLoop.ConfigureAwait(false);
         }
     }
 
@@ -209,14 +209,14 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         return isHeld;
     }
 
-    private async Task RunMaintenanceLoop(PeriodicTimer timer)
+    private async Task AcknowledgeAndRenewPeriodically(PeriodicTimer timer)
     {
         while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !_lifetime.IsClosing)
         {
             await _recordsGate.WaitAsync().ConfigureAwait(false);
             try
             {
-                using var timeoutSource = ClientContext.CreateTimeoutSource(MaintenanceTimeout, _closeTimedOut.Token);
+                using var timeoutSource = ClientContext.CreateTimeoutSource(RenewalRoundTimeout, _closeTimedOut.Token);
                 if (!_lifetime.IsClosing)
                     await _records.AcknowledgeAndRenewLocks(timeoutSource.Token).ConfigureAwait(false);
             }

@@ -8,25 +8,26 @@ namespace Ottla.Client;
 /// each partition may be committed. A job is one record with its handler call. This class is not thread-safe.
 /// </summary>
 /// <remarks>
-/// A job passes three stages before it runs:
-/// - Jobs with the same partition and key form a queue, called a lane. If offsets 5 and 6 have key A and 7 has key B,
-/// then 5 and 7 are runnable, while 6 waits in its lane until 5 has ended.
-/// - Runnable jobs wait, oldest first, for one of <c>MaxConcurrency</c> slots.
-/// - Each partition has a <see cref="PartitionWindow"/>, which blocks a job while the partition is paused or the job is
-/// too far ahead of the first unfinished offset. A blocked job takes no slot, so a slow key stalls no other partition.
-/// A job is cut off if it will never start: its partition was stopped, a seek skips it, or an earlier record was left
-/// unfinished. Such a job is discarded when its turn comes.
+/// <para>
+/// Jobs with the same partition and key form a queue. If offsets 5 and 6 have key A and 7 has key B, then 5 and 7 are
+/// runnable, while 6 waits until 5 has ended. Runnable jobs get the <c>MaxConcurrency</c> slots, oldest first.
+/// </para>
+/// <para>
+/// A <see cref="PartitionWindow"/> blocks a runnable job while its partition is paused, or while the job is too far
+/// ahead of the first unfinished offset. A blocked job takes no slot, so a slow key stalls no other partition.
+/// </para>
 /// </remarks>
 internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
 {
     private readonly Dictionary<TopicPartition, PartitionWindow> _windows = [];
 
     /// <summary>
-    /// The newest job of each lane. The jobs of a lane are linked from oldest to newest through <c>NextInLane</c>.
+    /// The newest job of each key. A key's queue is linked from oldest to newest through
+    /// <see cref="ParallelJob.NextInLane"/>.
     /// </summary>
-    private readonly Dictionary<KeyLane, ParallelJob> _lastOfLane = [];
+    private readonly Dictionary<KeyLane, ParallelJob> _lastJobByKey = [];
 
-    /// <summary>The jobs that are first in their lane and have not started, oldest first.</summary>
+    /// <summary>The jobs that are first for their key and have not started, oldest first.</summary>
     private readonly PriorityQueue<ParallelJob, long> _runnable = new();
     private readonly Dictionary<ConsumedRecord, ParallelJob> _running = new(ReferenceEqualityComparer.Instance);
     private HashSet<TopicPartition> _paused = [];
@@ -54,24 +55,23 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     {
         var job = GetOrCreateWindow(new TopicPartition(record.Topic, record.Partition))
             .Add(record, _nextSequence++, run);
-        var previous = JoinLane(job);
+        var previous = AppendToKeyQueue(job);
         if (previous is null)
             _runnable.Enqueue(job, job.Sequence);
         else
             previous.NextInLane = job;
     }
 
-    /// <summary>
-    /// Marks the oldest job that may run as running, and returns it, or null if there is none. On the way, it drops
-    /// jobs that are cut off, and parks those that must wait for their partition's window.
-    /// </summary>
+    /// <summary>Marks the oldest job that may run as running, and returns it, or null if there is none.</summary>
     public ParallelJob? StartNextJob()
     {
         while (!_hasFailed && HasFreeSlot && _runnable.TryDequeue(out var job, out _))
         {
             if (job.Window.IsCutOff(job))
             {
-                LeaveLane(job);
+                // The job will never start: its partition was stopped, a seek skips it, or an earlier record was left
+                // unfinished.
+                RemoveFromKeyQueue(job);
             }
             else if (job.Window.MustWait(job))
             {
@@ -110,7 +110,7 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     }
 
     /// <summary>
-    /// Records that a handler has returned, and lets the next job of its lane run. After a failure, the record stays
+    /// Records that a handler has returned, and lets the next job with its key run. After a failure, the record stays
     /// unfinished, and no job of any partition starts any more.
     /// </summary>
     public void EndJob(ParallelJob job, bool hasSucceeded)
@@ -118,20 +118,21 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
         var wasRunning = _running.Remove(job.Record);
         Invariant.That(wasRunning);
         _hasFailed |= !hasSucceeded;
+        // A handler that has abandoned its record returns normally, but has not processed it.
         job.Window.End(job, isFinished: hasSucceeded && !job.IsAbandoned);
-        LeaveLane(job);
+        RemoveFromKeyQueue(job);
         RequeueUnblockedJobs(job.Window);
     }
 
     /// <summary>Starts no more records of these partitions.</summary>
-    /// <param name="fillsGaps">
+    /// <param name="runsOvertaken">
     /// Makes an exception for records below one that has started. If offset 7 has started, 6 still runs, so that both
     /// can be committed.
     /// </param>
-    public void Stop(IEnumerable<TopicPartition> partitions, bool fillsGaps)
+    public void Stop(IEnumerable<TopicPartition> partitions, bool runsOvertaken)
     {
         foreach (var partition in partitions)
-            GetOrCreateWindow(partition).Stop(fillsGaps);
+            GetOrCreateWindow(partition).Stop(runsOvertaken);
     }
 
     /// <summary>Pauses these partitions, and resumes all others.</summary>
@@ -165,8 +166,8 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
         {
             if (!_windows.Remove(partition, out var window))
                 continue;
-            window.Stop(fillsGaps: false);
-            // The stop has cut off all blocked jobs. Requeuing them lets StartNextJob drop them and free their lanes.
+            window.Stop(runsOvertaken: false);
+            // The stop has cut off all blocked jobs. Requeuing them lets StartNextJob drop them and free their keys.
             RequeueUnblockedJobs(window);
             Invariant.That(window.Blocked.Count == 0);
         }
@@ -212,25 +213,25 @@ internal sealed class KeyOrderedJobs(KafkaParallelOptions options)
     }
 
     /// <summary>
-    /// Makes a job the last of its lane, and returns the job for which it must wait, if any. A record without a key has
-    /// no lane.
+    /// Returns the previous job with the same key, for which this one must wait. Null if there is none, or the record
+    /// has no key.
     /// </summary>
-    private ParallelJob? JoinLane(ParallelJob job)
+    private ParallelJob? AppendToKeyQueue(ParallelJob job)
     {
-        if (job.Lane is not { } lane)
+        if (job.Lane is not { } key)
             return null;
 
-        _lastOfLane.Remove(lane, out var previous);
-        _lastOfLane.Add(lane, job);
+        _lastJobByKey.Remove(key, out var previous);
+        _lastJobByKey.Add(key, job);
         return previous;
     }
 
-    /// <summary>Removes a job from the front of its lane, and makes the next one runnable.</summary>
-    private void LeaveLane(ParallelJob job)
+    /// <summary>Removes a job from the front of its key's queue, and makes the next one runnable.</summary>
+    private void RemoveFromKeyQueue(ParallelJob job)
     {
         if (job.NextInLane is { } next)
             _runnable.Enqueue(next, next.Sequence);
-        else if (job.Lane is { } lane)
-            _lastOfLane.Remove(lane);
+        else if (job.Lane is { } key)
+            _lastJobByKey.Remove(key);
     }
 }

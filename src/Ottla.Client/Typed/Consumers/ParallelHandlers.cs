@@ -5,20 +5,24 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client;
 
 /// <summary>
-/// Runs the application's handler for several consumed records at once, on the thread pool.
-/// <see cref="KeyOrderedJobs"/> decides which record may start, so that records with the same key stay in order. Each
-/// running handler takes one of <c>MaxConcurrency</c> slots. It is thread-safe, and no handler runs under its lock.
+/// Runs the application's handler for several consumed records at once, on the thread pool. Each running handler takes
+/// one of <c>MaxConcurrency</c> slots. It is thread-safe, and no handler runs under its lock.
 /// </summary>
 /// <remarks>
+/// <para>
 /// The consume loop adds each polled record as a job, and commits <see cref="FirstUnfinishedOffsets"/>.
-/// Records with different keys can run out of offset order. If offsets 5 and 6 have key A and 7 has key B, then 7
-/// starts while 6 still waits for 5. Offset 6 is then called a gap: until it has finished, no commit can cover 7. A
-/// stop or rebalance therefore first fills the gaps by running them, so that the next consumer need not repeat 7.
+/// <see cref="KeyOrderedJobs"/> decides which job may start, so that records with the same key stay in order.
+/// </para>
+/// <para>
+/// If offsets 5 and 6 have key A and 7 has key B, then 7 overtakes 6, which still waits for 5. Until 6 has finished, no
+/// commit can cover 7. A stop or rebalance therefore first runs the overtaken records, so that the next consumer need
+/// not repeat 7.
+/// </para>
 /// </remarks>
 internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpressure
 {
     private readonly Lock _lock = new();
-    private readonly KeyOrderedJobs _jobs = new(options);
+    private readonly KeyOrderedJobs _scheduler = new(options);
 
     /// <summary>
     /// The partitions whose records the consumer withholds because <see cref="Accepts"/> returned false.
@@ -29,7 +33,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     /// The handlers that gave up their slot in <see cref="SuspendDuring"/> and now need one to continue.
     /// </summary>
     private readonly Queue<TaskCompletionSource> _slotWaiters = new();
-    private TaskCompletionSource _relieved = NewSignal();
+    private TaskCompletionSource _backpressureRelieved = NewSignal();
 
     /// <summary>Wakes the callers of <see cref="Drain"/> when the jobs change. Null if no caller is waiting.</summary>
     private TaskCompletionSource? _jobsChanged;
@@ -39,7 +43,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     public ExceptionDispatchInfo? Failure => _failure;
 
     /// <summary>Completes when a partition that <see cref="Accepts"/> has refused can take records again.</summary>
-    public Task Relieved => Volatile.Read(ref _relieved).Task;
+    public Task Relieved => Volatile.Read(ref _backpressureRelieved).Task;
 
     /// <summary>
     /// Whether the partition can take more records. A refusal is remembered, so that <see cref="Relieved"/> completes
@@ -49,7 +53,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     {
         lock (_lock)
         {
-            if (_jobs.Accepts(partition))
+            if (_scheduler.Accepts(partition))
                 return true;
             _refusedPartitions.Add(partition);
             return false;
@@ -57,27 +61,27 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     }
 
     /// <summary>Queues a record. <paramref name="run"/> calls the application's handler for it.</summary>
-    public void Add(ConsumedRecord record, Func<Task> run) => UpdateAndSchedule(() => _jobs.Add(record, run));
+    public void Add(ConsumedRecord record, Func<Task> run) => UpdateAndSchedule(() => _scheduler.Add(record, run));
 
     /// <summary>
     /// Discards the queued records of partitions, for example after a revocation. Running handlers continue.
     /// </summary>
-    public void Drop(IEnumerable<TopicPartition> partitions) => UpdateAndSchedule(() => _jobs.Drop(partitions));
+    public void Drop(IEnumerable<TopicPartition> partitions) => UpdateAndSchedule(() => _scheduler.Drop(partitions));
 
     public void SetPaused(IEnumerable<TopicPartition> partitions) =>
-        UpdateAndSchedule(() => _jobs.SetPaused(partitions));
+        UpdateAndSchedule(() => _scheduler.SetPaused(partitions));
 
     /// <summary>
-    /// Requests a seek. It must wait for the partition's running handlers and gaps, and is then returned by
-    /// <see cref="TakeDueSeeks"/>.
+    /// Requests a seek. It must wait for the partition's running handlers and overtaken records, and is then returned
+    /// by <see cref="TakeDueSeeks"/>.
     /// </summary>
     public void Seek(TopicPartition partition, StartAt target) =>
-        UpdateAndSchedule(() => _jobs.Seek(partition, target));
+        UpdateAndSchedule(() => _scheduler.Seek(partition, target));
 
     /// <summary>
-    /// Stops starting records in all partitions, except to fill gaps. It does not wait for running handlers.
+    /// Stops starting records in all partitions, except overtaken ones. It does not wait for running handlers.
     /// </summary>
-    public void BeginStop() => UpdateAndSchedule(() => _jobs.Stop(_jobs.Partitions(), fillsGaps: true));
+    public void BeginStop() => UpdateAndSchedule(() => _scheduler.Stop(_scheduler.Partitions(), runsOvertaken: true));
 
     /// <summary>
     /// Lets another record use the calling handler's slot while the handler waits, as during a retry backoff. Completes
@@ -85,7 +89,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     /// </summary>
     public async Task SuspendDuring(Task waiting)
     {
-        UpdateAndSchedule(_jobs.Suspend);
+        UpdateAndSchedule(_scheduler.Suspend);
         await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var resumed = NewSignal();
         UpdateAndSchedule(() => _slotWaiters.Enqueue(resumed));
@@ -100,7 +104,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     {
         lock (_lock)
         {
-            var job = _jobs.RunningJobOf(record);
+            var job = _scheduler.RunningJobOf(record);
             return job.Window.IsCutOff(job);
         }
     }
@@ -112,7 +116,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     public void Abandon(ConsumedRecord record)
     {
         lock (_lock)
-            _jobs.RunningJobOf(record).IsAbandoned = true;
+            _scheduler.RunningJobOf(record).IsAbandoned = true;
     }
 
     /// <summary>
@@ -123,7 +127,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     {
         lock (_lock)
         {
-            var seeks = _jobs.DueSeeks();
+            var seeks = _scheduler.DueSeeks();
             if (seeks.Count > 0)
                 Drop(seeks.Keys);
             return seeks;
@@ -133,37 +137,40 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     public HashSet<TopicPartition> Partitions()
     {
         lock (_lock)
-            return _jobs.Partitions();
+            return _scheduler.Partitions();
     }
 
     public Dictionary<TopicPartition, Offset> FirstUnfinishedOffsets()
     {
         lock (_lock)
-            return _jobs.FirstUnfinishedOffsets();
+            return _scheduler.FirstUnfinishedOffsets();
     }
 
     /// <summary>Stops starting the records of these partitions, and waits until none of their handlers runs.</summary>
-    /// <param name="fillsGaps">Whether to run the gaps first, for at most the configured <c>DrainTimeout</c>.</param>
+    /// <param name="runsOvertaken">
+    /// Whether to run the overtaken records first, for at most the configured <c>DrainTimeout</c>.
+    /// </param>
     /// <param name="timeoutMax">Replaces <c>DrainTimeout</c> if it is shorter.</param>
-    public async Task Drain(HashSet<TopicPartition> partitions, bool fillsGaps, TimeSpan? timeoutMax = null)
+    public async Task Drain(HashSet<TopicPartition> partitions, bool runsOvertaken, TimeSpan? timeoutMax = null)
     {
-        if (fillsGaps)
+        if (runsOvertaken)
         {
             var timeout = timeoutMax is { } max && max < options.DrainTimeout ? max : options.DrainTimeout;
-            await StopAndWait(partitions, fillsGaps: true)
+            await StopAndWait(partitions, runsOvertaken: true)
                 .WaitAsync(timeout)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        // From here on, not even gaps start. Handlers that are already running are awaited without a timeout.
-        await StopAndWait(partitions, fillsGaps: false).ConfigureAwait(false);
+        // From here on, not even overtaken records start. Handlers that are already running are awaited without a
+        // timeout.
+        await StopAndWait(partitions, runsOvertaken: false).ConfigureAwait(false);
     }
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private async Task StopAndWait(HashSet<TopicPartition> partitions, bool fillsGaps)
+    private async Task StopAndWait(HashSet<TopicPartition> partitions, bool runsOvertaken)
     {
-        UpdateAndSchedule(() => _jobs.Stop(partitions, fillsGaps));
+        UpdateAndSchedule(() => _scheduler.Stop(partitions, runsOvertaken));
         while (NextChangeUnlessDrained(partitions) is { } change)
             await change.ConfigureAwait(false);
     }
@@ -175,7 +182,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     {
         lock (_lock)
         {
-            if (_jobs.IsDrained(partitions))
+            if (_scheduler.IsDrained(partitions))
                 return null;
 
             _jobsChanged ??= NewSignal();
@@ -198,9 +205,9 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     /// </summary>
     private void ScheduleJobs()
     {
-        while (_slotWaiters.Count > 0 && _jobs.TryResume())
+        while (_slotWaiters.Count > 0 && _scheduler.TryResume())
             _slotWaiters.Dequeue().SetResult();
-        while (_jobs.StartNextJob() is { } job)
+        while (_scheduler.StartNextJob() is { } job)
             _ = RunJob(job);
         _jobsChanged?.SetResult();
         _jobsChanged = null;
@@ -212,11 +219,11 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     /// </summary>
     private void SignalIfBackpressureRelieved()
     {
-        var isBackpressureRelieved = !_jobs.IsSaturated && _refusedPartitions.Any(_jobs.Accepts);
+        var isBackpressureRelieved = !_scheduler.IsSaturated && _refusedPartitions.Any(_scheduler.Accepts);
         if (!isBackpressureRelieved)
             return;
         _refusedPartitions.Clear();
-        Interlocked.Exchange(ref _relieved, NewSignal()).SetResult();
+        Interlocked.Exchange(ref _backpressureRelieved, NewSignal()).SetResult();
     }
 
     private async Task RunJob(ParallelJob job)
@@ -236,7 +243,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
         lock (_lock)
         {
             _failure ??= failure;
-            _jobs.EndJob(job, hasSucceeded: failure is null);
+            _scheduler.EndJob(job, hasSucceeded: failure is null);
             ScheduleJobs();
         }
     }

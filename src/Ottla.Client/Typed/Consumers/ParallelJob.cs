@@ -9,7 +9,7 @@ internal sealed class ParallelJob(ConsumedRecord record, long sequence, Partitio
     public ConsumedRecord Record => record;
 
     /// <summary>
-    /// The record's partition and key. Records of one lane run one after another. Null for a record without a key,
+    /// The record's partition and key. Records that share both run one after another. Null for a record without a key,
     /// which waits for no other record.
     /// </summary>
     public KeyLane? Lane => record.Key is { } key ? new KeyLane(window.Partition, key) : null;

@@ -9,13 +9,14 @@ namespace Ottla.Client;
 /// stays at 10. It has no I/O and no lock.
 /// </summary>
 /// <remarks>
-/// Each record gets a consecutive index when it arrives. The window begins at the first unfinished record. Finished
-/// records after that one still count toward its size, because they are uncommitted and a restart would repeat them.
-/// Records with the same key run in order, so 12 can start while 11 still waits for 10. Record 11 is then called
-/// overtaken. A seek waits for running and overtaken records, because it could otherwise skip them.
-/// The cutoff is the highest index that may still start. There is none until the partition is stopped, a seek is
-/// requested, or a handler leaves its record unfinished. The cutoff never rises, because a record could then run
-/// although an earlier one with its key was skipped. After a seek, a new window replaces this one.
+/// <para>
+/// Each record is a job with a consecutive index. The window begins at the first unfinished record. Finished records
+/// after that one still count toward its size, because they are uncommitted and a restart would repeat them.
+/// </para>
+/// <para>
+/// Records with the same key run in order, so 12 can overtake 11 while 11 still waits for 10. A seek waits for running
+/// and overtaken records, because it could otherwise skip them. After the seek, a new window replaces this one.
+/// </para>
 /// </remarks>
 /// <param name="runningMax">
 /// The most records that may run at once. Records that wait for a retry count too, so that an outage does not use up
@@ -29,6 +30,12 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     private readonly LinkedList<ParallelJob> _unfinished = new();
     private long _nextIndex;
     private long _highestStartedIndex = BeforeFirstIndex;
+
+    /// <summary>
+    /// The highest index that may still start. It is lowered when the partition is stopped, a seek is requested, or a
+    /// handler leaves its record unfinished. It never rises, because a record could then run although an earlier one
+    /// with its key was skipped.
+    /// </summary>
     private long _cutoffIndex = NoCutoff;
     private int _runningCount;
     private PendingSeek? _pendingSeek;
@@ -68,6 +75,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
 
     private ParallelJob? FirstUnfinished => _unfinished.First?.Value;
 
+    /// <param name="sequence">The record's place in the arrival order of all partitions.</param>
     public ParallelJob Add(ConsumedRecord record, long sequence, Func<Task> run)
     {
         var job = new ParallelJob(record, sequence, this, run) { Index = _nextIndex++ };
@@ -113,14 +121,14 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     }
 
     /// <summary>Lowers the cutoff, so that no new records start.</summary>
-    /// <param name="fillsGaps">
+    /// <param name="runsOvertaken">
     /// Still starts the records that a later one has overtaken, so that all work can be committed.
     /// </param>
-    public void Stop(bool fillsGaps) =>
-        _cutoffIndex = Math.Min(_cutoffIndex, fillsGaps ? _highestStartedIndex : BeforeFirstIndex);
+    public void Stop(bool runsOvertaken) =>
+        _cutoffIndex = Math.Min(_cutoffIndex, runsOvertaken ? _highestStartedIndex : BeforeFirstIndex);
 
     /// <summary>
-    /// Registers a seek and stops starting the records after it. The seek becomes due when the running and overtaken
+    /// Registers a seek and stops starting the records after it. The seek is ready when the running and overtaken
     /// records have finished.
     /// </summary>
     public void Seek(StartAt target)
@@ -160,7 +168,8 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
         if (left.Offset is { } first && right.Offset is { } second)
             return StartAt.At(Offset.Min(first, second));
         // If neither is an offset, both are timestamps.
-        if ((left.Offset ?? right.Offset) is not { } offset)
+        var onlyOffset = left.Offset ?? right.Offset;
+        if (onlyOffset is not { } offset)
             return left.Timestamp <= right.Timestamp ? left : right;
 
         // One is an offset and the other a timestamp, which only the broker could compare. Seek to the offset or the

@@ -51,12 +51,16 @@ internal static class IneffectiveSettings
         OptionProperties own,
         OptionProperties inherited,
         IDictionary<string, string> overrides
-    ) =>
-        from property in overrides
-        let value = own[property.Key]
-        let wasChanged = value != inherited[property.Key]
-        where wasChanged && !string.Equals(value, property.Value, StringComparison.OrdinalIgnoreCase)
-        select $"The option that sets {property.Key} to {value} has no effect, because the client's Properties override it. Remove one.";
+    )
+    {
+        foreach (var (name, overridingValue) in overrides)
+        {
+            var value = own[name];
+            var wasChanged = value != inherited[name];
+            if (wasChanged && !string.Equals(value, overridingValue, StringComparison.OrdinalIgnoreCase))
+                yield return $"The option that sets {name} to {value} has no effect, because the client's Properties override it. Remove one.";
+        }
+    }
 
     /// <summary>Reports the consumer options that a share consumer ignores.</summary>
     /// <param name="inherited">

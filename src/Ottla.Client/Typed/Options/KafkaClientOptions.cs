@@ -83,13 +83,13 @@ public sealed class KafkaClientOptions
         OptionChecks.NotNull(Producer);
         OptionChecks.NotNull(Consumer);
         // This call only validates the timeout.
-        OptionProperties.Milliseconds(CloseTimeout, 0);
+        OptionProperties.Milliseconds(CloseTimeout, least: 0);
         var properties = new OptionProperties
         {
             ["bootstrap.servers"] = BootstrapServers,
             ["client.id"] = ClientId,
-            ["request.timeout.ms"] = OptionProperties.Milliseconds(RequestTimeout, 1),
-            ["default.api.timeout.ms"] = OptionProperties.Milliseconds(ApiTimeout, 1),
+            ["request.timeout.ms"] = OptionProperties.Milliseconds(RequestTimeout, least: 1),
+            ["default.api.timeout.ms"] = OptionProperties.Milliseconds(ApiTimeout, least: 1),
         };
         Security.AddTo(properties, Properties);
         var settings = properties.OverriddenBy(Properties);

@@ -166,14 +166,14 @@ public class KafkaConsumerOptions
             ["group.protocol"] = protocol,
             ["group.instance.id"] = GroupInstanceId,
             ["enable.auto.commit"] = AutoCommit ? "true" : "false",
-            ["auto.commit.interval.ms"] = Milliseconds(AutoCommitInterval, 0),
-            ["max.poll.interval.ms"] = Milliseconds(MaxPollInterval, 1),
-            ["session.timeout.ms"] = isClassic ? Milliseconds(SessionTimeout, 1) : null,
-            ["heartbeat.interval.ms"] = isClassic ? Milliseconds(HeartbeatInterval, 1) : null,
-            ["fetch.max.wait.ms"] = Milliseconds(FetchMaxWait, 0),
-            ["max.partition.fetch.bytes"] = Number(MaxPartitionFetchSize, 1),
+            ["auto.commit.interval.ms"] = Milliseconds(AutoCommitInterval, least: 0),
+            ["max.poll.interval.ms"] = Milliseconds(MaxPollInterval, least: 1),
+            ["session.timeout.ms"] = isClassic ? Milliseconds(SessionTimeout, least: 1) : null,
+            ["heartbeat.interval.ms"] = isClassic ? Milliseconds(HeartbeatInterval, least: 1) : null,
+            ["fetch.max.wait.ms"] = Milliseconds(FetchMaxWait, least: 0),
+            ["max.partition.fetch.bytes"] = Number(MaxPartitionFetchSize, least: 1),
             ["share.acquire.mode"] = "record_limit",
-            ["max.poll.records"] = Number(MaxPollRecords, 1),
+            ["max.poll.records"] = Number(MaxPollRecords, least: 1),
         };
     }
 }

@@ -104,14 +104,14 @@ public class KafkaProducerOptions
         {
             ["acks"] = Choice(Acks, ["all", "1", "0"]),
             ["compression.type"] = Choice(Compression, ["none", "gzip", "snappy", "lz4", "zstd"]),
-            ["linger.ms"] = Milliseconds(Linger, 0),
-            ["batch.size"] = Number(BatchSize, 0),
-            ["buffer.memory"] = Number(BufferSize, 1),
-            ["max.request.size"] = Number(MaxRequestSize, 1),
-            ["delivery.timeout.ms"] = Milliseconds(DeliveryTimeout, 1),
-            ["max.block.ms"] = Milliseconds(MaxBlockTime, 0),
+            ["linger.ms"] = Milliseconds(Linger, least: 0),
+            ["batch.size"] = Number(BatchSize, least: 0),
+            ["buffer.memory"] = Number(BufferSize, least: 1),
+            ["max.request.size"] = Number(MaxRequestSize, least: 1),
+            ["delivery.timeout.ms"] = Milliseconds(DeliveryTimeout, least: 1),
+            ["max.block.ms"] = Milliseconds(MaxBlockTime, least: 0),
             ["transactional.id"] = TransactionalId,
-            ["transaction.timeout.ms"] = Milliseconds(TransactionTimeout, 1),
+            ["transaction.timeout.ms"] = Milliseconds(TransactionTimeout, least: 1),
         };
     }
 

@@ -61,6 +61,7 @@ internal sealed class OptionProperties
         return choices[Unsafe.BitCast<T, int>(value)];
     }
 
+    /// <summary>Writes the overrides into this instance, and returns a parser over the result.</summary>
     public ClientSettings OverriddenBy(IDictionary<string, string> overrides)
     {
         foreach (var (name, value) in overrides)

@@ -33,7 +33,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     private readonly bool _needsPreparation;
 
     /// <summary>The failures of records that no caller awaits. The next flush or close throws them.</summary>
-    private readonly DeliveryFailures _failures;
+    private readonly DeliveryFailures _unawaitedFailures;
 
     /// <summary>
     /// Holds serialized keys and values until delivery, in reference-counted chunks that several records share.
@@ -66,8 +66,8 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             _keySerializer is not BuiltInSerde<TKey>
             || _valueSerializer is not BuiltInSerde<TValue>
             || _partitioner is not null;
-        _failures = new DeliveryFailures(context.Log);
-        _buffer = new SendBuffer(producerOptions.BufferBytes, _failures);
+        _unawaitedFailures = new DeliveryFailures(context.Log);
+        _buffer = new SendBuffer(producerOptions.BufferBytes, _unawaitedFailures);
         _producer = new Producer(context.Options, producerOptions, context.NewPlatform());
     }
 
@@ -91,7 +91,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         ObjectDisposedException.ThrowIf(IsClosed, this);
         await _sendsInPreparation.AllAppended.WaitAsync(cancellationToken).ConfigureAwait(false);
         await _producer.Flush(cancellationToken).ConfigureAwait(false);
-        if (_failures.Take() is { } failure)
+        if (_unawaitedFailures.Take() is { } failure)
             throw failure;
     }
 
@@ -106,7 +106,9 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         if (_transaction is { IsEnding: true })
             await _transaction.AwaitCommitOrAbort(cancellationToken).ConfigureAwait(false);
         _producer.BeginTransaction();
-        return _transaction = new KafkaTransaction(_producer, _sendsInPreparation, _failures, _context, () => IsClosed);
+        return _transaction = new KafkaTransaction(_producer, _sendsInPreparation, _unawaitedFailures, _context, () =>
+            IsClosed
+        );
     }
 
     public Task CloseAsync(CancellationToken cancellationToken = default) =>
@@ -123,7 +125,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _producer.Close(timeoutSource.Token).ConfigureAwait(false);
         _context.Closed(this);
-        if (_failures.Take() is { } failure)
+        if (_unawaitedFailures.Take() is { } failure)
             throw failure;
     }
 
@@ -144,12 +146,13 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         ArgumentNullException.ThrowIfNull(message);
         ArgumentException.ThrowIfNullOrEmpty(message.Topic);
         ObjectDisposedException.ThrowIf(IsClosed, this);
-        // IsEnding stays true after a transaction has ended, until the next one begins.
+        // An ended transaction stays in this field until the next one begins.
         if (_transaction is { IsEnding: true })
             throw new InvalidOperationException(
                 "A transactional producer can only send inside a transaction: call BeginTransactionAsync."
             );
         var previousSend = _sendsInPreparation.LastPendingSend(message.Topic);
+        // A current span needs the slow path even without listeners, because its trace context goes into the headers.
         var canSkipPreparation =
             previousSend is null && !_needsPreparation && !KafkaTelemetry.ObservesSends && Activity.Current is null;
         if (canSkipPreparation)
@@ -158,7 +161,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
                 message.Partition,
                 message.Headers,
                 result,
-                observation: null,
+                telemetry: null,
                 cancellationToken
             );
         var enqueuing = PrepareAndEnqueue(message, result, previousSend, cancellationToken);
@@ -180,10 +183,10 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         var topic = message.Topic;
         // Copy the headers, because tracing and serializers may add to them.
         var headers = new KafkaHeaders(message.Headers?.ToProtocol() ?? []);
-        var observation = KafkaTelemetry.ObservesSends
+        var telemetry = KafkaTelemetry.ObservesSends
             ? new SendObservation(topic, _context.Options.ClientId, message.IsTombstone)
             : null;
-        if ((observation?.Span ?? Activity.Current) is { } span)
+        if ((telemetry?.Span ?? Activity.Current) is { } span)
             KafkaTelemetry.Inject(span, headers);
         try
         {
@@ -203,12 +206,12 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
                 var partitionCount = await _producer.PartitionCount(topic, cancellationToken).ConfigureAwait(false);
                 partition = _partitioner(message, partitionCount);
             }
-            await SerializeAndEnqueue(message, partition, headers, result, observation, cancellationToken)
+            await SerializeAndEnqueue(message, partition, headers, result, telemetry, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (Exception failed)
         {
-            observation?.Failed(failed);
+            telemetry?.Failed(failed);
             throw;
         }
     }
@@ -218,7 +221,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         int? partition,
         KafkaHeaders? headers,
         TaskCompletionSource<KafkaDelivery>? result,
-        SendObservation? observation,
+        SendObservation? telemetry,
         CancellationToken cancellationToken
     )
     {
@@ -252,7 +255,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         };
         // Without a result or telemetry to report, the buffer chunk itself is the observer, which saves an allocation.
         IDeliveryObserver observer =
-            result is null && observation is null ? chunk : new PendingSend(chunk, result, observation);
+            result is null && telemetry is null ? chunk : new PendingSend(chunk, result, telemetry);
         if (!cancellationToken.IsCancellationRequested && _producer.TryEnqueue(record, observer))
             return default;
         var queuing = _producer.Enqueue(record, observer, cancellationToken);

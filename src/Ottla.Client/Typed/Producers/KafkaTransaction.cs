@@ -29,13 +29,13 @@ internal sealed class KafkaTransaction(
     private bool _isDisposed;
 
     /// <summary>Whether a commit or an abort was started, so that no more records can join.</summary>
-    public bool IsEnding => IsCommittingOrCommitted || _abortTask is not null;
+    public bool IsEnding => MayHaveCommitted || _abortTask is not null;
 
     /// <summary>
     /// Whether a commit was sent and has not been refused. A commit that timed out counts, because it may have
     /// succeeded.
     /// </summary>
-    private bool IsCommittingOrCommitted => _commitTask is { } commit && (!commit.IsFaulted || HasTimedOut(commit));
+    private bool MayHaveCommitted => _commitTask is { } commit && (!commit.IsFaulted || HasUnknownOutcome(commit));
 
     public Task SendOffsetsAsync(
         GroupMetadata group,
@@ -77,7 +77,7 @@ internal sealed class KafkaTransaction(
     {
         ThrowIfEnded();
         await AwaitCommitOrAbort(cancellationToken).ConfigureAwait(false);
-        if (IsCommittingOrCommitted)
+        if (MayHaveCommitted)
             throw new InvalidOperationException("The transaction was committed by the earlier call of CommitAsync.");
     }
 
@@ -97,7 +97,7 @@ internal sealed class KafkaTransaction(
         {
             // Only log, because throwing would hide the exception that left the transaction open.
             var reason = failed is BrokerException ? failed.Message : "the broker did not respond in time";
-            if (IsCommittingOrCommitted)
+            if (MayHaveCommitted)
                 ClientLog.CommitUnknown(context.Log, reason);
             else
                 ClientLog.AbortFailed(context.Log, reason);
@@ -111,7 +111,7 @@ internal sealed class KafkaTransaction(
     {
         if (_hasEnded)
             return;
-        if (IsCommittingOrCommitted)
+        if (MayHaveCommitted)
         {
             try
             {
@@ -119,13 +119,13 @@ internal sealed class KafkaTransaction(
                 ClientLog.CommittedLate(context.Log);
                 return;
             }
-            catch (BrokerException) when (!IsCommittingOrCommitted)
+            catch (BrokerException) when (!MayHaveCommitted)
             {
                 // The commit was refused, so the transaction is aborted below.
             }
         }
 
-        if (_abortTask is null || HasTimedOut(_abortTask))
+        if (_abortTask is null || HasUnknownOutcome(_abortTask))
             _abortTask = SendAbort();
         await _abortTask.WaitAsync(cancellationToken).ConfigureAwait(false);
         _hasEnded = true;
@@ -135,12 +135,12 @@ internal sealed class KafkaTransaction(
     /// Whether a commit or abort has failed with an unknown outcome. That shows as a retriable error, which the
     /// producer throws only after its own retries have timed out.
     /// </summary>
-    private static bool HasTimedOut(Task request) =>
+    private static bool HasUnknownOutcome(Task request) =>
         request.Exception?.InnerException is BrokerException { InTransaction: TransactionFault.Retriable };
 
     private async Task StartOrAwaitCommit(CancellationToken cancellationToken)
     {
-        if (_commitTask is null || HasTimedOut(_commitTask))
+        if (_commitTask is null || HasUnknownOutcome(_commitTask))
             _commitTask = producer.CommitTransaction(CancellationToken.None);
         await _commitTask.WaitAsync(cancellationToken).ConfigureAwait(false);
         _hasEnded = true;

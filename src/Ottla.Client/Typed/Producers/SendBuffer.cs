@@ -20,7 +20,10 @@ internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
     private readonly Stack<Chunk> _free = new();
     private readonly DeliveryFailures _failures = failures;
 
-    /// <summary>How many more shared chunks may be allocated.</summary>
+    /// <summary>
+    /// How many more shared chunks may be allocated: enough for <c>buffer.memory</c>, plus two that are only partly
+    /// used.
+    /// </summary>
     private int _chunksLeft = (bufferBytes / ChunkBytes) + 2;
     private Chunk? _current;
 
@@ -58,9 +61,8 @@ internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
         _current?.Release();
         _current = ReuseOrAllocateChunk();
 
-        // Taking zero bytes adds the buffer's own reference, which keeps the chunk from being reused while it is being
-        // filled.
-        _current?.Take(0);
+        // The buffer's own reference keeps the chunk from being reused while it is being filled.
+        _current?.AddReference();
         return _current;
     }
 
@@ -98,10 +100,12 @@ internal sealed class SendBuffer(int bufferBytes, DeliveryFailures failures)
         /// <summary>Reserves the next bytes and adds a reference.</summary>
         public Memory<byte> Take(int count)
         {
-            Interlocked.Increment(ref _references);
+            AddReference();
             _used += count;
             return _bytes.AsMemory(_used - count, count);
         }
+
+        public void AddReference() => Interlocked.Increment(ref _references);
 
         public void Release()
         {

@@ -7,17 +7,21 @@ namespace Ottla.Client;
 /// </summary>
 internal sealed class RecordDecoder<TKey, TValue>
 {
-    private readonly IKafkaDeserializer<TKey> _keys;
-    private readonly IKafkaDeserializer<TValue> _values;
+    private readonly IKafkaDeserializer<TKey> _keyDeserializer;
+    private readonly IKafkaDeserializer<TValue> _valueDeserializer;
 
     public RecordDecoder(KafkaConsumerOptions<TKey, TValue> options)
     {
-        _keys = options.KeyDeserializer ?? KafkaSerializers.For<TKey>(nameof(options.KeyDeserializer));
-        _values = options.ValueDeserializer ?? KafkaSerializers.For<TValue>(nameof(options.ValueDeserializer));
-        NeedsPreparation = _keys is not BuiltInSerde<TKey> || _values is not BuiltInSerde<TValue>;
+        _keyDeserializer = options.KeyDeserializer ?? KafkaSerializers.For<TKey>(nameof(options.KeyDeserializer));
+        _valueDeserializer = options.ValueDeserializer
+            ?? KafkaSerializers.For<TValue>(nameof(options.ValueDeserializer));
+        NeedsPreparation = _keyDeserializer is not BuiltInSerde<TKey> || _valueDeserializer is not BuiltInSerde<TValue>;
     }
 
-    /// <summary>Whether <see cref="DecodeAsync"/> must be used instead of <see cref="Decode"/>.</summary>
+    /// <summary>
+    /// A custom deserializer may have to prepare asynchronously, for example by fetching a schema. The caller must then
+    /// use <see cref="DecodeAsync"/> instead of <see cref="Decode"/>.
+    /// </summary>
     public bool NeedsPreparation { get; }
 
     public ValueTask<KafkaRecord<TKey, TValue>> DecodeAsync(
@@ -32,11 +36,11 @@ internal sealed class RecordDecoder<TKey, TValue>
     {
         var headers = new KafkaHeaders(record.Headers);
         if (record.Key is { } key)
-            await _keys
+            await _keyDeserializer
                 .PrepareAsync(key, new(record.Topic, IsKey: true, headers), cancellationToken)
                 .ConfigureAwait(false);
         if (record.Value is { } value)
-            await _values
+            await _valueDeserializer
                 .PrepareAsync(value, new(record.Topic, IsKey: false, headers), cancellationToken)
                 .ConfigureAwait(false);
         return Decode(record, headers);
@@ -48,8 +52,20 @@ internal sealed class RecordDecoder<TKey, TValue>
     /// </param>
     public KafkaRecord<TKey, TValue> Decode(ConsumedRecord record, KafkaHeaders? headers = null)
     {
-        var key = Read(_keys, record, record.Key, new(record.Topic, IsKey: true, headers!), out var keyError);
-        var value = Read(_values, record, record.Value, new(record.Topic, IsKey: false, headers!), out var valueError);
+        var key = Read(
+            _keyDeserializer,
+            record,
+            record.Key,
+            new(record.Topic, IsKey: true, headers!),
+            out var keyError
+        );
+        var value = Read(
+            _valueDeserializer,
+            record,
+            record.Value,
+            new(record.Topic, IsKey: false, headers!),
+            out var valueError
+        );
         return new KafkaRecord<TKey, TValue>(record, key, value)
         {
             KeyError = keyError,
