@@ -54,7 +54,11 @@ internal sealed class ClientRegistration
     /// change is not a deliberate override, the old list is kept in the options, so that the client can check that both
     /// belong to one cluster.
     /// </summary>
-    private static void CompareServers(string? previousServers, KafkaClientOptions options, bool isOverride)
+    private static void CheckServerChange(
+        string? previousServers,
+        KafkaClientOptions options,
+        bool isDeliberateOverride
+    )
     {
         var replaced = ParseAddresses(previousServers);
         var current = ParseAddresses(options.BootstrapServers);
@@ -62,7 +66,7 @@ internal sealed class ClientRegistration
             return;
         var problem =
             $"A later registration redirects the Kafka client from {previousServers} to {options.BootstrapServers}.";
-        if (isOverride)
+        if (isDeliberateOverride)
         {
             options.ReplacedServers.Clear();
         }
@@ -154,10 +158,10 @@ internal sealed class ClientRegistration
                 configure(options);
                 if (earlierBuilders.Count == 0)
                     return;
-                // IsUsed is true if a producer or consumer has been added through that builder.
+
                 var isUsedBySeveralRegistrations = builder.IsUsed && earlierBuilders.Exists(other => other.IsUsed);
-                var isOverride = !hasOtherConnectionName && !isUsedBySeveralRegistrations;
-                CompareServers(previousServers, options, isOverride);
+                var isDeliberateOverride = !hasOtherConnectionName && !isUsedBySeveralRegistrations;
+                CheckServerChange(previousServers, options, isDeliberateOverride);
             });
         return builder;
     }

@@ -23,7 +23,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     private static readonly TimeSpan DefaultBatchWait = TimeSpan.FromSeconds(1);
 
     /// <summary>The source of the handlers' token. It is cancelled when the host no longer waits for them.</summary>
-    private readonly CancellationTokenSource _aborted = new();
+    private readonly CancellationTokenSource _handlerCancellation = new();
     private readonly ILogger _log = services
         .GetRequiredService<ILoggerFactory>()
         .CreateLogger("Ottla.Extensions.Hosting");
@@ -66,13 +66,13 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     {
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
         // The handlers have finished, or the shutdown timeout has expired. Cancel any that still run.
-        await _aborted.CancelAsync().ConfigureAwait(false);
+        await _handlerCancellation.CancelAsync().ConfigureAwait(false);
     }
 
     public override void Dispose()
     {
         base.Dispose();
-        _aborted.Cancel();
+        _handlerCancellation.Cancel();
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -113,7 +113,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
                 waits,
                 _log,
                 stopping.Token,
-                _aborted.Token
+                _handlerCancellation.Token
             );
             await member.Read(processor, stopping.Token).ConfigureAwait(false);
         }
@@ -134,7 +134,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         finally
         {
             // A failed commit is ignored here: the client has logged it, and those records are redelivered.
-            await member.Close(_aborted.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await member.Close(_handlerCancellation.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         var consumer = client.CreateConsumer<TKey, TValue>(handler.GroupId, options =>
         {
             Configure(options);
-            // Enforce overrides the effective options, whatever the application has configured.
+            // A hosted consumer relies on automatic commits, whatever the application has configured.
             options.Enforce = effective =>
             {
                 if (!effective.AutoCommit)

@@ -39,30 +39,32 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
     private readonly Lazy<RawProducer> _compressingProducer = new(() => CreateProducer(client, compresses: true));
 
     /// <summary>
-    /// Writes a copy of the record. Returns false if it is too large for the topic and <paramref name="mayOmit"/> is
-    /// false.
+    /// Writes a copy of the record. Returns false if it is too large for the topic and
+    /// <paramref name="mayOmitContents"/> is false.
     /// </summary>
-    /// <param name="isRetry">The record comes from a retry topic, so its headers already name its origin.</param>
-    /// <param name="mayOmit">
+    /// <param name="isFromRetryTopic">
+    /// The record comes from a retry topic, so its headers already name its origin.
+    /// </param>
+    /// <param name="mayOmitContents">
     /// Whether a record that is too large may be replaced by one without a value, whose headers identify the original.
     /// </param>
     /// <exception cref="BrokerException">The record was not written.</exception>
     public async Task<bool> Write<TKey, TValue>(
         string topic,
         KafkaRecord<TKey, TValue> record,
-        bool isRetry,
+        bool isFromRetryTopic,
         Exception error,
-        bool mayOmit,
+        bool mayOmitContents,
         CancellationToken cancellationToken
     )
     {
-        var headers = HeadersOf(record, isRetry, error);
+        var headers = HeadersOf(record, isFromRetryTopic, error);
         var copy = new RawMessage(topic, record.RawKey, record.RawValue) { Headers = headers };
         if (await SendUnlessTooLarge(_producer, copy, cancellationToken).ConfigureAwait(false))
             return true;
         if (await SendUnlessTooLarge(_compressingProducer.Value, copy, cancellationToken).ConfigureAwait(false))
             return true;
-        if (!mayOmit)
+        if (!mayOmitContents)
             return false;
 
         // The value is empty, because null would be a tombstone.
@@ -131,10 +133,14 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
         }
     }
 
-    private KafkaHeaders HeadersOf<TKey, TValue>(KafkaRecord<TKey, TValue> record, bool isRetry, Exception error)
+    private KafkaHeaders HeadersOf<TKey, TValue>(
+        KafkaRecord<TKey, TValue> record,
+        bool isFromRetryTopic,
+        Exception error
+    )
     {
         var headers = new KafkaHeaders(record.Headers);
-        if (!isRetry)
+        if (!isFromRetryTopic)
         {
             headers[DeadLetterHeaders.Topic] = record.Topic;
             headers[DeadLetterHeaders.Partition] = record.Partition.ToString(CultureInfo.InvariantCulture);

@@ -13,9 +13,9 @@ public sealed class KafkaBuilder
 {
     private const DynamicallyAccessedMemberTypes Constructors = DynamicallyAccessedMemberTypes.PublicConstructors;
 
-    private readonly string? _key;
+    private readonly string? _clientKey;
 
-    internal KafkaBuilder(IServiceCollection services, string? key) => (Services, _key) = (services, key);
+    internal KafkaBuilder(IServiceCollection services, string? key) => (Services, _clientKey) = (services, key);
 
     /// <summary>The application's services.</summary>
     public IServiceCollection Services { get; }
@@ -48,7 +48,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddConsumer(groupId, topic, Resolve<TKey, TValue, THandler>(), configure);
+        AddConsumer(groupId, topic, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
 
     /// <summary>Runs a consumer for JSON values as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -59,7 +59,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddConsumer(groupId, topic, valueType, Resolve<TKey, TValue, THandler>(), configure);
+        AddConsumer(groupId, topic, valueType, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
 
     /// <summary>Runs a consumer, with a delegate that receives the services of a new scope.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -68,7 +68,7 @@ public sealed class KafkaBuilder
         string topic,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Record, groupId, topic, null, ForOneRecord(handler), configure);
+    ) => Add(HandlerKind.Record, groupId, topic, null, AsBatchHandler(handler), configure);
 
     /// <summary>Runs a consumer for JSON values, with a delegate that receives the services of a new scope.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -78,7 +78,7 @@ public sealed class KafkaBuilder
         JsonTypeInfo<TValue> valueType,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Record, groupId, topic, KafkaSerializers.Json(valueType), ForOneRecord(handler), configure);
+    ) => Add(HandlerKind.Record, groupId, topic, KafkaSerializers.Json(valueType), AsBatchHandler(handler), configure);
 
     /// <summary>Runs a batch consumer as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -88,7 +88,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaBatchHandler<TKey, TValue> =>
-        AddBatchConsumer(groupId, topic, ResolveBatch<TKey, TValue, THandler>(), configure);
+        AddBatchConsumer(groupId, topic, RegisterScopedBatchHandler<TKey, TValue, THandler>(), configure);
 
     /// <summary>Runs a batch consumer for JSON values as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -99,7 +99,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaBatchHandler<TKey, TValue> =>
-        AddBatchConsumer(groupId, topic, valueType, ResolveBatch<TKey, TValue, THandler>(), configure);
+        AddBatchConsumer(groupId, topic, valueType, RegisterScopedBatchHandler<TKey, TValue, THandler>(), configure);
 
     /// <summary>Runs a batch consumer, with a delegate that receives the services of a new scope.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -130,7 +130,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddQueueWorker(groupId, topic, Resolve<TKey, TValue, THandler>(), configure);
+        AddQueueWorker(groupId, topic, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
 
     /// <summary>Runs a member of a share group for JSON values as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -141,7 +141,7 @@ public sealed class KafkaBuilder
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
     )
         where THandler : class, IKafkaHandler<TKey, TValue> =>
-        AddQueueWorker(groupId, topic, valueType, Resolve<TKey, TValue, THandler>(), configure);
+        AddQueueWorker(groupId, topic, valueType, RegisterScopedHandler<TKey, TValue, THandler>(), configure);
 
     /// <summary>Runs a member of a share group, with a delegate that receives the services of a new scope.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -150,7 +150,7 @@ public sealed class KafkaBuilder
         string topic,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Queue, groupId, topic, null, ForOneRecord(handler), configure);
+    ) => Add(HandlerKind.Queue, groupId, topic, null, AsBatchHandler(handler), configure);
 
     /// <summary>
     /// Runs a member of a share group for JSON values, with a delegate that receives the services of a new scope.
@@ -162,7 +162,7 @@ public sealed class KafkaBuilder
         JsonTypeInfo<TValue> valueType,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Queue, groupId, topic, KafkaSerializers.Json(valueType), ForOneRecord(handler), configure);
+    ) => Add(HandlerKind.Queue, groupId, topic, KafkaSerializers.Json(valueType), AsBatchHandler(handler), configure);
 
     /// <summary>
     /// Wraps each attempt of all handlers of this client. The middleware that is added first runs outermost.
@@ -173,7 +173,7 @@ public sealed class KafkaBuilder
     public KafkaBuilder Use(Func<KafkaHandlerContext, Func<Task>, Task> middleware)
     {
         ArgumentNullException.ThrowIfNull(middleware);
-        Services.AddSingleton(new MiddlewareStep(_key, middleware));
+        Services.AddSingleton(new MiddlewareStep(_clientKey, middleware));
         return this;
     }
 
@@ -195,7 +195,7 @@ public sealed class KafkaBuilder
             configure?.Invoke(options);
         };
 
-    private static Func<IReadOnlyList<T>, IServiceProvider, CancellationToken, Task> ForOneRecord<T>(
+    private static Func<IReadOnlyList<T>, IServiceProvider, CancellationToken, Task> AsBatchHandler<T>(
         Func<T, IServiceProvider, CancellationToken, Task> handler
     )
     {
@@ -203,7 +203,7 @@ public sealed class KafkaBuilder
         return (records, scope, cancellationToken) => handler(records[0], scope, cancellationToken);
     }
 
-    private Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> Resolve<
+    private Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> RegisterScopedHandler<
         TKey,
         TValue,
         [DynamicallyAccessedMembers(Constructors)] THandler
@@ -215,11 +215,12 @@ public sealed class KafkaBuilder
             scope.GetRequiredService<THandler>().HandleAsync(record, cancellationToken);
     }
 
-    private Func<IReadOnlyList<KafkaRecord<TKey, TValue>>, IServiceProvider, CancellationToken, Task> ResolveBatch<
-        TKey,
-        TValue,
-        [DynamicallyAccessedMembers(Constructors)] THandler
-    >()
+    private Func<
+        IReadOnlyList<KafkaRecord<TKey, TValue>>,
+        IServiceProvider,
+        CancellationToken,
+        Task
+    > RegisterScopedBatchHandler<TKey, TValue, [DynamicallyAccessedMembers(Constructors)] THandler>()
         where THandler : class, IKafkaBatchHandler<TKey, TValue>
     {
         Services.TryAddScoped<THandler>();
@@ -230,7 +231,9 @@ public sealed class KafkaBuilder
     private KafkaBuilder Add<TKey, TValue>(Func<IKafkaClient, IKafkaProducer<TKey, TValue>> create)
     {
         IsUsed = true;
-        Services.AddKeyedSingleton(_key, (services, _) => create(services.GetClientService<IKafkaClient>(_key)));
+        Services.AddKeyedSingleton(_clientKey, (services, _) =>
+            create(services.GetClientService<IKafkaClient>(_clientKey))
+        );
         return this;
     }
 
@@ -238,7 +241,7 @@ public sealed class KafkaBuilder
         HandlerKind kind,
         string groupId,
         string topic,
-        IKafkaDeserializer<TValue>? values,
+        IKafkaDeserializer<TValue>? valueDeserializer,
         Func<IReadOnlyList<KafkaRecord<TKey, TValue>>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure
     )
@@ -249,13 +252,13 @@ public sealed class KafkaBuilder
         configure?.Invoke(options);
         options.Validate(kind);
         new HandlerTopics(
-            _key,
+            _clientKey,
             groupId,
             [.. options.Topics],
             [.. options.RetryTopics.Select(retry => retry.Topic)]
         ).AddTo(Services);
         IsUsed = true;
-        var hosted = new HostedHandler<TKey, TValue>(_key, groupId, kind, options, values, handler);
+        var hosted = new HostedHandler<TKey, TValue>(_clientKey, groupId, kind, options, valueDeserializer, handler);
         // AddHostedService would drop a second consumer with the same key and value types.
         Services.AddSingleton<IHostedService>(services => new ConsumerService<TKey, TValue>(services, hosted));
         return this;

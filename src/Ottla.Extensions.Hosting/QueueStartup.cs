@@ -44,7 +44,7 @@ internal sealed class QueueStartup
         using var admin = client.CreateAdminClient();
         try
         {
-            if (await ReadsOlderJobs(admin, groupId, limit.Token).ConfigureAwait(false))
+            if (await ReadsExistingRecords(admin, groupId, limit.Token).ConfigureAwait(false))
                 return;
             var described = await admin.DescribeTopics(topics, cancellation: limit.Token).ConfigureAwait(false);
             foreach (var topic in described.Where(topic => topic.Error != ErrorCode.None))
@@ -57,7 +57,7 @@ internal sealed class QueueStartup
                 topic => topic.Partitions,
                 (topic, p) => new TopicPartition(topic.Name, p.Index)
             );
-            var started = await StartedPartitions(admin, groupId, limit.Token).ConfigureAwait(false);
+            var started = await PartitionsWithStartOffset(admin, groupId, limit.Token).ConfigureAwait(false);
             var hasUnstartedPartition = partitions.Except(started).Any();
             if (hasUnstartedPartition)
                 await fetched.WaitAsync(limit.Token).ConfigureAwait(false);
@@ -78,7 +78,7 @@ internal sealed class QueueStartup
     /// Whether the group's <c>share.auto.offset.reset</c> is not <c>latest</c>. Also false if the client may not read
     /// the group's config.
     /// </summary>
-    private static async Task<bool> ReadsOlderJobs(AdminClient admin, string groupId, CancellationToken limit)
+    private static async Task<bool> ReadsExistingRecords(AdminClient admin, string groupId, CancellationToken limit)
     {
         var configs = await admin
             .DescribeConfigs([new(ConfigResourceType.Group, groupId)], [ResetConfig], limit)
@@ -87,7 +87,7 @@ internal sealed class QueueStartup
     }
 
     /// <summary>The partitions for which the share group already has a start offset.</summary>
-    private static async Task<IEnumerable<TopicPartition>> StartedPartitions(
+    private static async Task<IEnumerable<TopicPartition>> PartitionsWithStartOffset(
         AdminClient admin,
         string groupId,
         CancellationToken limit

@@ -19,18 +19,20 @@ namespace Ottla.Extensions.Hosting;
 /// <param name="stopping">
 /// Cancelled when the application begins to shut down. The current attempt may finish, but no other starts.
 /// </param>
-/// <param name="aborted">The handler's token. It is cancelled when the shutdown timeout has expired.</param>
-/// <param name="waits">
+/// <param name="handlerCancellation">
+/// The handler's token. It is cancelled when the shutdown timeout has expired.
+/// </param>
+/// <param name="retryWaiter">
 /// Waits between attempts while the consumer stays in its group, and reports which records it still owns afterwards.
 /// </param>
 internal sealed class RecordProcessor<TKey, TValue>(
     IServiceProvider services,
     HostedHandler<TKey, TValue> handler,
     FailedRecordWriter? failedRecordWriter,
-    RetryWaits<TKey, TValue> waits,
+    RetryWaits<TKey, TValue> retryWaiter,
     ILogger log,
     CancellationToken stopping,
-    CancellationToken aborted
+    CancellationToken handlerCancellation
 )
 {
     private readonly KafkaHandlerOptions<TKey, TValue> _options = handler.Options;
@@ -56,7 +58,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
         {
             // An exception would stop the handlers of all partitions before they have finished their pending records.
             // So mark only this record as not to be committed, if the consumer supports that.
-            var isLeftUncommitted = waits.Abandon(record);
+            var isLeftUncommitted = retryWaiter.Abandon(record);
             if (!isLeftUncommitted)
                 throw;
         }
@@ -69,7 +71,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
         var hasInvalidRecords = records.Count < batch.Count;
         if (hasInvalidRecords)
         {
-            await FailInvalidRecords(batch).ConfigureAwait(false);
+            await DeadLetterInvalidRecords(batch).ConfigureAwait(false);
 
             // A rebalance may have revoked partitions meanwhile.
             if (records.Count > 0)
@@ -84,23 +86,30 @@ internal sealed class RecordProcessor<TKey, TValue>(
         if (failedRecordWriter is null)
             throw CannotProcess(records, failure.Error);
 
-        // One bad record must not fail its whole batch, so each record gets one attempt of its own.
+        // A batch of one record has already had its own attempts.
+        var knownFailure = records.Count == 1 ? failure : null;
+        await ProcessIndividually(batch, knownFailure).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Gives each record of a failed batch one attempt of its own, so that one bad record does not fail the others.
+    /// </summary>
+    /// <param name="knownFailure">If set, this failure is used instead of another attempt.</param>
+    private async Task ProcessIndividually(IReadOnlyList<KafkaRecord<TKey, TValue>> batch, Failure? knownFailure)
+    {
         foreach (var record in batch)
         {
-            var isValidAndOwned = record.Error is null && await waits.MayContinue(record).ConfigureAwait(false);
+            var isValidAndOwned = record.Error is null && await retryWaiter.MayContinue(record).ConfigureAwait(false);
             if (isValidAndOwned)
             {
-                // A batch of one record has already had its own attempts.
-                var recordFailure =
-                    records.Count == 1
-                        ? failure
-                        : await HandleWithRetries([record], maxAttempts: 1).ConfigureAwait(false);
+                var recordFailure = knownFailure
+                    ?? await HandleWithRetries([record], maxAttempts: 1).ConfigureAwait(false);
                 if (recordFailure is not null)
                     await WriteToRetryOrDeadLetterTopic(record, recordFailure).ConfigureAwait(false);
             }
 
             // Let the record be committed now, so that it is not repeated if the rest of the batch is interrupted.
-            waits.Finish(record);
+            retryWaiter.Finish(record);
         }
     }
 
@@ -143,20 +152,18 @@ internal sealed class RecordProcessor<TKey, TValue>(
     /// <summary>
     /// Writes the records that could not be deserialized to the dead-letter topic, or throws if there is none.
     /// </summary>
-    private async Task FailInvalidRecords(IReadOnlyList<KafkaRecord<TKey, TValue>> batch)
+    private async Task DeadLetterInvalidRecords(IReadOnlyList<KafkaRecord<TKey, TValue>> batch)
     {
         foreach (var invalid in batch.Where(record => record.Error is not null))
         {
-            if (await waits.MayContinue(invalid).ConfigureAwait(false))
+            if (await retryWaiter.MayContinue(invalid).ConfigureAwait(false))
                 await Process(invalid).ConfigureAwait(false);
         }
     }
 
-    /// <summary>
-    /// Filters out the records of revoked partitions. Every delay does that, so this uses a delay of zero.
-    /// </summary>
+    /// <summary>Filters out the records of revoked partitions.</summary>
     private Task<List<KafkaRecord<TKey, TValue>>> KeepOwnedRecords(List<KafkaRecord<TKey, TValue>> records) =>
-        waits.Delay(TimeSpan.Zero, records);
+        retryWaiter.Delay(TimeSpan.Zero, records);
 
     private async Task WriteToRetryOrDeadLetterTopic(KafkaRecord<TKey, TValue> record, Failure failure)
     {
@@ -173,12 +180,12 @@ internal sealed class RecordProcessor<TKey, TValue>(
                 var write = failedRecordWriter!.Write(
                     topic,
                     record,
-                    isRetry: retryIndex >= 0,
+                    isFromRetryTopic: retryIndex >= 0,
                     failure.Error,
-                    mayOmit: nextRetry is null,
-                    aborted
+                    mayOmitContents: nextRetry is null,
+                    handlerCancellation
                 );
-                var wasWritten = await waits.Await(write).ConfigureAwait(false);
+                var wasWritten = await retryWaiter.Await(write).ConfigureAwait(false);
                 if (!wasWritten)
                 {
                     // The record is too large for the retry topic, so it goes to the dead-letter topic instead.
@@ -197,7 +204,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
             {
                 // Like consuming, the write is retried for as long as the cluster is unavailable.
                 LogDeadLetterFailed(log, handler.GroupId, record.ToString(), topic, failed.Message);
-                if (!await waits.MayContinue(record, _options.MaxRetryDelay).ConfigureAwait(false))
+                if (!await retryWaiter.MayContinue(record, _options.MaxRetryDelay).ConfigureAwait(false))
                     return;
             }
         }
@@ -239,7 +246,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
                     return new Failure(failed, isRetriable);
                 var delay = ExponentialDelay.After(attempt, _options.RetryDelay, _options.MaxRetryDelay);
                 LogRetry(log, failed, handler.GroupId, Describe(records), attempt, maxAttempts, delay);
-                records = await waits.Delay(delay, records).ConfigureAwait(false);
+                records = await retryWaiter.Delay(delay, records).ConfigureAwait(false);
                 if (records.Count == 0)
                     return null;
             }
@@ -253,21 +260,21 @@ internal sealed class RecordProcessor<TKey, TValue>(
     )
     {
         if (_middleware.Length == 0)
-            return handler.Handle(records, scope, aborted);
+            return handler.Handle(records, scope, handlerCancellation);
         var context = new KafkaHandlerContext
         {
             GroupId = handler.GroupId,
             Records = records.ConvertAll(Untyped),
             Attempt = attempt,
             Services = scope,
-            CancellationToken = aborted,
+            CancellationToken = handlerCancellation,
         };
         return InvokeFrom(0);
 
         Task InvokeFrom(int index) =>
             index < _middleware.Length
                 ? _middleware[index].Invoke(context, () => InvokeFrom(index + 1))
-                : handler.Handle(records, scope, aborted);
+                : handler.Handle(records, scope, handlerCancellation);
     }
 
     private sealed record Failure(Exception Error, bool IsRetriable);
