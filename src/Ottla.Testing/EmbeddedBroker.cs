@@ -10,35 +10,32 @@ public sealed class EmbeddedBroker
 {
     private readonly EmbeddedCluster _cluster;
     private readonly HelperClients _clients;
-    private readonly ClusterNode _member;
+    private readonly ClusterNode _clusterNode;
     private readonly SemaphoreSlim _lifecycleLock = new(1, 1);
 
     internal EmbeddedBroker(EmbeddedCluster cluster, HelperClients clients, ClusterNode member) =>
-        (_cluster, _clients, _member) = (cluster, clients, member);
+        (_cluster, _clients, _clusterNode) = (cluster, clients, member);
 
     /// <summary>The broker's ID, from 1.</summary>
-    public int Id => _member.Id;
+    public int Id => _clusterNode.Id;
 
     /// <summary>The port that clients connect to.</summary>
-    public int Port => _member.Layout.ClientPort;
+    public int Port => _clusterNode.Layout.ClientPort;
 
     /// <summary>The address that clients connect to, as <c>host:port</c>.</summary>
-    public string Address => $"{_member.Layout.AdvertisedHost}:{Port}";
+    public string Address => $"{_clusterNode.Layout.AdvertisedHost}:{Port}";
 
     /// <summary>The URL at which this broker serves the schema registry.</summary>
     public string SchemaRegistryUrl =>
-        $"{(_cluster.Security.UsesTls ? "https" : "http")}://{_member.Layout.AdvertisedHost}:{_member.Layout.RegistryPort}";
+        $"{(_cluster.Security.UsesTls ? "https" : "http")}://{_clusterNode.Layout.AdvertisedHost}:{_clusterNode.Layout.RegistryPort}";
 
     /// <summary>
     /// Whether the broker has started and was neither stopped nor killed. A frozen broker counts as running.
     /// </summary>
     public bool IsRunning => Node.Server is not null;
 
-    /// <summary>
-    /// The broker's server in this process. Its <c>Gate</c> simulates an operating system process, which can be frozen
-    /// and killed.
-    /// </summary>
-    internal EmbeddedNode Node => _member.Node;
+    /// <summary>The broker's server and its simulated process, which can be frozen and killed.</summary>
+    internal EmbeddedNode Node => _clusterNode.Node;
 
     /// <summary>
     /// Kills the broker like <c>kill -9</c>: its connections close, there is no controlled shutdown, and none of its
@@ -52,7 +49,7 @@ public sealed class EmbeddedBroker
     /// Stops the broker gracefully, after moving the leadership of its partitions to other brokers where possible.
     /// </summary>
     public Task StopAsync(CancellationToken cancellationToken = default) =>
-        RunLifecycleChange("stop", attempt => Node.Stop(attempt.Token), cancellationToken);
+        RunLifecycleChange("stop", call => Node.Stop(call.Token), cancellationToken);
 
     /// <summary>
     /// Starts the broker unless it is running, and waits until it appears in the other brokers' metadata.
@@ -67,10 +64,10 @@ public sealed class EmbeddedBroker
     public Task RestartAsync(CancellationToken cancellationToken = default) =>
         RunLifecycleChange(
             "restart",
-            async attempt =>
+            async call =>
             {
-                await Node.Stop(attempt.Token).ConfigureAwait(false);
-                await Start(attempt).ConfigureAwait(false);
+                await Node.Stop(call.Token).ConfigureAwait(false);
+                await Start(call).ConfigureAwait(false);
             },
             cancellationToken
         );
@@ -104,7 +101,7 @@ public sealed class EmbeddedBroker
         Node.BeforeFileCall = call =>
         {
             var isWrite = call.Operation is FileOperation.Write or FileOperation.Replace;
-            if (isWrite && call.Path.StartsWith(_member.Layout.LogDirectory, StringComparison.Ordinal))
+            if (isWrite && call.Path.StartsWith(_clusterNode.Layout.LogDirectory, StringComparison.Ordinal))
                 throw DiskFault.Full(call.Path);
         };
 
@@ -139,15 +136,15 @@ public sealed class EmbeddedBroker
     /// <summary>Ends <see cref="SlowDisk"/> and <see cref="HangDisk"/>. The waiting writes complete.</summary>
     public void HealDisk() => Node.Delay.PerWrite = TimeSpan.Zero;
 
-    private async Task Start(ClusterHealth.Attempt attempt)
+    private async Task Start(ClusterHealth.Attempt call)
     {
         if (IsRunning)
             return;
-        await Node.Start(_member.Settings, formatIfNeeded: false, attempt.Token).ConfigureAwait(false);
+        await Node.Start(_clusterNode.Settings, formatIfNeeded: false, call.Token).ConfigureAwait(false);
 
         // The wait ends when the description is null, which means that this broker is active.
         await _cluster
-            .WaitForMetadata(attempt, image => EmbeddedCluster.DescribeInactiveBroker(image, [Id]))
+            .WaitForMetadata(call, image => EmbeddedCluster.DescribeInactiveBroker(image, [Id]))
             .ConfigureAwait(false);
     }
 
@@ -159,15 +156,15 @@ public sealed class EmbeddedBroker
     ) =>
         _cluster.Health.Run(
             $"{verb} broker {Id}",
-            async attempt =>
+            async call =>
             {
                 // If the change times out, the error message shows the state of the brokers before it.
                 var before = _cluster.DescribeNodes();
-                attempt.DescribeLastState = () => before;
-                await _lifecycleLock.WaitAsync(attempt.Token).ConfigureAwait(false);
+                call.DescribeLastState = () => before;
+                await _lifecycleLock.WaitAsync(call.Token).ConfigureAwait(false);
                 try
                 {
-                    await change(attempt).ConfigureAwait(false);
+                    await change(call).ConfigureAwait(false);
                 }
                 finally
                 {

@@ -137,7 +137,7 @@ public sealed class EmbeddedFaults
         var target = _cluster.Broker(brokerId).Id;
         return _cluster.Health.Run(
             $"move the leader of {topic}-{partition} to broker {target}",
-            attempt => _topics.MoveLeader(attempt, new(topic, partition), target),
+            call => _topics.MoveLeader(call, new(topic, partition), target),
             cancellationToken
         );
     }
@@ -156,7 +156,7 @@ public sealed class EmbeddedFaults
         ArgumentException.ThrowIfNullOrEmpty(groupId);
         return _cluster.Health.Run(
             $"rebalance group {groupId}",
-            attempt => _groups.Rebalance(attempt, groupId),
+            call => _groups.Rebalance(call, groupId),
             cancellationToken
         );
     }
@@ -210,8 +210,8 @@ public sealed class EmbeddedFaults
     private Task WaitUntilApplied(RequestFault fault, CancellationToken cancellationToken) =>
         _cluster.Health.Run(
             $"apply a fault to {fault.Count} {fault.Api} request(s)",
-            attempt =>
-                attempt.Until(() =>
+            call =>
+                call.Until(() =>
                 {
                     // Null ends the wait. Any text describes the state for the timeout message.
                     if (fault.Hits >= fault.Count)

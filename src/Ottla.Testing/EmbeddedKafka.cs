@@ -179,9 +179,9 @@ public sealed class EmbeddedKafka : IAsyncDisposable
             throw new ArgumentException("Name a topic, a group or a transactional ID.");
         return Health.Run(
             $"create ACLs for user {user}",
-            attempt =>
+            call =>
                 _access.Allow(
-                    attempt,
+                    call,
                     user,
                     (AclResourceType.Topic, topic),
                     (AclResourceType.Group, groupId),
@@ -207,7 +207,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         var newTopic = KafkaAdmin.BuildNewTopic(topic, partitions, replicationFactor, config);
         return Health.Run(
             $"create topic {topic}",
-            attempt => _topics.Create(attempt, newTopic, mayExist: false),
+            call => _topics.Create(call, newTopic, mayExist: false),
             cancellationToken
         );
     }
@@ -256,9 +256,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         foreach (var record in all)
             ArgumentException.ThrowIfNullOrEmpty(record?.Topic, nameof(records));
         var goal = $"produce to {string.Join(", ", all.Select(record => record.Topic).Distinct())}";
-        return await Health
-            .Get(goal, attempt => _records.Produce(attempt, all), cancellationToken)
-            .ConfigureAwait(false);
+        return await Health.Get(goal, call => _records.Produce(call, all), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -272,7 +270,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
         return await Health
-            .Get($"read topic {topic}", attempt => _records.ReadAll(attempt, topic), cancellationToken)
+            .Get($"read topic {topic}", call => _records.ReadAll(call, topic), cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -289,7 +287,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfNegative(count);
         var goal = $"read {count} record(s) from topic {topic}";
         return await Health
-            .Get(goal, attempt => _records.WaitForRecords(attempt, topic, count), cancellationToken)
+            .Get(goal, call => _records.WaitForRecords(call, topic, count), cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -302,7 +300,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         ArgumentException.ThrowIfNullOrEmpty(groupId);
         return Health.Get(
             $"get the lag of group {groupId}",
-            attempt => _groups.Lag(attempt, groupId, topic),
+            call => _groups.Lag(call, groupId, topic),
             cancellationToken
         );
     }
@@ -315,7 +313,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(groupId);
         var goal = $"see group {groupId} catch up" + (topic is null ? "" : $" with topic {topic}");
-        return Health.Run(goal, attempt => _groups.WaitUntilCaughtUp(attempt, groupId, topic), cancellationToken);
+        return Health.Run(goal, call => _groups.WaitUntilCaughtUp(call, groupId, topic), cancellationToken);
     }
 
     /// <summary>
@@ -326,7 +324,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         ArgumentException.ThrowIfNullOrEmpty(topic);
         return Health.Get(
             $"find the leader of {topic}-{partition}",
-            attempt => _topics.WaitForLeader(attempt, new(topic, partition)),
+            call => _topics.WaitForLeader(call, new(topic, partition)),
             cancellationToken
         );
     }

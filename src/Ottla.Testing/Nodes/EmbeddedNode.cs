@@ -9,10 +9,10 @@ namespace Ottla.Testing;
 
 /// <summary>One node in this process, which can be started, stopped, frozen and killed any number of times.</summary>
 /// <remarks>
-/// Each run has its own <see cref="NodeGate"/>, which simulates its process: it holds the node's work during a freeze,
+/// Each run has its own <see cref="NodeGate"/>, which holds the node's work during a freeze,
 /// and closes its resources at a kill. The disk outlives the runs. One caller at a time may start or stop it.
 /// </remarks>
-/// <param name="fault">
+/// <param name="onFatalError">
 /// Receives the exceptions that would end a real node's process. The node is not killed automatically.
 /// </param>
 internal sealed class EmbeddedNode(
@@ -21,10 +21,10 @@ internal sealed class EmbeddedNode(
     ClusterNetwork network,
     TimeProvider clock,
     ILoggerFactory logs,
-    Action<Exception> fault
+    Action<Exception> onFatalError
 )
 {
-    private volatile NodeGate? _gate;
+    private volatile NodeGate? _process;
     private volatile BrokerServer? _server;
 
     public int Id => id;
@@ -35,7 +35,7 @@ internal sealed class EmbeddedNode(
     public BrokerServer? Server => _server;
 
     /// <summary>Null before the first start.</summary>
-    public NodeGate? Gate => _gate;
+    public NodeGate? Gate => _process;
 
     /// <summary>Wraps an accepted connection, given the listener's port.</summary>
     public Func<int, IByteStream, IByteStream>? DecorateConnection { get; set; }
@@ -54,8 +54,8 @@ internal sealed class EmbeddedNode(
     /// </exception>
     public async Task Start(BrokerSettings settings, bool formatIfNeeded, CancellationToken cancellationToken)
     {
-        var gate = _gate = new NodeGate();
-        var host = NewHost(gate);
+        var process = _process = new NodeGate();
+        var host = NewHost(process);
         try
         {
             // Run on the thread pool, because startup has long synchronous parts and the nodes of a cluster start
@@ -64,8 +64,8 @@ internal sealed class EmbeddedNode(
                 () => BrokerServer.Start(settings, host, formatIfNeeded, CancellationToken.None),
                 CancellationToken.None
             );
-            await Task.WhenAny(starting, gate.Killed).WaitAsync(cancellationToken).ConfigureAwait(false);
-            if (gate.IsKilled)
+            await Task.WhenAny(starting, process.Killed).WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (process.IsKilled)
                 throw new BrokerStartException($"Node {id} was killed while it was starting.");
             _server = await starting.ConfigureAwait(false);
         }
@@ -79,21 +79,24 @@ internal sealed class EmbeddedNode(
     /// <summary>Shuts the node down gracefully. It is killed if the token is cancelled first.</summary>
     public async Task Stop(CancellationToken cancellationToken)
     {
-        var (server, gate) = (_server, _gate);
+        var (server, process) = (_server, _process);
         _server = null;
         try
         {
-            if (server is null || gate is null)
+            if (server is null || process is null)
                 return;
             // A frozen node, or one whose disk hangs, could not shut down.
-            gate.Resume();
+            process.Resume();
             Delay.PerWrite = TimeSpan.Zero;
             var stopping = Task.Run(() => server.DisposeAsync().AsTask(), CancellationToken.None);
-            var finished = await Task.WhenAny(stopping, gate.Killed).WaitAsync(cancellationToken).ConfigureAwait(false);
+            var finished = await Task.WhenAny(stopping, process.Killed)
+                .WaitAsync(cancellationToken)
+                .ConfigureAwait(false);
             await finished.ConfigureAwait(false);
         }
         finally
         {
+            // The simulated process also ends after a graceful shutdown, which closes whatever is still open.
             await Kill().ConfigureAwait(false);
         }
     }
@@ -101,36 +104,36 @@ internal sealed class EmbeddedNode(
     public Task Kill()
     {
         _server = null;
-        var killed = _gate?.Kill() ?? Task.CompletedTask;
+        var killed = _process?.Kill() ?? Task.CompletedTask;
         Delay.PerWrite = TimeSpan.Zero;
         return killed;
     }
 
     /// <summary>
-    /// Builds the broker's environment: its files, sockets, timers, logs and event loops. Each is wrapped so that it
-    /// follows the gate when the test freezes or kills the node.
+    /// Builds the broker's environment: its files, sockets, timers, logs and event loops. Each is wrapped so that a
+    /// freeze or kill of the simulated process affects it.
     /// </summary>
-    private BrokerHost NewHost(NodeGate gate)
+    private BrokerHost NewHost(NodeGate process)
     {
         var files = new FaultyFileSystem(disk, CheckFileCall)
         {
-            Opened = file => gate.DisposeOnKill(file),
-            Closed = gate.Unregister,
+            Opened = file => process.DisposeOnKill(file),
+            Closed = process.Unregister,
         };
-        var transport = new GatedTransport(id, gate, network, DecorateConnection);
-        var time = new GatedTime(clock, gate, ReportUnlessKilled);
+        var transport = new GatedTransport(id, process, network, DecorateConnection);
+        var time = new GatedTime(clock, process, ReportUnlessKilled);
         return new BrokerHost(
             files,
             transport,
             time,
             Machine.NewRandom(),
-            new GatedLogs(logs, $"Ottla.Node{id}.", gate),
+            new GatedLogs(logs, $"Ottla.Node{id}.", process),
             ReportUnlessKilled
         )
         {
-            Loops = new GatedLoops(gate),
+            Loops = new GatedLoops(process),
             // Broker sessions use real time, so that advancing the test's clock does not fence brokers.
-            MembershipTime = new GatedTime(TimeProvider.System, gate, ReportUnlessKilled),
+            MembershipTime = new GatedTime(TimeProvider.System, process, ReportUnlessKilled),
             IsMeasured = IsMeasured,
         };
 
@@ -139,15 +142,15 @@ internal sealed class EmbeddedNode(
             if (call.Operation is FileOperation.Write or FileOperation.Replace)
                 Delay.Block();
             // Code of a killed node may still be running, and must not touch the disk any more.
-            if (gate.IsKilled)
+            if (process.IsKilled)
                 throw DiskFault.Broken(call.Path);
             BeforeFileCall?.Invoke(call);
         }
 
         void ReportUnlessKilled(Exception failure)
         {
-            if (!gate.IsKilled)
-                fault(failure);
+            if (!process.IsKilled)
+                onFatalError(failure);
         }
     }
 }

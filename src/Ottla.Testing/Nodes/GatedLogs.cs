@@ -6,10 +6,10 @@ namespace Ottla.Testing;
 /// A node's loggers. They stop logging when the node is killed, and a logger that throws does not harm the node.
 /// </summary>
 /// <remarks>Test frameworks throw when something writes to the output of a test that has ended.</remarks>
-internal sealed class GatedLogs(ILoggerFactory inner, string categoryPrefix, NodeGate gate) : ILoggerFactory
+internal sealed class GatedLogs(ILoggerFactory inner, string categoryPrefix, NodeGate process) : ILoggerFactory
 {
     public ILogger CreateLogger(string categoryName) =>
-        new GatedLogger(inner.CreateLogger(categoryPrefix + categoryName), gate);
+        new NodeLogger(inner.CreateLogger(categoryPrefix + categoryName), process);
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
 
@@ -18,12 +18,12 @@ internal sealed class GatedLogs(ILoggerFactory inner, string categoryPrefix, Nod
         // The test owns the inner factory.
     }
 
-    private sealed class GatedLogger(ILogger inner, NodeGate gate) : ILogger
+    private sealed class NodeLogger(ILogger inner, NodeGate process) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => inner.BeginScope(state);
 
-        public bool IsEnabled(LogLevel logLevel) => !gate.IsKilled && inner.IsEnabled(logLevel);
+        public bool IsEnabled(LogLevel logLevel) => !process.IsKilled && inner.IsEnabled(logLevel);
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -35,7 +35,7 @@ internal sealed class GatedLogs(ILoggerFactory inner, string categoryPrefix, Nod
         {
             try
             {
-                if (!gate.IsKilled)
+                if (!process.IsKilled)
                     inner.Log(logLevel, eventId, state, exception, formatter);
             }
             catch (Exception failed) when (failed is not OutOfMemoryException)

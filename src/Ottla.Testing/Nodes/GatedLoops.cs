@@ -5,10 +5,10 @@ namespace Ottla.Testing;
 
 /// <summary>
 /// Runs the event loops of an embedded test node, on the thread pool or on dedicated threads. The
-/// <see cref="NodeGate"/> simulates the node's process, and is checked before each work item (step). While the test has
+/// <see cref="NodeGate"/> is checked before each work item. While the test has
 /// frozen the node, its loops pause. Once the test has killed it, they stop.
 /// </summary>
-internal sealed class GatedLoops(NodeGate gate, WorkerThreads? ownThreads = null) : ILoopScheduler
+internal sealed class GatedLoops(NodeGate process, WorkerThreads? ownThreads = null) : ILoopScheduler
 {
     public void Schedule(EventLoop loop)
     {
@@ -22,7 +22,7 @@ internal sealed class GatedLoops(NodeGate gate, WorkerThreads? ownThreads = null
     /// Returns a scheduler with dedicated threads, so that a hung disk does not block the thread pool, which all nodes
     /// share.
     /// </summary>
-    public ILoopScheduler ForBlocking(string name, int threads) => new GatedLoops(gate, new(name, threads));
+    public ILoopScheduler ForBlocking(string name, int threads) => new GatedLoops(process, new(name, threads));
 
     public void Share(int count, int atOnce, Action<int> work) => PoolScheduler.Shared.Share(count, atOnce, work);
 
@@ -30,16 +30,16 @@ internal sealed class GatedLoops(NodeGate gate, WorkerThreads? ownThreads = null
     {
         for (var hasWork = true; hasWork; )
         {
-            if (gate.PendingResume is { } frozen)
+            if (process.PendingResume is { } resumed)
             {
-                ScheduleAfter(frozen, loop);
+                ScheduleAfter(resumed, loop);
                 return;
             }
 
-            if (!gate.TryBeginStep())
+            if (!process.TryBeginStep())
                 return;
             hasWork = loop.RunOne();
-            gate.EndStep();
+            process.EndStep();
         }
     }
 

@@ -1,11 +1,11 @@
 namespace Ottla.Testing;
 
 /// <summary>
-/// The clock of an embedded test node. Its timers pause while the test has frozen the node, and are disposed when the
-/// test kills it. The <see cref="NodeGate"/> simulates the node's process and holds that state.
+/// The clock of an embedded test node. Its timers pause while the test has frozen the node's simulated process, and are
+/// disposed when the test kills it.
 /// </summary>
-/// <param name="fault">Receives what a callback throws, which would otherwise end the test's process.</param>
-internal sealed class GatedTime(TimeProvider clock, NodeGate gate, Action<Exception> fault) : TimeProvider
+/// <param name="onFatalError">Receives what a callback throws, which would otherwise crash the test runner.</param>
+internal sealed class GatedTime(TimeProvider clock, NodeGate process, Action<Exception> onFatalError) : TimeProvider
 {
     public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
 
@@ -13,33 +13,33 @@ internal sealed class GatedTime(TimeProvider clock, NodeGate gate, Action<Except
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new GatedTimer(clock, gate, fault, callback, state);
-        gate.DisposeOnKill(timer);
+        var timer = new FreezableTimer(clock, process, onFatalError, callback, state);
+        process.DisposeOnKill(timer);
         timer.Change(dueTime, period);
         return timer;
     }
 
-    private sealed class GatedTimer : ITimer
+    private sealed class FreezableTimer : ITimer
     {
-        private readonly NodeGate _gate;
-        private readonly Action<Exception> _fault;
+        private readonly NodeGate _process;
+        private readonly Action<Exception> _onFatalError;
         private readonly TimerCallback _callback;
         private readonly object? _state;
         private readonly ITimer _inner;
         private volatile bool _isDisposed;
         private int _isWaitingForResume;
 
-        public GatedTimer(
+        public FreezableTimer(
             TimeProvider clock,
-            NodeGate gate,
-            Action<Exception> fault,
+            NodeGate process,
+            Action<Exception> onFatalError,
             TimerCallback callback,
             object? state
         )
         {
-            (_gate, _fault, _callback, _state) = (gate, fault, callback, state);
+            (_process, _onFatalError, _callback, _state) = (process, onFatalError, callback, state);
             _inner = clock.CreateTimer(
-                static timer => ((GatedTimer)timer!).Fire(),
+                static timer => ((FreezableTimer)timer!).Fire(),
                 this,
                 Timeout.InfiniteTimeSpan,
                 Timeout.InfiniteTimeSpan
@@ -52,7 +52,7 @@ internal sealed class GatedTime(TimeProvider clock, NodeGate gate, Action<Except
         {
             _isDisposed = true;
             _inner.Dispose();
-            _gate.Unregister(this);
+            _process.Unregister(this);
         }
 
         public ValueTask DisposeAsync()
@@ -63,15 +63,15 @@ internal sealed class GatedTime(TimeProvider clock, NodeGate gate, Action<Except
 
         private void Fire()
         {
-            if (_gate.PendingResume is { } frozen)
+            if (_process.PendingResume is { } resumed)
             {
                 // A periodic timer fires only once for all the periods that pass during a freeze.
                 if (Interlocked.Exchange(ref _isWaitingForResume, 1) == 0)
-                    frozen.ContinueWith(_ => FireAfterResume(), TaskScheduler.Default);
+                    resumed.ContinueWith(_ => FireAfterResume(), TaskScheduler.Default);
                 return;
             }
 
-            if (_isDisposed || !_gate.TryBeginStep())
+            if (_isDisposed || !_process.TryBeginStep())
                 return;
             try
             {
@@ -79,11 +79,11 @@ internal sealed class GatedTime(TimeProvider clock, NodeGate gate, Action<Except
             }
             catch (Exception failed)
             {
-                _fault(failed);
+                _onFatalError(failed);
             }
             finally
             {
-                _gate.EndStep();
+                _process.EndStep();
             }
         }
 

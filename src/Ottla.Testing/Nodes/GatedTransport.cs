@@ -4,7 +4,7 @@ using Ottla.Runtime.Network;
 namespace Ottla.Testing;
 
 /// <summary>
-/// The sockets of an embedded test node. The <see cref="NodeGate"/> simulates the node's process, which a test can
+/// The sockets of an embedded test node. The <see cref="NodeGate"/> is the node's process, which a test can
 /// freeze or kill. While the node is frozen, or a simulated network partition (split) separates it from a peer, sends
 /// and receives wait without failing, as with real TCP. A kill closes the sockets.
 /// </summary>
@@ -15,7 +15,7 @@ namespace Ottla.Testing;
 /// <param name="decorate">Wraps an accepted connection above TLS, given the listener's port.</param>
 internal sealed class GatedTransport(
     int nodeId,
-    NodeGate gate,
+    NodeGate process,
     ClusterNetwork network,
     Func<int, IByteStream, IByteStream>? decorate
 ) : ITransport
@@ -24,8 +24,8 @@ internal sealed class GatedTransport(
 
     public IServerSocket Listen(string host, int port, int backlog, TcpOptions options)
     {
-        var listener = new GatedListener(this, gate, network.Listen(host, port, backlog, options));
-        gate.DisposeOnKill(listener, isListener: true);
+        var listener = new NodeListener(this, process, network.Listen(host, port, backlog, options));
+        process.DisposeOnKill(listener, isListener: true);
         return listener;
     }
 
@@ -40,12 +40,12 @@ internal sealed class GatedTransport(
     )
     {
         var peer = network.NodeAt(port);
-        while (BlockedUntil(peer) is { } hold)
-            await hold.WaitAsync(cancellation).ConfigureAwait(false);
-        if (gate.IsKilled)
+        while (BlockedUntil(peer) is { } unblocked)
+            await unblocked.WaitAsync(cancellation).ConfigureAwait(false);
+        if (process.IsKilled)
             throw new ConnectException(ConnectFault.Unreachable, $"Node {nodeId} was killed.");
         var connection = await network.Sockets.Connect(host, port, options, cancellation).ConfigureAwait(false);
-        return Own(new GatedStream(this, gate, peer, connection));
+        return CloseOnKill(new FreezableStream(this, process, peer, connection));
     }
 
     public ValueTask<IReadOnlyList<string>> AddressesOf(string host) => network.Sockets.AddressesOf(host);
@@ -54,23 +54,23 @@ internal sealed class GatedTransport(
     /// Completes when the freeze or split that blocks traffic with the peer ends. Null if nothing blocks it.
     /// </summary>
     private Task? BlockedUntil(int? peer) =>
-        gate.PendingResume ?? (peer is { } id ? network.SplitBetween(nodeId, id) : null);
+        process.PendingResume ?? (peer is { } id ? network.SplitBetween(nodeId, id) : null);
 
-    private GatedStream Own(GatedStream stream)
+    private FreezableStream CloseOnKill(FreezableStream stream)
     {
-        gate.DisposeOnKill(stream);
+        process.DisposeOnKill(stream);
         return stream;
     }
 
-    private GatedStream WrapAccepted(int port, IByteStream stream) =>
-        Own(
-            new GatedStream(this, gate, peer: null, stream)
+    private FreezableStream WrapAccepted(int port, IByteStream stream) =>
+        CloseOnKill(
+            new FreezableStream(this, process, peer: null, stream)
             {
                 Filter = plaintext => decorate?.Invoke(port, plaintext) ?? plaintext,
             }
         );
 
-    private sealed class GatedListener(GatedTransport transport, NodeGate gate, IServerSocket inner) : IServerSocket
+    private sealed class NodeListener(GatedTransport transport, NodeGate process, IServerSocket inner) : IServerSocket
     {
         public int Port { get; } = inner.Port;
 
@@ -80,16 +80,19 @@ internal sealed class GatedTransport(
         public void Dispose()
         {
             inner.Dispose();
-            gate.Unregister(this);
+            process.Unregister(this);
         }
     }
 
-    private sealed class GatedStream(GatedTransport transport, NodeGate gate, int? peer, IByteStream inner)
+    private sealed class FreezableStream(GatedTransport transport, NodeGate process, int? peer, IByteStream inner)
         : ForwardingStream(inner),
             IPlaintextFilter
     {
         public Func<IByteStream, IByteStream>? Filter { get; init; }
 
+        /// <summary>
+        /// The broker calls this with the connection's decrypted stream, so that the filter can read the requests.
+        /// </summary>
         public IByteStream Wrap(IByteStream plaintext) => Filter?.Invoke(plaintext) ?? plaintext;
 
         public override async ValueTask<int> Receive(Memory<byte> buffer)
@@ -121,14 +124,14 @@ internal sealed class GatedTransport(
         public override void Dispose()
         {
             base.Dispose();
-            gate.Unregister(this);
+            process.Unregister(this);
         }
 
         private async ValueTask WaitUntilUnblocked()
         {
-            while (transport.BlockedUntil(peer) is { } hold)
-                await WaitWhileOpen(hold).ConfigureAwait(false);
-            if (gate.IsKilled)
+            while (transport.BlockedUntil(peer) is { } unblocked)
+                await WaitWhileOpen(unblocked).ConfigureAwait(false);
+            if (process.IsKilled)
                 throw new ConnectionLostException("The node was killed");
         }
     }

@@ -1,28 +1,31 @@
 namespace Ottla.Testing;
 
-/// <summary>Simulates the process of one run of a node, which can be frozen and killed. Thread-safe.</summary>
+/// <summary>
+/// Simulates the operating system process of an embedded node from one start to its end, so that a test can freeze or
+/// kill it. Thread-safe.
+/// </summary>
 /// <remarks>
-/// The node reaches loops, timers, sockets and files only through decorators that consult this gate and register what
-/// they open. So after a kill no further step (a work item of an event loop, or a timer callback) runs, and what is
-/// left of its asynchronous methods can neither send nor write.
+/// The node reaches event loops, timers, sockets and files only through decorators that check this object and register
+/// what they open. After a kill, no further callback of an event loop or timer runs. The node's unfinished asynchronous
+/// methods may continue, but can neither send nor write.
 /// </remarks>
 internal sealed class NodeGate
 {
     /// <summary>
-    /// How long a kill waits for running steps. They normally end quickly once their files and sockets fail, so the
+    /// How long a kill waits for running callbacks. They normally end quickly once their files and sockets fail, so the
     /// limit only keeps a deadlocked node from hanging the test.
     /// </summary>
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
     private readonly HashSet<IDisposable> _listeners = [];
     private readonly HashSet<IDisposable> _resources = [];
     private readonly TaskCompletionSource _killed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _stepsEndedAfterKill = new(
+    private readonly TaskCompletionSource _callbacksEndedAfterKill = new(
         TaskCreationOptions.RunContinuationsAsynchronously
     );
     private volatile TaskCompletionSource? _resumed;
-    private int _runningSteps;
+    private int _runningCallbacks;
 
     public bool IsKilled => _killed.Task.IsCompleted;
 
@@ -56,7 +59,7 @@ internal sealed class NodeGate
         lock (_lock)
         {
             if (!IsKilled)
-                _runningSteps++;
+                _runningCallbacks++;
             return !IsKilled;
         }
     }
@@ -65,8 +68,8 @@ internal sealed class NodeGate
     {
         lock (_lock)
         {
-            if (--_runningSteps == 0 && IsKilled)
-                _stepsEndedAfterKill.TrySetResult();
+            if (--_runningCallbacks == 0 && IsKilled)
+                _callbacksEndedAfterKill.TrySetResult();
         }
     }
 
@@ -93,15 +96,15 @@ internal sealed class NodeGate
         }
     }
 
-    /// <summary>Closes everything that the node has open, and waits for the steps that were running.</summary>
+    /// <summary>Closes everything that the node has open, and waits for the callbacks that were running.</summary>
     public async Task Kill()
     {
         IDisposable[] open;
         lock (_lock)
         {
             _killed.TrySetResult();
-            if (_runningSteps == 0)
-                _stepsEndedAfterKill.TrySetResult();
+            if (_runningCallbacks == 0)
+                _callbacksEndedAfterKill.TrySetResult();
             // Close listeners first: a peer that notices the end of its connection must find the port closed.
             open = [.. _listeners, .. _resources];
             _listeners.Clear();
@@ -112,6 +115,8 @@ internal sealed class NodeGate
             resource.Dispose();
         // Wake whatever waits for a frozen node, so that it notices the kill.
         Resume();
-        await _stepsEndedAfterKill.Task.WaitAsync(StepTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _callbacksEndedAfterKill
+            .Task.WaitAsync(CallbackTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class BackupOperations(EmbeddedCluster cluster, HelperClients cl
     public Task Restore(EmbeddedKafkaOptions options, CancellationToken cancellationToken) =>
         cluster.Health.Run(
             $"restore the backup in {options.BackupDirectory}",
-            attempt => Run(options, attempt.Token),
+            call => Run(options, call.Token),
             cancellationToken
         );
 

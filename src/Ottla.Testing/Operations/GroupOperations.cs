@@ -7,7 +7,7 @@ namespace Ottla.Testing;
 
 /// <summary>Measures the lag of consumer groups and share groups, and makes consumer groups rebalance.</summary>
 /// <remarks>
-/// An <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> repeats a condition, which
+/// A <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> repeats a condition, which
 /// returns null when it is met, and otherwise a description of the state for the timeout message.
 /// </remarks>
 internal sealed class GroupOperations(
@@ -17,9 +17,9 @@ internal sealed class GroupOperations(
     RecordOperations records
 )
 {
-    public async Task<long> Lag(Attempt attempt, string groupId, string? topic)
+    public async Task<long> Lag(Attempt call, string groupId, string? topic)
     {
-        var unread = await UnreadRanges(attempt, groupId, topic).ConfigureAwait(false);
+        var unread = await UnreadRanges(call, groupId, topic).ConfigureAwait(false);
         return unread.Count > 0
             ? unread.Sum(range => range.Length)
             : throw new EmbeddedKafkaException(
@@ -27,24 +27,24 @@ internal sealed class GroupOperations(
             );
     }
 
-    public Task WaitUntilCaughtUp(Attempt attempt, string groupId, string? topic) =>
-        attempt.Until(async ValueTask<string?> () =>
+    public Task WaitUntilCaughtUp(Attempt call, string groupId, string? topic) =>
+        call.Until(async ValueTask<string?> () =>
         {
-            var image = await topics.NewestImage(attempt).ConfigureAwait(false);
+            var image = await topics.NewestImage(call).ConfigureAwait(false);
             var existingTopics = image.Topics;
             if (topic is not null && existingTopics.Find(topic) is null)
                 return $"the topic does not exist. {TopicOperations.Describe(existingTopics)}";
-            var unread = await UnreadRanges(attempt, groupId, topic).ConfigureAwait(false);
+            var unread = await UnreadRanges(call, groupId, topic).ConfigureAwait(false);
             // Read the remaining range, because transaction markers and aborted records count as lag although no
             // consumer receives them.
             var remaining = new List<EmbeddedRecord>();
-            await records.Read(attempt, unread, remaining, stopAtCount: 1).ConfigureAwait(false);
+            await records.Read(call, unread, remaining, stopAtCount: 1).ConfigureAwait(false);
             // A group without partitions has not started consuming, so it does not count as caught up.
             var hasPartitions = unread.Count > 0;
             if (hasPartitions && remaining.Count == 0)
                 return null;
 
-            var state = (await ReadProgress(attempt, groupId).ConfigureAwait(false)).State;
+            var state = (await ReadProgress(call, groupId).ConfigureAwait(false)).State;
             var lags = unread
                 .Where(range => range.Length > 0)
                 .Select(range => $"; {range.Partition} has lag {range.Length} (at {range.Start} of {range.End})");
@@ -55,25 +55,25 @@ internal sealed class GroupOperations(
     /// Forces a rebalance. Classic members get REBALANCE_IN_PROGRESS at their next heartbeat, so they can commit first.
     /// The consumer protocol (KIP-848) has no such response, so its members are removed.
     /// </summary>
-    public async Task Rebalance(Attempt attempt, string groupId)
+    public async Task Rebalance(Attempt call, string groupId)
     {
-        if (await Describe(attempt, groupId).ConfigureAwait(false) is not { Members.Count: > 0 } group)
+        if (await Describe(call, groupId).ConfigureAwait(false) is not { Members.Count: > 0 } group)
             throw new EmbeddedKafkaException($"Group {groupId} has no members, so there is nothing to rebalance.");
         var usesConsumerProtocol = group.GroupEpoch is not null;
         if (usesConsumerProtocol)
         {
-            await clients.Admin.Groups.RemoveMembers(groupId, group.Members, attempt.Token).ConfigureAwait(false);
+            await clients.Admin.Groups.RemoveMembers(groupId, group.Members, call.Token).ConfigureAwait(false);
             return;
         }
 
-        await RejectNextHeartbeats(attempt, groupId, group).ConfigureAwait(false);
+        await RejectNextHeartbeats(call, groupId, group).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Injects a fault that fails each member's next heartbeat, and waits until every member has received that error or
     /// has left.
     /// </summary>
-    private async Task RejectNextHeartbeats(Attempt attempt, string groupId, GroupDescription group)
+    private async Task RejectNextHeartbeats(Attempt call, string groupId, GroupDescription group)
     {
         var rejectHeartbeat = new FaultAction(IsAfterProcessing: false, Error: ErrorCode.RebalanceInProgress);
         var faults = group.Members.ToDictionary(
@@ -90,10 +90,9 @@ internal sealed class GroupOperations(
         {
             foreach (var fault in faults.Values)
                 cluster.Faults.Add(fault);
-            await attempt
-                .Until(async ValueTask<string?> () =>
+            await call.Until(async ValueTask<string?> () =>
                 {
-                    var members = (await Describe(attempt, groupId).ConfigureAwait(false))?.Members ?? [];
+                    var members = (await Describe(call, groupId).ConfigureAwait(false))?.Members ?? [];
                     var withoutHeartbeat = members.FirstOrDefault(member =>
                         faults.GetValueOrDefault(member.Id)?.Hits == 0
                     );
@@ -112,13 +111,13 @@ internal sealed class GroupOperations(
     /// Returns each partition's offset range after the group's committed offset. Without a topic, it covers every topic
     /// in which the group has committed offsets or assigned partitions.
     /// </summary>
-    private async Task<List<OffsetRange>> UnreadRanges(Attempt attempt, string groupId, string? topic)
+    private async Task<List<OffsetRange>> UnreadRanges(Attempt call, string groupId, string? topic)
     {
-        var (_, committed, assigned) = await ReadProgress(attempt, groupId).ConfigureAwait(false);
+        var (_, committed, assigned) = await ReadProgress(call, groupId).ConfigureAwait(false);
         var names = topic is null ? committed.Keys.Concat(assigned).Select(p => p.Topic).Distinct() : [topic];
         var unread = new List<OffsetRange>();
         foreach (var name in names)
-            unread.AddRange(await records.ReadableRanges(attempt, name, committed).ConfigureAwait(false));
+            unread.AddRange(await records.ReadableRanges(call, name, committed).ConfigureAwait(false));
         return unread;
     }
 
@@ -126,12 +125,12 @@ internal sealed class GroupOperations(
     /// Reads the state, committed offsets and assignment of a consumer group, or else of a share group. A share group's
     /// start offsets count as its committed offsets.
     /// </summary>
-    private async Task<GroupProgress> ReadProgress(Attempt attempt, string groupId)
+    private async Task<GroupProgress> ReadProgress(Attempt call, string groupId)
     {
-        var group = await Describe(attempt, groupId).ConfigureAwait(false);
+        var group = await Describe(call, groupId).ConfigureAwait(false);
         if (group is null)
-            return await ReadShareGroupProgress(attempt, groupId).ConfigureAwait(false);
-        var offsets = await clients.Admin.Groups.Offsets(groupId, attempt.Token).ConfigureAwait(false);
+            return await ReadShareGroupProgress(call, groupId).ConfigureAwait(false);
+        var offsets = await clients.Admin.Groups.Offsets(groupId, call.Token).ConfigureAwait(false);
         return new GroupProgress(
             $"the group is {group.State} with {group.Members.Count} member(s)",
             offsets.ToDictionary(entry => entry.Key, entry => entry.Value.Offset),
@@ -139,14 +138,14 @@ internal sealed class GroupOperations(
         );
     }
 
-    private async Task<GroupProgress> ReadShareGroupProgress(Attempt attempt, string groupId)
+    private async Task<GroupProgress> ReadShareGroupProgress(Attempt call, string groupId)
     {
         var shares = clients.Admin.ShareGroups;
-        var share = await NullIfGroupNotFound(shares.Describe(groupId, attempt.Token)).ConfigureAwait(false);
+        var share = await NullIfGroupNotFound(shares.Describe(groupId, call.Token)).ConfigureAwait(false);
         if (share is null)
             return new GroupProgress("the group does not exist", [], []);
 
-        var starts = await shares.Offsets(groupId, attempt.Token).ConfigureAwait(false);
+        var starts = await shares.Offsets(groupId, call.Token).ConfigureAwait(false);
         return new GroupProgress(
             $"the share group is {share.State} with {share.Members.Count} member(s)",
             starts.ToDictionary(entry => entry.Key, entry => new Offset(entry.Value.StartOffset)),
@@ -154,8 +153,8 @@ internal sealed class GroupOperations(
         );
     }
 
-    private Task<GroupDescription?> Describe(Attempt attempt, string groupId) =>
-        NullIfGroupNotFound(clients.Admin.Groups.Describe(groupId, attempt.Token));
+    private Task<GroupDescription?> Describe(Attempt call, string groupId) =>
+        NullIfGroupNotFound(clients.Admin.Groups.Describe(groupId, call.Token));
 
     private static async Task<T?> NullIfGroupNotFound<T>(Task<T> describing)
         where T : class

@@ -18,21 +18,19 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
     private const int ShownRecords = 5,
         ShownChars = 200;
 
-    public async Task<List<EmbeddedRecord>> Produce(Attempt attempt, IReadOnlyList<EmbeddedRecord> records)
+    public async Task<List<EmbeddedRecord>> Produce(Attempt call, IReadOnlyList<EmbeddedRecord> records)
     {
         foreach (var topic in records.Select(record => record.Topic).Distinct())
-            await topics.CreateIfMissing(attempt, topic).ConfigureAwait(false);
+            await topics.CreateIfMissing(call, topic).ConfigureAwait(false);
         var written = new List<EmbeddedRecord>();
-        attempt.DescribeLastState = () =>
+        call.DescribeLastState = () =>
             $"{written.Count} of {records.Count} record(s) acknowledged, and {cluster.DescribeNodes()}";
         var deliveries = new List<Task<Delivery>>();
         foreach (var record in records)
-            deliveries.Add(
-                await clients.Producer.Enqueue(ToProducerRecord(record), attempt.Token).ConfigureAwait(false)
-            );
+            deliveries.Add(await clients.Producer.Enqueue(ToProducerRecord(record), call.Token).ConfigureAwait(false));
         for (var i = 0; i < records.Count; i++)
         {
-            var delivery = await deliveries[i].WaitAsync(attempt.Token).ConfigureAwait(false);
+            var delivery = await deliveries[i].WaitAsync(call.Token).ConfigureAwait(false);
             written.Add(
                 records[i] with
                 {
@@ -46,26 +44,25 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
         return written;
     }
 
-    public async Task<List<EmbeddedRecord>> ReadAll(Attempt attempt, string topic)
+    public async Task<List<EmbeddedRecord>> ReadAll(Attempt call, string topic)
     {
         var records = new List<EmbeddedRecord>();
-        var ranges = await ReadableRanges(attempt, topic).ConfigureAwait(false);
-        await Read(attempt, ranges, records, int.MaxValue).ConfigureAwait(false);
+        var ranges = await ReadableRanges(call, topic).ConfigureAwait(false);
+        await Read(call, ranges, records, int.MaxValue).ConfigureAwait(false);
         return Sorted(records);
     }
 
-    public async Task<List<EmbeddedRecord>> WaitForRecords(Attempt attempt, string topic, int count)
+    public async Task<List<EmbeddedRecord>> WaitForRecords(Attempt call, string topic, int count)
     {
         var records = new List<EmbeddedRecord>();
         var readUpTo = new Dictionary<TopicPartition, Offset>();
-        await attempt
-            .Until(async ValueTask<string?> () =>
+        await call.Until(async ValueTask<string?> () =>
             {
-                var existingTopics = (await topics.NewestImage(attempt).ConfigureAwait(false)).Topics;
+                var existingTopics = (await topics.NewestImage(call).ConfigureAwait(false)).Topics;
                 if (existingTopics.Find(topic) is null)
                     return $"the topic does not exist. {TopicOperations.Describe(existingTopics)}";
-                var ranges = await ReadableRanges(attempt, topic, readUpTo).ConfigureAwait(false);
-                await Read(attempt, ranges, records, int.MaxValue).ConfigureAwait(false);
+                var ranges = await ReadableRanges(call, topic, readUpTo).ConfigureAwait(false);
+                await Read(call, ranges, records, int.MaxValue).ConfigureAwait(false);
                 foreach (var range in ranges)
                     readUpTo[range.Partition] = range.End;
                 var last = records
@@ -84,15 +81,15 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
     /// <summary>The readable offsets of each partition of a topic.</summary>
     /// <param name="from">Offsets to start at instead of the partitions' oldest.</param>
     public async Task<List<OffsetRange>> ReadableRanges(
-        Attempt attempt,
+        Attempt call,
         string topic,
         IReadOnlyDictionary<TopicPartition, Offset>? from = null
     )
     {
-        var count = (await topics.RequireTopic(attempt, topic).ConfigureAwait(false)).PartitionCount;
+        var count = (await topics.RequireTopic(call, topic).ConfigureAwait(false)).PartitionCount;
         var partitions = Enumerable.Range(0, count).Select(number => new TopicPartition(topic, number)).ToList();
-        var starts = await ListOffsets(attempt, partitions, EarliestTimestamp).ConfigureAwait(false);
-        var ends = await ListOffsets(attempt, partitions, LatestTimestamp).ConfigureAwait(false);
+        var starts = await ListOffsets(call, partitions, EarliestTimestamp).ConfigureAwait(false);
+        var ends = await ListOffsets(call, partitions, LatestTimestamp).ConfigureAwait(false);
         return partitions.ConvertAll(p => new OffsetRange(
             p,
             Offset.Max(starts[p], from?.GetValueOrDefault(p) ?? Offset.Zero),
@@ -103,7 +100,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
     /// <summary>
     /// Adds the records of the ranges to a list, and stops early once it has <paramref name="stopAtCount"/>.
     /// </summary>
-    public async Task Read(Attempt attempt, List<OffsetRange> ranges, List<EmbeddedRecord> records, int stopAtCount)
+    public async Task Read(Attempt call, List<OffsetRange> ranges, List<EmbeddedRecord> records, int stopAtCount)
     {
         var ends = ranges.Where(range => range.Length > 0).ToDictionary(range => range.Partition, range => range.End);
         if (ends.Count == 0)
@@ -118,7 +115,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
         bool HasReachedAllEnds() => ends.All(end => consumer.Position(end.Key) >= end.Value);
         while (records.Count < stopAtCount && !HasReachedAllEnds())
         {
-            foreach (var record in await consumer.Poll(PollMs, attempt.Token).ConfigureAwait(false))
+            foreach (var record in await consumer.Poll(PollMs, call.Token).ConfigureAwait(false))
             {
                 if (record.Offset < ends[new TopicPartition(record.Topic, record.Partition)])
                     records.Add(FromConsumedRecord(record));
@@ -154,14 +151,14 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
         };
 
     private async Task<Dictionary<TopicPartition, Offset>> ListOffsets(
-        Attempt attempt,
+        Attempt call,
         List<TopicPartition> partitions,
         long timestamp
     )
     {
         var timestamps = partitions.ToDictionary(partition => partition, _ => timestamp);
         var found = await clients
-            .Admin.ListOffsets(timestamps, IsolationLevel.ReadCommitted, attempt.Token)
+            .Admin.ListOffsets(timestamps, IsolationLevel.ReadCommitted, call.Token)
             .ConfigureAwait(false);
         foreach (var (partition, offset) in found)
             BrokerException.ThrowIf(offset.Error, $"{partition}: {offset.Error.ProtocolName()}");

@@ -10,18 +10,17 @@ namespace Ottla.Testing;
 /// </summary>
 /// <remarks>
 /// A broker is reachable unless the test has stopped it, frozen it or cut it off from the controller.
-/// An <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> and the cluster's
+/// A <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> and the cluster's
 /// <c>WaitForMetadata</c> repeat a condition, which returns null when it is met, and otherwise a description of the
 /// state for the timeout message.
 /// </remarks>
 internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients clients)
 {
     /// <summary>The newest metadata of a reachable broker.</summary>
-    public async Task<MetadataImage> NewestImage(Attempt attempt)
+    public async Task<MetadataImage> NewestImage(Attempt call)
     {
         MetadataImage? image = null;
-        await attempt
-            .Until(() =>
+        await call.Until(() =>
             {
                 image = cluster
                     .ReachableBrokers.Select(broker => broker.Server.Image)
@@ -33,9 +32,9 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     }
 
     /// <exception cref="EmbeddedKafkaException">The topic does not exist.</exception>
-    public async Task<TopicImage> RequireTopic(Attempt attempt, string topic)
+    public async Task<TopicImage> RequireTopic(Attempt call, string topic)
     {
-        var topics = (await NewestImage(attempt).ConfigureAwait(false)).Topics;
+        var topics = (await NewestImage(call).ConfigureAwait(false)).Topics;
         return topics.Find(topic)
             ?? throw new EmbeddedKafkaException($"Topic {topic} does not exist. {Describe(topics)}.");
     }
@@ -43,36 +42,35 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     public static string Describe(TopicsImage topics) =>
         $"The topics are [{string.Join(", ", topics.ByName.Keys.Order(StringComparer.Ordinal))}]";
 
-    public async Task Create(Attempt attempt, NewTopic topic, bool mayExist)
+    public async Task Create(Attempt call, NewTopic topic, bool mayExist)
     {
-        attempt.DescribeLastState = cluster.DescribeNodes;
-        var result = (
-            await clients.Admin.CreateTopics([topic], validateOnly: false, attempt.Token).ConfigureAwait(false)
-        )[0];
+        call.DescribeLastState = cluster.DescribeNodes;
+        var result = (await clients.Admin.CreateTopics([topic], validateOnly: false, call.Token).ConfigureAwait(false))[
+            0
+        ];
         if (!mayExist || result.Error != ErrorCode.TopicAlreadyExists)
             result.ThrowIfFailed();
         await cluster
-            .WaitForMetadata(attempt, image => image.Topics.Find(topic.Name) is null ? "the topic is unknown" : null)
+            .WaitForMetadata(call, image => image.Topics.Find(topic.Name) is null ? "the topic is unknown" : null)
             .ConfigureAwait(false);
     }
 
     /// <summary>
     /// Creates a missing topic with the brokers' defaults, which is faster than waiting for automatic creation.
     /// </summary>
-    public async Task CreateIfMissing(Attempt attempt, string topic)
+    public async Task CreateIfMissing(Attempt call, string topic)
     {
-        if ((await NewestImage(attempt).ConfigureAwait(false)).Topics.Find(topic) is null)
-            await Create(attempt, new NewTopic(topic), mayExist: true).ConfigureAwait(false);
+        if ((await NewestImage(call).ConfigureAwait(false)).Topics.Find(topic) is null)
+            await Create(call, new NewTopic(topic), mayExist: true).ConfigureAwait(false);
     }
 
     /// <summary>Waits for a leader that is reachable, and that all reachable brokers agree on.</summary>
-    public async Task<int> WaitForLeader(Attempt attempt, TopicPartition partition)
+    public async Task<int> WaitForLeader(Attempt call, TopicPartition partition)
     {
         // This throws if the partition does not exist.
-        await RequirePartition(attempt, partition).ConfigureAwait(false);
+        await RequirePartition(call, partition).ConfigureAwait(false);
         var leader = -1;
-        await attempt
-            .Until(() =>
+        await call.Until(() =>
             {
                 // The leader as each reachable broker sees it, by the ID of that broker. -1 means no leader.
                 var leaderSeenByBroker = cluster.ReachableBrokers.ToDictionary(
@@ -91,30 +89,30 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     /// <summary>
     /// Makes a broker the preferred replica and elects it. If it is not a replica yet, it replaces the first one.
     /// </summary>
-    public async Task MoveLeader(Attempt attempt, TopicPartition partition, int brokerId)
+    public async Task MoveLeader(Attempt call, TopicPartition partition, int brokerId)
     {
-        var replicas = (await RequirePartition(attempt, partition).ConfigureAwait(false)).Replicas;
+        var replicas = (await RequirePartition(call, partition).ConfigureAwait(false)).Replicas;
         var otherReplicas = replicas.Contains(brokerId) ? replicas.Where(id => id != brokerId) : replicas.Skip(1);
         int[] target = [brokerId, .. otherReplicas];
         var move = new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = target };
         var reassigned = await clients
-            .Admin.Replicas.Reassign(move, mayChangeFactor: true, attempt.Token)
+            .Admin.Replicas.Reassign(move, mayChangeFactor: true, call.Token)
             .ConfigureAwait(false);
         reassigned[partition].ThrowIfFailed();
-        await WaitForPartitionState(attempt, partition, state =>
+        await WaitForPartitionState(call, partition, state =>
                 state.Replicas.SequenceEqual(target) && state.Isr.Contains(brokerId)
             )
             .ConfigureAwait(false);
         var elected = await clients
-            .Admin.Replicas.ElectLeaders(ElectionType.Preferred, [partition], attempt.Token)
+            .Admin.Replicas.ElectLeaders(ElectionType.Preferred, [partition], call.Token)
             .ConfigureAwait(false);
         if (elected.TryGetValue(partition, out var result) && result.Error != ErrorCode.ElectionNotNeeded)
             result.ThrowIfFailed();
-        await WaitForPartitionState(attempt, partition, state => state.Leader == brokerId).ConfigureAwait(false);
+        await WaitForPartitionState(call, partition, state => state.Leader == brokerId).ConfigureAwait(false);
     }
 
-    public Task WaitForReplication(Attempt attempt) =>
-        cluster.WaitForMetadata(attempt, image => DescribeUnhealthyPartitions(image).FirstOrDefault());
+    public Task WaitForReplication(Attempt call) =>
+        cluster.WaitForMetadata(call, image => DescribeUnhealthyPartitions(image).FirstOrDefault());
 
     private static IEnumerable<string> DescribeUnhealthyPartitions(MetadataImage image) =>
         from topic in image.Topics.ByName.Values
@@ -126,9 +124,9 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     private static string Describe(PartitionRegistration state) =>
         $"leader {state.Leader}, replicas [{string.Join(", ", state.Replicas)}] and in-sync replicas [{string.Join(", ", state.Isr)}]";
 
-    private async Task<PartitionRegistration> RequirePartition(Attempt attempt, TopicPartition partition)
+    private async Task<PartitionRegistration> RequirePartition(Attempt call, TopicPartition partition)
     {
-        var topic = await RequireTopic(attempt, partition.Topic).ConfigureAwait(false);
+        var topic = await RequireTopic(call, partition.Topic).ConfigureAwait(false);
         return topic.Partition(partition.Partition)
             ?? throw new EmbeddedKafkaException(
                 $"Topic {topic.Name} has no partition {partition.Partition}; it has {topic.PartitionCount}."
@@ -136,10 +134,10 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     }
 
     private Task WaitForPartitionState(
-        Attempt attempt,
+        Attempt call,
         TopicPartition partition,
         Func<PartitionRegistration, bool> condition
-    ) => cluster.WaitForMetadata(attempt, image => image.Topics.Find(partition) switch
+    ) => cluster.WaitForMetadata(call, image => image.Topics.Find(partition) switch
             {
                 null => "the partition is unknown",
                 var state => condition(state) ? null : $"the partition has {Describe(state)}",

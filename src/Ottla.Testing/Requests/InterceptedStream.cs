@@ -30,7 +30,7 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
     private const int FrameBytesMax = 100 << 20;
 
     /// <summary>Shows whether the test has frozen or killed the node.</summary>
-    private readonly NodeGate _gate = node.Gate!;
+    private readonly NodeGate _process = node.Gate!;
     private byte[] _buffer = new byte[BufferBytes];
     private int _bufferStart;
     private int _bufferEnd;
@@ -179,7 +179,7 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
         using var delayCancellation = new CancellationTokenSource();
         try
         {
-            var delayEnded = Task.WhenAny(fault.Removed, _gate.Killed, Task.Delay(delay, delayCancellation.Token));
+            var delayEnded = Task.WhenAny(fault.Removed, _process.Killed, Task.Delay(delay, delayCancellation.Token));
             await WaitWhileOpen(delayEnded).ConfigureAwait(false);
         }
         finally
@@ -188,10 +188,10 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
         }
 
         // The test may have frozen the node during the delay. Wait until it resumes.
-        while (_gate.PendingResume is { } frozen)
-            await WaitWhileOpen(frozen).ConfigureAwait(false);
+        while (_process.PendingResume is { } resumed)
+            await WaitWhileOpen(resumed).ConfigureAwait(false);
 
-        if (_gate.IsKilled)
+        if (_process.IsKilled)
             throw new ConnectionLostException("The node was killed");
     }
 

@@ -7,7 +7,7 @@ namespace Ottla.Testing;
 
 /// <summary>
 /// Keeps a test from waiting forever on its embedded cluster. An operation that runs through this class is cancelled
-/// when the timeout expires, the cluster has a fatal error (a fault), or the cluster is disposed. Thread-safe.
+/// when the timeout expires, the cluster has a fatal error, or the cluster is disposed. Thread-safe.
 /// </summary>
 [SuppressMessage(
     "Design",
@@ -19,14 +19,14 @@ internal sealed class ClusterHealth(TimeSpan timeout)
     private const int PauseMsMax = 50;
 
     private readonly CancellationTokenSource _ended = new();
-    private Tuple<string, Exception>? _fault;
+    private Tuple<string, Exception>? _fatalError;
 
     public TimeSpan Timeout => timeout;
 
-    /// <summary>Records the first fault and ends all waits. False if there was one before.</summary>
+    /// <summary>Records the first fatal error and ends all waits. False if there was one before.</summary>
     public bool Fail(string what, Exception cause)
     {
-        if (Interlocked.CompareExchange(ref _fault, new(what, cause), null) is not null)
+        if (Interlocked.CompareExchange(ref _fatalError, new(what, cause), null) is not null)
             return false;
         End();
         return true;
@@ -36,7 +36,7 @@ internal sealed class ClusterHealth(TimeSpan timeout)
 
     public void ThrowIfFailed()
     {
-        if (_fault is var (what, cause))
+        if (_fatalError is var (what, cause))
             throw new EmbeddedKafkaException($"{what}, so the embedded cluster was shut down: {cause.Message}", cause);
     }
 
@@ -54,17 +54,17 @@ internal sealed class ClusterHealth(TimeSpan timeout)
         ThrowIfEnded();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token);
         limit.CancelAfter(timeout);
-        var attempt = new Attempt(limit.Token);
+        var call = new Attempt(limit.Token);
         try
         {
-            await operation(attempt).ConfigureAwait(false);
+            await operation(call).ConfigureAwait(false);
         }
         catch (Exception failed) when (limit.IsCancellationRequested)
         {
             ThrowIfEnded();
             cancellationToken.ThrowIfCancellationRequested();
             throw new TimeoutException(
-                $"Timed out after {timeout.TotalSeconds:0.###} s waiting to {goal}. Last seen: {attempt.DescribeLastState()}.",
+                $"Timed out after {timeout.TotalSeconds:0.###} s waiting to {goal}. Last seen: {call.DescribeLastState()}.",
                 failed
             );
         }
@@ -79,7 +79,7 @@ internal sealed class ClusterHealth(TimeSpan timeout)
     public async Task<T> Get<T>(string goal, Func<Attempt, Task<T>> operation, CancellationToken cancellationToken)
     {
         Task<T>? result = null;
-        await Run(goal, attempt => result = operation(attempt), cancellationToken).ConfigureAwait(false);
+        await Run(goal, call => result = operation(call), cancellationToken).ConfigureAwait(false);
         return await result!.ConfigureAwait(false);
     }
 
@@ -99,9 +99,9 @@ internal sealed class ClusterHealth(TimeSpan timeout)
         /// </summary>
         public async Task Until(Func<ValueTask<string?>> check)
         {
-            for (var failures = 1; await check().ConfigureAwait(false) is { } seen; failures++)
+            for (var failures = 1; await check().ConfigureAwait(false) is { } state; failures++)
             {
-                DescribeLastState = () => seen;
+                DescribeLastState = () => state;
                 var pauseMs = ExponentialDelay.After(failures, 1, PauseMsMax);
                 await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), token).ConfigureAwait(false);
             }

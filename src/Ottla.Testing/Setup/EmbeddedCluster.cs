@@ -21,8 +21,7 @@ internal sealed record ClusterNode(EmbeddedNode Node, NodeLayout Layout, BrokerS
 /// <remarks>
 /// If one node has a fatal error, all nodes are killed, so that clients fail immediately instead of waiting on a node
 /// that no longer works.
-/// Each node has a gate, which simulates its process. The gate's <c>PendingResume</c> is set while the test has frozen
-/// the node. A split is a simulated network partition.
+/// A split is a simulated network partition.
 /// </remarks>
 internal sealed class EmbeddedCluster
 {
@@ -41,7 +40,7 @@ internal sealed class EmbeddedCluster
         Security = new ClusterSecurity(options.Security, options.Users, options.EnforceAcls);
         Health = new ClusterHealth(options.Timeout);
         Clock = new EmbeddedClock(ApplyRetention);
-        Faults = new RequestFaults(failed => Fail("The predicate of a fault has thrown", failed));
+        Faults = new RequestFaults(failed => OnFatalError("The predicate of a fault has thrown", failed));
         _isTemporary = options.UseTemporaryDirectory;
         if (_isTemporary)
             DataDirectory = Directory.CreateTempSubdirectory("ottla-").FullName;
@@ -114,26 +113,26 @@ internal sealed class EmbeddedCluster
         Brokers = _nodes.FindAll(node => node.Layout.IsBroker);
 
         await Health
-            .Run("start the embedded cluster", attempt => StartNodes(options, attempt), cancellationToken)
+            .Run("start the embedded cluster", call => StartNodes(options, call), cancellationToken)
             .ConfigureAwait(false);
     }
 
     /// <summary>Starts the controller first, because the brokers are formatted with its cluster ID.</summary>
-    private async Task StartNodes(EmbeddedKafkaOptions options, ClusterHealth.Attempt attempt)
+    private async Task StartNodes(EmbeddedKafkaOptions options, ClusterHealth.Attempt call)
     {
-        attempt.DescribeLastState = DescribeNodes;
-        await Controller.Node.Start(Controller.Settings, formatIfNeeded: true, attempt.Token).ConfigureAwait(false);
+        call.DescribeLastState = DescribeNodes;
+        await Controller.Node.Start(Controller.Settings, formatIfNeeded: true, call.Token).ConfigureAwait(false);
         ClusterId = Controller.Node.Server!.ClusterId;
         if (options.Brokers == 1)
             return;
 
         foreach (var broker in Brokers)
             FormatStorage(broker);
-        var starts = Brokers.Select(broker => broker.Node.Start(broker.Settings, formatIfNeeded: false, attempt.Token));
+        var starts = Brokers.Select(broker => broker.Node.Start(broker.Settings, formatIfNeeded: false, call.Token));
         await Task.WhenAll(starts).ConfigureAwait(false);
 
         var brokerIds = Brokers.Select(broker => broker.Id);
-        await WaitForMetadata(attempt, image => DescribeInactiveBroker(image, brokerIds)).ConfigureAwait(false);
+        await WaitForMetadata(call, image => DescribeInactiveBroker(image, brokerIds)).ConfigureAwait(false);
     }
 
     public ClusterNode Broker(int brokerId) =>
@@ -155,8 +154,8 @@ internal sealed class EmbeddedCluster
     /// Waits until a check of the metadata returns null on every reachable broker, of which there must be at least one.
     /// Any other result describes the state for the timeout message.
     /// </summary>
-    public Task WaitForMetadata(ClusterHealth.Attempt attempt, Func<MetadataImage, string?> check) =>
-        attempt.Until(() => CheckReachableBrokers(check));
+    public Task WaitForMetadata(ClusterHealth.Attempt call, Func<MetadataImage, string?> check) =>
+        call.Until(() => CheckReachableBrokers(check));
 
     private string? CheckReachableBrokers(Func<MetadataImage, string?> check)
     {
@@ -224,7 +223,7 @@ internal sealed class EmbeddedCluster
     {
         IFileSystem disk = DataDirectory is null ? new MemoryFileSystem { Time = Clock } : new OsFileSystem();
         var node = new EmbeddedNode(layout.Id, disk, Network, Clock, CreateLoggerFactory(options, layout.Id), failed =>
-            Fail($"Node {layout.Id} has failed", failed)
+            OnFatalError($"Node {layout.Id} has failed", failed)
         )
         {
             IsMeasured = options.IsMeasured,
@@ -273,21 +272,21 @@ internal sealed class EmbeddedCluster
     private Task ApplyRetention(CancellationToken cancellationToken) =>
         Health.Run(
             "apply retention",
-            attempt =>
+            call =>
             {
-                attempt.DescribeLastState = DescribeNodes;
+                call.DescribeLastState = DescribeNodes;
                 var applying =
                     from broker in Brokers
                     let server = broker.Node.Server
                     where server is not null && !IsFrozen(broker)
                     select Task.WhenAny(server.ApplyRetention(), broker.Node.Gate!.Killed);
-                return Task.WhenAll(applying).WaitAsync(attempt.Token);
+                return Task.WhenAll(applying).WaitAsync(call.Token);
             },
             cancellationToken
         );
 
     /// <summary>Records a fatal error and, if it is the first, kills all nodes.</summary>
-    private void Fail(string what, Exception cause)
+    private void OnFatalError(string what, Exception cause)
     {
         // Kill on another thread. A kill waits for the node's running callbacks, and the caller may be one of them, or
         // may hold the node's locks.

@@ -12,7 +12,7 @@ public sealed class EmbeddedClock : TimeProvider
     private static readonly TimeSpan OffsetMax = TimeSpan.FromDays(36_500);
 
     private readonly Lock _lock = new();
-    private readonly HashSet<ShiftedTimer> _armed = [];
+    private readonly HashSet<ShiftedTimer> _armedTimers = [];
     private readonly Func<CancellationToken, Task> _applyRetention;
     private long _offsetTicks;
     private long _offsetTimestamp;
@@ -38,7 +38,7 @@ public sealed class EmbeddedClock : TimeProvider
             ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, OffsetMax - Offset);
             Volatile.Write(ref _offsetTicks, _offsetTicks + duration.Ticks);
             Volatile.Write(ref _offsetTimestamp, ToTimestamp(Offset));
-            timers = [.. _armed];
+            timers = [.. _armedTimers];
         }
 
         foreach (var timer in timers)
@@ -71,9 +71,9 @@ public sealed class EmbeddedClock : TimeProvider
         lock (_lock)
         {
             if (isArmed)
-                _armed.Add(timer);
+                _armedTimers.Add(timer);
             else
-                _armed.Remove(timer);
+                _armedTimers.Remove(timer);
         }
     }
 
@@ -86,15 +86,15 @@ public sealed class EmbeddedClock : TimeProvider
         private readonly EmbeddedClock _clock;
         private readonly TimerCallback _callback;
         private readonly object? _state;
-        private readonly ITimer _system;
-        private long? _due;
+        private readonly ITimer _systemTimer;
+        private long? _dueTimestamp;
         private TimeSpan _period;
         private bool _isDisposed;
 
         public ShiftedTimer(EmbeddedClock clock, TimerCallback callback, object? state)
         {
             (_clock, _callback, _state) = (clock, callback, state);
-            _system = System.CreateTimer(
+            _systemTimer = System.CreateTimer(
                 static timer => ((ShiftedTimer)timer!).Fire(),
                 this,
                 Timeout.InfiniteTimeSpan,
@@ -109,8 +109,9 @@ public sealed class EmbeddedClock : TimeProvider
                 if (_isDisposed)
                     return false;
                 _period = period;
-                _due = dueTime == Timeout.InfiniteTimeSpan ? null : _clock.GetTimestamp() + _clock.ToTimestamp(dueTime);
-                _clock.SetArmed(this, _due is not null);
+                _dueTimestamp =
+                    dueTime == Timeout.InfiniteTimeSpan ? null : _clock.GetTimestamp() + _clock.ToTimestamp(dueTime);
+                _clock.SetArmed(this, _dueTimestamp is not null);
                 Rearm();
                 return true;
             }
@@ -123,13 +124,13 @@ public sealed class EmbeddedClock : TimeProvider
                 if (_isDisposed)
                     return;
                 var wait = Timeout.InfiniteTimeSpan;
-                if (_due is { } due)
+                if (_dueTimestamp is { } due)
                 {
                     var remainingMs = -_clock.GetElapsedTime(due).TotalMilliseconds;
                     wait = TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(remainingMs)));
                 }
 
-                _system.Change(wait, Timeout.InfiniteTimeSpan);
+                _systemTimer.Change(wait, Timeout.InfiniteTimeSpan);
             }
         }
 
@@ -137,9 +138,9 @@ public sealed class EmbeddedClock : TimeProvider
         {
             lock (_lock)
             {
-                (_isDisposed, _due) = (true, null);
+                (_isDisposed, _dueTimestamp) = (true, null);
                 _clock.SetArmed(this, false);
-                _system.Dispose();
+                _systemTimer.Dispose();
             }
         }
 
@@ -153,7 +154,9 @@ public sealed class EmbeddedClock : TimeProvider
         {
             lock (_lock)
             {
-                var isDue = _due <= _clock.GetTimestamp();
+                // The system timer may fire slightly early, or this timer may have been changed or stopped (null)
+                // meanwhile.
+                var isDue = _dueTimestamp <= _clock.GetTimestamp();
                 if (!isDue)
                 {
                     Rearm();
