@@ -44,7 +44,7 @@ internal static class ScrubCost
                 .Select(_ => CpuSecondsOfPass(hosted))
                 .Order()
                 .ElementAt(Passes / 2);
-            Invariant.That(directories.DamageMonitor.Recent.Length == 0);
+            Invariant.That(directories.DamageMonitor.RecentEvents.Length == 0);
             System.Console.Out.WriteLine($"Batches with {valueBytes:N0} bytes of values: {seconds:0.00} CPU s/GiB");
             directories.Close(BrokerEpoch.None);
             files.DeleteDirectory(root);
@@ -67,7 +67,7 @@ internal static class ScrubCost
     {
         var before = Environment.CpuUsage.TotalTime;
         using var pass = new ScrubPass([ScrubTarget.Whole(hosted)], hosted.Directory, fromDisk: true);
-        pass.Work(long.MaxValue);
+        pass.VerifyWithinBudget(long.MaxValue);
         Invariant.That(pass.BytesRead >= LogBytes);
         return (Environment.CpuUsage.TotalTime - before).TotalSeconds;
     }

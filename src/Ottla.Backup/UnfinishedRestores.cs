@@ -12,10 +12,10 @@ internal static class UnfinishedRestores
     private const int TopicsPerRequest = 2_000;
 
     /// <summary>Extracts the backup ID from an owner ID, which has the form `PREFIX:BACKUP:HASH`.</summary>
-    public static string BackupOf(string owner) => owner.Split(':')[1];
+    public static string BackupIdOf(string owner) => owner.Split(':')[1];
 
     /// <summary>The restore owner IDs of all topics that this user may describe.</summary>
-    public static async Task<HashSet<string>> Owners(AdminClient admin, CancellationToken cancellation)
+    public static async Task<HashSet<string>> ReadOwnerIds(AdminClient admin, CancellationToken cancellation)
     {
         var topics = (await admin.DescribeAll(cancellation)).Topics.Keys;
         HashSet<string> owners = [];

@@ -35,7 +35,7 @@ public sealed class ClusterSnapshot
         Metadata = metadata;
         _registeredBrokers = registered;
         _logDirsByBroker = directories;
-        var replicaLogs = new ReplicaCopies(directories);
+        var replicaLogs = new ReplicaLogIndex(directories);
         _partitions = BuildPartitionLayouts(metadata, reassignments, replicaLogs);
         Active = replicaLogs.ActiveMoves(reassignments, metadata);
         OfflineBrokers =
@@ -51,7 +51,7 @@ public sealed class ClusterSnapshot
         [
             .. from broker in _brokersWithFailedDirectory
             from layout in _partitions
-            where layout.Replicas.Contains(broker) && replicaLogs.IsLost(layout.Partition, broker)
+            where layout.Replicas.Contains(broker) && replicaLogs.IsInFailedDirectory(layout.Partition, broker)
             select new PlacedReplica(layout.Partition, broker),
         ];
     }
@@ -183,7 +183,7 @@ public sealed class ClusterSnapshot
     private static List<PartitionLayout> BuildPartitionLayouts(
         ClusterMetadata metadata,
         IReadOnlyDictionary<TopicPartition, Reassignment> reassignments,
-        ReplicaCopies replicaLogs
+        ReplicaLogIndex replicaLogs
     )
     {
         List<PartitionLayout> layouts = [];

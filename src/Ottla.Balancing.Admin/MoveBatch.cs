@@ -60,7 +60,7 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
         var logDirs = await admin
             .Replicas.DescribeLogDirs([.. onlineReceivers], [.. _running.Select(move => move.Partition)], cancellation)
             .ConfigureAwait(false);
-        var replicaLogs = new ReplicaCopies(logDirs);
+        var replicaLogs = new ReplicaLogIndex(logDirs);
         var notReassigning = _running.FindAll(move => !reassigning.ContainsKey(move.Partition));
         var inWrongDirectory = RemoveFinishedMoves(notReassigning, partitions, replicaLogs, online.ContainsKey);
 
@@ -79,7 +79,7 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
     private List<PartitionMove> RemoveFinishedMoves(
         List<PartitionMove> notReassigning,
         Dictionary<TopicPartition, PartitionDescription> partitions,
-        ReplicaCopies replicaLogs,
+        ReplicaLogIndex replicaLogs,
         Func<int, bool> isOnline
     )
     {
@@ -100,7 +100,7 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
                 continue;
             }
 
-            var isInPlannedDirectories = move.Disks.All(disk => replicaLogs.HasArrived(move.Partition, disk));
+            var isInPlannedDirectories = move.Disks.All(disk => replicaLogs.IsInTargetDirectory(move.Partition, disk));
             if (isInPlannedDirectories)
             {
                 _running.Remove(move);
@@ -118,7 +118,7 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
     private static IEnumerable<string> DescribeObstacles(
         PartitionMove move,
         PartitionDescription partition,
-        ReplicaCopies replicaLogs,
+        ReplicaLogIndex replicaLogs,
         Func<int, bool> isOnline
     )
     {
@@ -126,7 +126,7 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
             yield return $"Waiting for {move.Partition}, which has no leader. Start one of its brokers.";
         foreach (var broker in move.Receivers)
         {
-            if (isOnline(broker) && !replicaLogs.IsLost(move.Partition, broker))
+            if (isOnline(broker) && !replicaLogs.IsInFailedDirectory(move.Partition, broker))
                 continue;
 
             var what = isOnline(broker) ? "has a failed log directory" : "is offline";

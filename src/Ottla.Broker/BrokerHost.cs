@@ -76,7 +76,7 @@ public sealed record BrokerHost(
     /// apply the node's certificate revocation lists.
     /// </summary>
     internal SecurityEnvironment SecurityOf(BrokerSettings settings) =>
-        new(Files, Time) { SystemProperties = SystemProperties, Revoked = Status.RevokedOf(settings) };
+        new(Files, Time) { SystemProperties = SystemProperties, Revoked = Status.RevokedCertificatesOf(settings) };
 }
 
 /// <summary>A node could not start. The message is meant for the user: it gives the cause and the remedy.</summary>

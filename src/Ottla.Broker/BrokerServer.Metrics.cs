@@ -81,7 +81,7 @@ public sealed partial class BrokerServer
             return $"Node {_settings.NodeId} has not caught up with the metadata log.";
 
         var replicaLagReason = InSyncCheck.GetLagReason(_controller.Image.Topics.ById.Values, _settings.NodeId);
-        return replicaLagReason ?? _clusterMember.ReachabilityWait.Reason;
+        return replicaLagReason ?? _clusterMember.ReachabilityWait.WaitReason;
     }
 
     /// <summary>
@@ -107,9 +107,9 @@ public sealed partial class BrokerServer
         if (isFencedOrUnregistered)
         {
             // Prefer the specific cause: the controller found this broker unhealthy, or the broker requested fencing.
-            var demotionAlert = _clusterMember.Health.ReplicaHealth.Demotions.Of(_settings.NodeId.Value)?.Alert;
+            var demotionAlert = _clusterMember.Health.ReplicaHealth.Demotions.Of(_settings.NodeId.Value)?.AlertMessage;
             return demotionAlert
-                ?? _clusterMember.Health.ReplicaHealth.OwnAlert
+                ?? _clusterMember.Health.ReplicaHealth.VoluntaryFencingAlert
                 ?? $"The controller has fenced broker {_settings.NodeId}: no heartbeat within broker.session.timeout.ms.";
         }
 

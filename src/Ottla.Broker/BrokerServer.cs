@@ -139,7 +139,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _dynamicSettings.Changed += _brokerListeners.Apply;
         // The check for stalled requests needs the open connections. The query is lazy, so each enumeration sees the
         // connections that are open at that time.
-        _broker?.Replication.StalledRequests.Connections = _brokerListeners.SelectMany(listener =>
+        _broker?.Replication.StuckRequestInterrupter.Connections = _brokerListeners.SelectMany(listener =>
             listener.OpenConnections
         );
         BindAllOrNone(node);
@@ -262,7 +262,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
                 listenersOfRole.Add(listener);
             }
 
-            _broker?.Registry.Listen();
+            _broker?.Registry.Bind();
         }
         catch (Exception failure) when (failure is IOException or BrokerStartException)
         {
@@ -352,10 +352,10 @@ public sealed partial class BrokerServer : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         // Complete the waiting requests first, because they would delay closing the listeners.
         if (_broker is not null)
-            await _broker.ReleaseRequests().ConfigureAwait(false);
+            await _broker.CompleteWaitingRequests().ConfigureAwait(false);
         await _brokerListeners.Stop().ConfigureAwait(false);
         if (_broker is not null)
-            await _broker.StopWork().ConfigureAwait(false);
+            await _broker.StopBackgroundWork().ConfigureAwait(false);
         _clusterMember.Dispose();
         _securityWiring.Dispose();
         // The controller listeners stay open until a quorum leader has resigned, because the other voters must reach it
@@ -385,7 +385,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var advertised = _broker is null ? addresses.ControllerEndpoints : addresses.BrokerEndpoints;
         Listeners = [.. advertised.Select(endpoint => $"{endpoint.Listener}://{endpoint.Host}:{endpoint.Port}")];
         _brokerListeners.StartAccepting();
-        _broker?.Registry.Begin();
+        _broker?.Registry.StartAccepting();
         // The HTTP status endpoint reports this node as in sync only once the other nodes can connect to it. Find that
         // out in the background.
         if (_host.Status.IsServedOverHttp && !IsSingleNodeCluster)
@@ -460,7 +460,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var error = registered.Response?.ErrorCode ?? registered.Error;
         if (error != ErrorCode.None)
             throw new BrokerStartException($"Cannot register node {_settings.NodeId}: {error.ProtocolName()}.");
-        await _broker.Applier.Ready.ConfigureAwait(false);
+        await _broker.Applier.FirstImageApplied.ConfigureAwait(false);
         membership.Start(new BrokerEpoch(registered.Response!.BrokerEpoch));
         _clusterMember.JoinAsController(addresses.ControllerEndpoints);
         _controllerListeners.StartAccepting();
@@ -513,7 +513,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         await AwaitStartupStep(_clusterMember.WaitForCommit(registrationEnd), cancellation).ConfigureAwait(false);
         SubscribeIgnoredConfigWarnings();
         _controller.Subscribe(_broker.Applier);
-        await AwaitStartupStep(_broker.Applier.Ready, cancellation).ConfigureAwait(false);
+        await AwaitStartupStep(_broker.Applier.FirstImageApplied, cancellation).ConfigureAwait(false);
         membership.MarkReady();
         _host.Status.SetNotReady("The node is waiting for the controller to unfence it.");
         await AwaitStartupStep(membership.Unfenced, cancellation).ConfigureAwait(false);

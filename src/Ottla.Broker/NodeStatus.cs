@@ -61,7 +61,7 @@ public sealed class NodeStatus
     internal Action<AuditEvent>? AuditSink { get; set; }
 
     /// <summary>The certificates in the node's revocation lists; null if it has none configured.</summary>
-    internal RevokedCertificates? RevokedOf(BrokerSettings settings) =>
+    internal RevokedCertificates? RevokedCertificatesOf(BrokerSettings settings) =>
         string.IsNullOrWhiteSpace(settings.Config.Static[OwnConfig.CrlName]) ? null : _revoked.Value;
 
     /// <summary>Whether the metadata has a user's credential for a SCRAM mechanism.</summary>

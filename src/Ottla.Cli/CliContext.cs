@@ -163,7 +163,7 @@ public sealed class CliContext : IDisposable
     }
 
     /// <summary>Colors the text if standard output is a terminal that shows colors.</summary>
-    internal string Paint(string color, string text) =>
+    internal string Colorize(string color, string text) =>
         Colours.AreWanted(IsTerminal, Variables) ? $"{color}{text}{Colours.Reset}" : text;
 
     /// <summary>
@@ -176,7 +176,7 @@ public sealed class CliContext : IDisposable
     }
 
     /// <summary>Writes a line to standard error from any thread, unless the tool has ended.</summary>
-    internal void Notify(string line)
+    internal void WriteNotice(string line)
     {
         lock (_noticeLock)
         {
@@ -195,6 +195,6 @@ public sealed class CliContext : IDisposable
     internal void Warn(string warning)
     {
         if (_warnings.Add(warning))
-            Notify($"ottla: warning: {warning}");
+            WriteNotice($"ottla: warning: {warning}");
     }
 }

@@ -16,7 +16,7 @@ internal static class AvroReferences
 
     /// <summary>Replaces the definitions of referenced types with their names.</summary>
     /// <param name="text">A schema as Apache.Avro prints it, with a namespace in each definition that has one.</param>
-    public static async Task<RegistrySchema> Extract(
+    public static async Task<RegistrySchema> ToRegistrySchema(
         string text,
         IReadOnlyList<SchemaReference> references,
         SchemaRegistryClient registry

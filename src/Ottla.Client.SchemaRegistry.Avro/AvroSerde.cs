@@ -39,7 +39,7 @@ public sealed class AvroSerde<T> : SchemaRegistrySerde<T>
             : new LocalSchema(null, $"\"{schema.Name}\"");
 
     private protected override Task<RegistrySchema> BuildRegistrySchema(LocalSchema local) =>
-        AvroReferences.Extract(local.Text, Options.References, Registry);
+        AvroReferences.ToRegistrySchema(local.Text, Options.References, Registry);
 
     private protected override async Task<Action<T, IBufferWriter<byte>>> CreateWriter(
         LocalSchema local,

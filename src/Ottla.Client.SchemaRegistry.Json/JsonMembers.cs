@@ -51,7 +51,7 @@ internal static class JsonMembers
     /// <summary>
     /// Whether reading skips a property that Newtonsoft.Json fills through a private setter or by adding to a list.
     /// </summary>
-    public static bool IsSkipped(JsonPropertyInfo property, JsonTypeInfo type)
+    public static bool IsFilledOnlyByNewtonsoft(JsonPropertyInfo property, JsonTypeInfo type)
     {
         var creation = property.ObjectCreationHandling
             ?? type.PreferredPropertyObjectCreationHandling

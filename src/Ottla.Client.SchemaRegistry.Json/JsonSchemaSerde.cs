@@ -109,7 +109,7 @@ public sealed class JsonSchemaSerde<T> : SchemaRegistrySerde<T>
         var json = new ArrayBufferWriter<byte>();
         _json.Serialize(value, json, default);
         using var document = JsonDocument.Parse(json.WrittenMemory, new() { MaxDepth = _typeInfo.Options.MaxDepth });
-        check.Require(document.RootElement);
+        check.ThrowIfInvalid(document.RootElement);
         destination.Write(json.WrittenSpan);
     }
 

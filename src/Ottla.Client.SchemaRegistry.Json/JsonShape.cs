@@ -25,11 +25,11 @@ internal sealed class JsonShape
     /// <summary>
     /// Whether the schema may define further properties in a place that is not followed, such as another subject.
     /// </summary>
-    public bool IsPartial { get; private set; }
+    public bool IsIncomplete { get; private set; }
 
     /// <summary>Whether the schema forbids properties that it does not define.</summary>
-    public bool IsClosed =>
-        !IsPartial && ValuesOf("additionalProperties").Any(node => node is JsonValue && $"{node}" == "false");
+    public bool ForbidsAdditionalProperties =>
+        !IsIncomplete && ValuesOf("additionalProperties").Any(node => node is JsonValue && $"{node}" == "false");
 
     public Dictionary<string, JsonNode?> Properties =>
         field ??= ValuesOf("properties")
@@ -41,14 +41,14 @@ internal sealed class JsonShape
     public IEnumerable<string> Required => ValuesOf("required").SelectMany(Items).Select(name => $"{name}");
 
     /// <summary>The allowed values of an enumeration of strings.</summary>
-    public List<string> Names => [.. ValuesOf("enum").SelectMany(Items).Where(IsString).Select(name => $"{name}")];
+    public List<string> EnumValues => [.. ValuesOf("enum").SelectMany(Items).Where(IsString).Select(name => $"{name}")];
 
     /// <summary>Empty if any type is allowed.</summary>
     public List<string> Types
     {
         get
         {
-            var isUntypedStringEnum = Keyword("type") is null && Names.Count > 0;
+            var isUntypedStringEnum = Keyword("type") is null && EnumValues.Count > 0;
             if (isUntypedStringEnum)
                 return ["string"];
 
@@ -101,7 +101,7 @@ internal sealed class JsonShape
     {
         if (schema is not JsonObject part || _parts.Count == PartsMax)
         {
-            IsPartial = true;
+            IsIncomplete = true;
             return;
         }
 
@@ -116,6 +116,6 @@ internal sealed class JsonShape
         var choices = alternatives.Where(choice => !IsNullType(choice)).ToList();
         if (choices is [var only])
             Add(only);
-        IsPartial |= choices.Count > 1 || part.ContainsKey("patternProperties");
+        IsIncomplete |= choices.Count > 1 || part.ContainsKey("patternProperties");
     }
 }

@@ -54,7 +54,7 @@ internal sealed class JsonTypeCheck
         left.Count > 0 && right.Count > 0 && !left.Intersect(right).Any();
 
     private static bool IsSkippedOnRead(JsonTypeInfo type, string name) =>
-        type.Properties.Any(property => property.Name == name && JsonMembers.IsSkipped(property, type));
+        type.Properties.Any(property => property.Name == name && JsonMembers.IsFilledOnlyByNewtonsoft(property, type));
 
     /// <summary>Whether the serializer leaves the property out for some values, such as null.</summary>
     private static bool MayOmit(JsonTypeInfo type, string name) =>
@@ -74,11 +74,11 @@ internal sealed class JsonTypeCheck
         else if (AreDisjoint(derived.Types, allowedTypes))
             return $"the type writes {derived.Types[0]}, but the schema requires {allowedTypes[0]}. Change the type or add a [JsonConverter]";
 
-        if (AreDisjoint(derived.Names, registered.Names))
-            return $"the schema does not allow the value \"{derived.Names[0]}\". Use [JsonStringEnumMemberName]";
+        if (AreDisjoint(derived.EnumValues, registered.EnumValues))
+            return $"the schema does not allow the value \"{derived.EnumValues[0]}\". Use [JsonStringEnumMemberName]";
         // A forbidden property is acceptable if the serializer may omit it. Each value is then checked when it is
         // written.
-        List<string> forbidden = registered.IsClosed
+        List<string> forbidden = registered.ForbidsAdditionalProperties
             ? [.. derived.Properties.Keys.Except(registered.Properties.Keys)]
             : [];
         _needsValueCheck |= forbidden.Count > 0;
@@ -132,7 +132,7 @@ internal sealed class JsonTypeCheck
     private string? Compare(JsonShape derived, JsonShape registered, string path)
     {
         // A schema with alternatives or unresolved references cannot be compared.
-        if (derived.IsPartial)
+        if (derived.IsIncomplete)
             return null;
         Enqueue(derived.Keyword("items"), registered.Keyword("items"), $"{path}[*]");
         Enqueue(derived.Keyword("additionalProperties"), registered.Keyword("additionalProperties"), $"{path}.*");
@@ -179,7 +179,7 @@ internal sealed class JsonTypeCheck
         if (_isWriting && registered.Required.Except(derived.Properties.Keys).FirstOrDefault() is { } missing)
             return $"the type lacks the required property \"{missing}\"";
         var areUnrelated =
-            inBoth.Count == 0 && onlyInType.Count > 0 && registered.Properties.Count > 0 && !registered.IsPartial;
+            inBoth.Count == 0 && onlyInType.Count > 0 && registered.Properties.Count > 0 && !registered.IsIncomplete;
         var isRoot = path == "$";
         return areUnrelated && isRoot ? $"they have no property in common. {NamingAdvice}" : null;
     }

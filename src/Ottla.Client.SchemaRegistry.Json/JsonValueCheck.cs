@@ -18,7 +18,7 @@ internal sealed class JsonValueCheck(string typeName, string schema)
     private readonly ConditionalWeakTable<JsonNode, Rules> _rules = [];
 
     /// <exception cref="FormatException">The value violates the schema.</exception>
-    public void Require(JsonElement value)
+    public void ThrowIfInvalid(JsonElement value)
     {
         if (FindProblem(value, _root) is { } problem)
             throw new FormatException($"This {typeName} does not match the JSON schema at ${problem}.");
@@ -74,7 +74,7 @@ internal sealed class JsonValueCheck(string typeName, string schema)
     /// </summary>
     private sealed class Rules(JsonShape shape)
     {
-        public bool IsClosed { get; } = shape.IsClosed;
+        public bool IsClosed { get; } = shape.ForbidsAdditionalProperties;
 
         public bool ForbidsFractions { get; } = shape.ForbidsFractions;
 
@@ -84,7 +84,7 @@ internal sealed class JsonValueCheck(string typeName, string schema)
         /// The schema of the properties that are not in <see cref="Properties"/>. Null leaves them unchecked, as is
         /// necessary if an unresolved part of the schema may define them.
         /// </summary>
-        public JsonNode? OtherProperties { get; } = shape.IsPartial ? null : shape.Keyword("additionalProperties");
+        public JsonNode? OtherProperties { get; } = shape.IsIncomplete ? null : shape.Keyword("additionalProperties");
 
         /// <summary>
         /// The schema of every array element. Null for a tuple (<c>prefixItems</c>), whose elements have different

@@ -36,7 +36,7 @@ internal sealed class LookupCache<TKey, TValue>(
     /// Returns true for the lookup failures that indicate an outage, after which an expired value stays in use. Setting
     /// this function also lets callers use the expired value if a lookup takes longer than <see cref="RefreshWait"/>.
     /// </summary>
-    public Func<Exception, bool>? IsOutage { get; init; }
+    public Func<Exception, bool>? KeepsExpiredValueAfter { get; init; }
 
     public Task<TValue> Get(TKey key)
     {
@@ -83,7 +83,7 @@ internal sealed class LookupCache<TKey, TValue>(
     {
         var lookup = Load(key, entry);
         entry.Lookup = lookup;
-        if (IsOutage is not null && entry.Value is { } expiredValue)
+        if (KeepsExpiredValueAfter is not null && entry.Value is { } expiredValue)
             entry.LookupOrExpired = WaitOrUseExpired(lookup, expiredValue);
         else
             entry.LookupOrExpired = lookup;
@@ -106,7 +106,8 @@ internal sealed class LookupCache<TKey, TValue>(
         {
             value = await load(key).ConfigureAwait(false);
         }
-        catch (Exception failed) when (entry.Value is { } expiredValue && IsOutage?.Invoke(failed) == true)
+        catch (Exception failed)
+            when (entry.Value is { } expiredValue && KeepsExpiredValueAfter?.Invoke(failed) == true)
         {
             // During an outage, the expired value gets another full lifetime.
             value = expiredValue;

@@ -51,7 +51,7 @@ public abstract class SchemaRegistrySerde<T> : IKafkaSerde<T>
         {
             // If a refresh fails, the cached version stays in use, unless the registry reports that it no longer
             // exists.
-            IsOutage = failure =>
+            KeepsExpiredValueAfter = failure =>
                 failure is SchemaRegistryException { ErrorCode: not (SubjectNotFound or VersionNotFound) },
         };
         _readers = new(LoadReader, reader => reader.Lifetime, TimeProvider.System);

@@ -99,7 +99,8 @@ public sealed class StaticConfigBuilder
             );
         new LegacyConfigTranslator(_values, _warnings).Translate(variables);
         var configuredLogDirs = _values.GetValueOrDefault("log.dirs") ?? _values.GetValueOrDefault("log.dir");
-        var dataDirectory = configuredLogDirs?.Text ?? new ContainerData(files, variables).ChooseDataDirectory();
+        var dataDirectory = configuredLogDirs?.Text
+            ?? new DataDirectorySelector(files, variables).ChooseDataDirectory();
         AddContainerDefaults(dataDirectory);
         return AddContainerSecurity(files, variables);
     }
@@ -110,7 +111,7 @@ public sealed class StaticConfigBuilder
     /// </summary>
     public StaticConfigBuilder AddContainerSecurity(IFileSystem files, IReadOnlyDictionary<string, string> environment)
     {
-        new ContainerSecurity(_values, environment, files, _errors, _warnings).AddConfigs();
+        new ContainerSecurityTranslator(_values, environment, files, _errors, _warnings).AddConfigs();
         return this;
     }
 

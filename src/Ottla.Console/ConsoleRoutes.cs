@@ -59,7 +59,7 @@ public static class ConsoleRoutes
         Func<string?> identity,
         Func<string, IReadOnlyList<SegmentRow>> segments,
         AccessToken? token
-    ) => routes.Get(SegmentsApi.Path, token, Api.Query(SegmentJson.Default.SegmentRowArray, (request, _) =>
+    ) => routes.Get(SegmentsApi.Path, token, Api.QueryHandler(SegmentJson.Default.SegmentRowArray, (request, _) =>
             {
                 request.HttpContext.Response.Headers[IdentityHeader] = identity();
                 return Task.FromResult<SegmentRow[]>([.. segments(request.RequiredQueryText("topic"))]);

@@ -13,7 +13,7 @@ namespace Ottla.Broker.Coordination;
 /// shard). It runs only on that shard's event loop, and does no I/O: a deletion adds its tombstones to a
 /// <see cref="Decision"/>, which the caller appends to the log.
 /// </summary>
-internal sealed class GroupAdministration(GroupTable table, CommittedOffsets offsets)
+internal sealed class GroupAdministration(GroupTable table, OffsetManager offsets)
 {
     /// <summary>
     /// Lists the groups that match the state and type filters, ignoring case. An empty filter matches all groups.
@@ -101,7 +101,7 @@ internal sealed class GroupAdministration(GroupTable table, CommittedOffsets off
         if (error != ErrorCode.None)
             return error;
         // The tombstones of a group with many offsets may be spread over several appends.
-        decision.MaySplit = true;
+        decision.MaySpanBatches = true;
         offsets.AppendTombstones(groupId, decision);
         group.AppendTombstones(decision);
         return ErrorCode.None;

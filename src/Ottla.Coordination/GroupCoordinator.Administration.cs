@@ -67,18 +67,21 @@ public sealed partial class GroupCoordinator
 
     private async Task<DeleteGroupsResponse.DeletableGroupResult> DeleteSingleGroup(string groupId, Caller context)
     {
-        var result = await DeleteStateless(groupId, context).ConfigureAwait(false);
+        var result = await DeleteUnlessShareStateExists(groupId, context).ConfigureAwait(false);
         // A share group is deleted only after its state in the share coordinator.
-        if (result.ErrorCode == ShareGroup.HasState)
+        if (result.ErrorCode == ShareGroup.MustDeleteStateFirst)
             result.ErrorCode = await DeleteShareGroup(groupId, context).ConfigureAwait(false);
         return result;
     }
 
     /// <summary>
     /// Deletes a group, unless it is a share group that still has state in the share coordinator. The error code is
-    /// then <see cref="ShareGroup.HasState"/>.
+    /// then <see cref="ShareGroup.MustDeleteStateFirst"/>.
     /// </summary>
-    private Task<DeleteGroupsResponse.DeletableGroupResult> DeleteStateless(string groupId, Caller context) =>
+    private Task<DeleteGroupsResponse.DeletableGroupResult> DeleteUnlessShareStateExists(
+        string groupId,
+        Caller context
+    ) =>
         RunOnGroupShard<DeleteGroupsResponse.DeletableGroupResult>(
             groupId,
             context,

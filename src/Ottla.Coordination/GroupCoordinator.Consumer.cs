@@ -67,7 +67,7 @@ public sealed partial class GroupCoordinator
                 groupId,
                 context,
                 ErrorResult,
-                (shard, reply, decision) => decision.Respond(reply, shard.Descriptions.Describe(groupId))
+                (shard, reply, decision) => decision.Respond(reply, shard.ConsumerDescriber.Describe(groupId))
             );
 
         ConsumerGroupDescribeResponse.DescribedGroup ErrorResult(ErrorCode error) =>

@@ -14,7 +14,7 @@ public sealed partial class GroupCoordinator
         // Visit the shards one at a time. In parallel they would copy all offsets at once, regardless of the limit.
         foreach (var host in Shards)
         {
-            var isLoaded = await host.Inspect(collector.Add).ConfigureAwait(false);
+            var isLoaded = await host.InspectIfActive(collector.Add).ConfigureAwait(false);
             if (isLoaded)
                 partitions++;
             else

@@ -31,8 +31,8 @@ public sealed partial class GroupCoordinator
     }
 
     private static bool HasFewPartitions<TTopic>(IReadOnlyList<TTopic> topics, Func<TTopic, int> partitionCountOf) =>
-        topics.Count <= Limits.PartitionsPerShortStepMax
-        && topics.Sum(partitionCountOf) <= Limits.PartitionsPerShortStepMax;
+        topics.Count <= Limits.PartitionsPerInlineRequestMax
+        && topics.Sum(partitionCountOf) <= Limits.PartitionsPerInlineRequestMax;
 
     /// <summary>
     /// OffsetFetch, versions 1 to 10. From version 8, a request can name several groups, which may belong to different

@@ -18,7 +18,7 @@ public sealed partial class GroupCoordinator
         RunOnGroupShard<ShareGroupHeartbeatResponse>(
             request.GroupId,
             caller,
-            static error => ShareGroups.ErrorResponse(GroupError.Of(error)),
+            static error => ShareGroupManager.ErrorResponse(GroupError.Of(error)),
             (shard, reply, decision) => decision.Respond(reply, shard.Share.Heartbeat(request, caller, decision)),
             canRunInline: caller.IsOneOfMany ? null : shard => shard.Share.AffectsOnlySender(request)
         );
@@ -39,7 +39,7 @@ public sealed partial class GroupCoordinator
         List<SharePartitionKey> keys = [];
         foreach (var host in Shards)
         {
-            await host.Inspect(shard => keys.AddRange(SharePartitionsOf(shard).Take(max - keys.Count)))
+            await host.InspectIfActive(shard => keys.AddRange(SharePartitionsOf(shard).Take(max - keys.Count)))
                 .ConfigureAwait(false);
         }
 
@@ -61,10 +61,12 @@ public sealed partial class GroupCoordinator
         var deleted = await ShareOffsets.Delete(groupId, null, caller).ConfigureAwait(false);
         if (deleted.Error is not null)
             return deleted.Error.Code;
-        var result = await DeleteStateless(groupId, caller).ConfigureAwait(false);
+        var result = await DeleteUnlessShareStateExists(groupId, caller).ConfigureAwait(false);
 
         // If the group still has state, the internal error code must not reach the client, which gets a retriable error
         // instead.
-        return result.ErrorCode == ShareGroup.HasState ? ErrorCode.CoordinatorNotAvailable : result.ErrorCode;
+        return result.ErrorCode == ShareGroup.MustDeleteStateFirst
+            ? ErrorCode.CoordinatorNotAvailable
+            : result.ErrorCode;
     }
 }

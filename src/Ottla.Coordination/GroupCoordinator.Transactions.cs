@@ -61,9 +61,9 @@ public sealed partial class GroupCoordinator
     {
         if (!_shards.TryGetValue(partition, out var host))
             return ErrorCode.NotLeaderOrFollower;
-        // A transaction can have offsets of several groups, so the operation is for the whole shard (OperationKey.All).
+        // A transaction can have offsets of several groups, so the operation is for the whole shard (StepScope.All).
         var result = await host.Submit<MarkerResult>(
-                OperationKey.All,
+                StepScope.All,
                 caller: default,
                 static error => new(error),
                 (_, reply, decision) =>

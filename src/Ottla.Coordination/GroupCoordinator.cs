@@ -49,7 +49,7 @@ public sealed partial class GroupCoordinator(
         "groups",
         settings.OffsetsCommitTimeoutMs,
         settings.AppendLingerMs,
-        ShardOptions.NewGarbage(time)
+        ShardOptions.CreateGcTrigger(time)
     );
     private volatile bool _isStopped;
 
@@ -188,7 +188,7 @@ public sealed partial class GroupCoordinator(
         where T : class =>
         Task.WhenAll(
             Shards.Select(host =>
-                host.Submit<T>(OperationKey.All, caller, errorResponse, (shard, reply, decision) =>
+                host.Submit<T>(StepScope.All, caller, errorResponse, (shard, reply, decision) =>
                     decision.Respond(reply, step(shard, decision))
                 )
             )
@@ -198,6 +198,6 @@ public sealed partial class GroupCoordinator(
     internal async Task VisitShards(Action<GroupShard> read)
     {
         foreach (var host in Shards)
-            await host.Inspect(read).ConfigureAwait(false);
+            await host.InspectIfActive(read).ConfigureAwait(false);
     }
 }

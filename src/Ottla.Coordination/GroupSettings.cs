@@ -72,10 +72,10 @@ public sealed record GroupSettings
     public Func<string, GroupOverrides?> Overrides { get; init; } = static _ => null;
 
     /// <summary>The current settings of a share group, by its ID.</summary>
-    internal Func<string, ShareGroupSettings> OfShareGroup { get; init; } = static _ => new();
+    internal Func<string, ShareGroupSettings> ShareSettingsOf { get; init; } = static _ => new();
 
     /// <summary>The current settings of a streams group, by its ID.</summary>
-    internal Func<string, StreamsGroupSettings> OfStreamsGroup { get; init; } = static _ => new();
+    internal Func<string, StreamsGroupSettings> StreamsSettingsOf { get; init; } = static _ => new();
 }
 
 /// <summary>Configuration of one group: `consumer.session.timeout.ms`, `consumer.heartbeat.interval.ms`,

@@ -38,7 +38,7 @@ internal sealed class GroupShard : IShard
     private readonly ConsumerReplay _consumerReplay;
     private readonly ShareReplay _shareReplay;
     private readonly StreamsReplay _streamsReplay;
-    private readonly ShardUsage _memoryUsage;
+    private readonly ShardMemoryUsage _memoryUsage;
     private readonly JoinAdmission _joinAdmission;
 
     /// <summary>The size of the committed offsets when it was last added to the memory accounting.</summary>
@@ -54,44 +54,44 @@ internal sealed class GroupShard : IShard
         MembershipHistory? history = null
     )
     {
-        _memoryUsage = new ShardUsage(limits);
+        _memoryUsage = new ShardMemoryUsage(limits);
         _table = new GroupTable(settings, Deadlines, topics, random)
         {
             History = history,
-            Events = events ?? new(),
-            Usage = new(_memoryUsage),
+            Metrics = events ?? new(),
+            MemoryUsage = new(_memoryUsage),
         };
         _joinAdmission = new JoinAdmission(_table);
-        Classic = new ClassicGroups(_table);
-        Offsets = new CommittedOffsets(_table, Classic);
+        Classic = new ClassicGroupManager(_table);
+        Offsets = new OffsetManager(_table, Classic);
         Administration = new GroupAdministration(_table, Offsets);
-        Consumer = new ConsumerGroups(_table, Classic);
-        Descriptions = new ConsumerDescriptions(_table);
+        Consumer = new ConsumerGroupManager(_table, Classic);
+        ConsumerDescriber = new ConsumerGroupDescriber(_table);
         _consumerReplay = new ConsumerReplay(_table);
-        SharePartitions = new ShareGroupPartitions(_table, group => startShareStateWork?.Invoke(group));
-        Share = new ShareGroups(_table, SharePartitions);
+        SharePartitions = new SharePartitionLifecycle(_table, group => startShareStateWork?.Invoke(group));
+        Share = new ShareGroupManager(_table, SharePartitions);
         _shareReplay = new ShareReplay(_table);
-        Streams = new StreamsGroups(_table);
+        Streams = new StreamsGroupManager(_table);
         _streamsReplay = new StreamsReplay(_table);
     }
 
     public Deadlines Deadlines { get; } = new();
 
-    public ClassicGroups Classic { get; }
+    public ClassicGroupManager Classic { get; }
 
-    public CommittedOffsets Offsets { get; }
+    public OffsetManager Offsets { get; }
 
     public GroupAdministration Administration { get; }
 
-    public ConsumerGroups Consumer { get; }
+    public ConsumerGroupManager Consumer { get; }
 
-    public ConsumerDescriptions Descriptions { get; }
+    public ConsumerGroupDescriber ConsumerDescriber { get; }
 
-    public ShareGroups Share { get; }
+    public ShareGroupManager Share { get; }
 
-    public ShareGroupPartitions SharePartitions { get; }
+    public SharePartitionLifecycle SharePartitions { get; }
 
-    public StreamsGroups Streams { get; }
+    public StreamsGroupManager Streams { get; }
 
     public IReadOnlyDictionary<string, Group> Groups => _table.All;
 
@@ -102,9 +102,9 @@ internal sealed class GroupShard : IShard
     public bool IsSmallClassicGroup(string groupId) =>
         _table.TryGet<ClassicGroup>(groupId, out var group) && group.Members.Count <= SmallGroupMembersMax;
 
-    public CoordinatorRecord? Read(RawRecord record) => GroupRecordCodec.Read(record);
+    public CoordinatorRecord? DecodeRecord(RawRecord record) => GroupRecordCodec.Read(record);
 
-    public RawRecord Write(CoordinatorRecord record) => GroupRecordCodec.Write(record);
+    public RawRecord EncodeRecord(CoordinatorRecord record) => GroupRecordCodec.Write(record);
 
     public void Replay(Offset offset, ProducerId producer, CoordinatorRecord record)
     {
@@ -144,7 +144,7 @@ internal sealed class GroupShard : IShard
     public void ReplayEndTransaction(ProducerId producer, bool commit) =>
         Offsets.Store.EndTransaction(producer, commit);
 
-    public void OnLoaded(Decision decision) => ScheduleSweep(DeadlineKind.OffsetsExpiry, decision);
+    public void OnLoaded(Decision decision) => ScheduleNextSweep(DeadlineKind.OffsetsExpiry, decision);
 
     /// <summary>Starts the timers of a loaded group.</summary>
     public void OnLoaded(string groupId, Decision decision)
@@ -222,17 +222,17 @@ internal sealed class GroupShard : IShard
     /// <summary>
     /// Schedules the next sweep. Its deadline has an empty key and member, because it applies to the whole shard.
     /// </summary>
-    public void ScheduleSweep(DeadlineKind kind, Decision decision) =>
-        Deadlines.Set(new(kind, "", ""), decision.ClockMs + _table.Settings.OffsetsRetentionCheckIntervalMs);
+    public void ScheduleNextSweep(DeadlineKind kind, Decision decision) =>
+        Deadlines.Set(new(kind, "", ""), decision.MonotonicMs + _table.Settings.OffsetsRetentionCheckIntervalMs);
 
     /// <summary>
     /// Updates the shard's part of the node's memory accounting after an operation. An operation that adds state
     /// reserves an estimate first, and this method replaces the reservation with the actual sizes.
     /// </summary>
-    public void UpdateUsage(string? key, Decision decision)
+    public void UpdateMemoryUsage(string? key, Decision decision)
     {
         // A decision reserves memory only if it adds state.
-        var hasGrown = decision.Reserved is not null;
+        var hasGrown = decision.ReservedBytesByKind is not null;
         _memoryUsage.Release(decision);
         _memoryUsage.Add(StateKind.Offsets, Offsets.Store.Bytes - _reportedOffsetBytes);
         _reportedOffsetBytes = Offsets.Store.Bytes;
@@ -253,7 +253,7 @@ internal sealed class GroupShard : IShard
         foreach (var group in _table.All.Values)
         {
             if (group is ClassicGroup classic)
-                ClassicGroups.FailPendingRequests(classic, ErrorCode.NotCoordinator);
+                ClassicGroupManager.FailPendingRequests(classic, ErrorCode.NotCoordinator);
         }
     }
 
@@ -276,7 +276,7 @@ internal sealed class GroupShard : IShard
             case DeadlineKind.ConsumerSession or DeadlineKind.ConsumerJoin or DeadlineKind.ConsumerSync:
                 Consumer.Departures.OnMemberTimeout(deadline, decision);
                 break;
-            case DeadlineKind.ConsumerRebalance:
+            case DeadlineKind.ConsumerRevocation:
                 Consumer.Departures.OnRevocationTimeout(deadline.Key, deadline.Member, decision);
                 break;
             case DeadlineKind.ShareSession:
@@ -306,7 +306,7 @@ internal sealed class GroupShard : IShard
                 (error, nextDecision) =>
                 {
                     if (error != ErrorCode.None && !Deadlines.IsSet(deadline))
-                        Deadlines.Set(deadline, nextDecision.ClockMs + Limits.ExpiryRetryMs);
+                        Deadlines.Set(deadline, nextDecision.MonotonicMs + Limits.ExpiryRetryMs);
                 }
             );
     }

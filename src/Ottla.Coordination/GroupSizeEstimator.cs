@@ -47,20 +47,20 @@ internal static class GroupSizeEstimator
         if (!table.All.TryGetValue(groupId, out var group))
         {
             // The group is gone, so record a size of zero.
-            table.Usage.Record(groupId, default);
+            table.MemoryUsage.Record(groupId, default);
             return;
         }
 
-        var previousSize = table.Usage.SizeOf(groupId);
+        var previousSize = table.MemoryUsage.SizeOf(groupId);
         var memberCount = CountMembers(group);
         var isUpToDate =
-            previousSize != default && memberCount == previousSize.Members && !hasChanged && !previousSize.IsStale;
+            previousSize != default && memberCount == previousSize.MemberCount && !hasChanged && !previousSize.IsStale;
         if (isUpToDate)
             return;
         if (memberCount == 0)
             group.TrimExcess();
 
-        table.Usage.Record(group.Id, MeasureOrExtrapolate(group, memberCount, previousSize));
+        table.MemoryUsage.Record(group.Id, MeasureOrExtrapolate(group, memberCount, previousSize));
     }
 
     private static GroupSize MeasureOrExtrapolate(Group group, int memberCount, GroupSize previousSize)
@@ -69,17 +69,17 @@ internal static class GroupSizeEstimator
             ? share.Partitions.Initialized.Count + share.Partitions.Initializing.Count
             : 0;
         // For fewer than 32 members, the maximum is 0, so a small group is always measured.
-        var extrapolationsMax = Math.Min(memberCount, previousSize.Members) / MembersPerExtrapolation;
-        var canExtrapolate = !previousSize.IsStale && previousSize.Estimates < extrapolationsMax;
+        var extrapolationsMax = Math.Min(memberCount, previousSize.MemberCount) / MembersPerExtrapolation;
+        var canExtrapolate = !previousSize.IsStale && previousSize.ExtrapolationCount < extrapolationsMax;
         if (canExtrapolate)
         {
-            var bytesPerMember = previousSize.MemberBytes / previousSize.Members;
+            var bytesPerMember = previousSize.MemberBytes / previousSize.MemberCount;
             return new GroupSize(
                 previousSize.GroupBytes,
                 bytesPerMember * memberCount,
                 memberCount,
                 sharePartitionCount,
-                previousSize.Estimates + 1
+                previousSize.ExtrapolationCount + 1
             );
         }
 
@@ -141,13 +141,13 @@ internal static class GroupSizeEstimator
 
     private static long BytesOf(ShareMember member) =>
         TextBytes(member.Id, member.ClientId, member.RackId)
-        + NameListBytes(member.Topics)
+        + NameListBytes(member.SubscribedTopicNames)
         + 2L * EntryBytes * member.Assigned.Count;
 
     private static long BytesOf(StreamsMember member) =>
         TextBytes(member.Id, member.InstanceId, member.ClientId, member.RackId, member.ProcessId, member.Endpoint?.Host)
         + member.Tags.Sum(tag => NameListBytes([tag.Key, tag.Value]))
-        + 2L * AssignedPartitionBytes * (member.Assigned.All.Count + member.PendingRevocation.All.Count);
+        + 2L * AssignedPartitionBytes * (member.Assigned.Tasks.Count + member.PendingRevocation.Tasks.Count);
 
     private static long BytesOf(StreamsGroupTopologyValue.Subtopology subtopology) =>
         SubtopologyBytes * (1 + subtopology.CopartitionGroups.Count)

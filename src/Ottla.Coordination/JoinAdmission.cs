@@ -20,17 +20,17 @@ internal sealed class JoinAdmission(GroupTable table)
     {
         var group = table.All.GetValueOrDefault(request.GroupId);
         if (group is ClassicGroup pendingGroup && pendingGroup.PendingMemberIds.Contains(request.MemberId))
-            return table.Usage.AdmitPendingMember(request.GroupId, decision) is null;
+            return table.MemoryUsage.AdmitPendingMember(request.GroupId, decision) is null;
         var isNewMember = (group, request.GroupInstanceId) switch
         {
-            (ConsumerGroup consumer, { } instance) => consumer.StaticMember(instance) is null,
-            (ConsumerGroup consumer, null) => consumer.Member(request.MemberId) is null,
+            (ConsumerGroup consumer, { } instance) => consumer.FindStaticMember(instance) is null,
+            (ConsumerGroup consumer, null) => consumer.FindMember(request.MemberId) is null,
             (ClassicGroup classic, { } instance) => request.MemberId.Length == 0
                 && classic.StaticMemberId(instance) is null,
             _ => request.MemberId.Length == 0,
         };
         if (isNewMember)
-            return table.Usage.AdmitMember(request.GroupId, decision) is null;
+            return table.MemoryUsage.AdmitMember(request.GroupId, decision) is null;
         return group is not ClassicGroup rejoined || HasCapacityToRejoin(rejoined, request, decision);
     }
 
@@ -41,6 +41,7 @@ internal sealed class JoinAdmission(GroupTable table)
             return true;
         var oldBytes = member.Protocols.Sum(protocol => protocol.Metadata.Length);
         var newBytes = request.Protocols.Sum(protocol => protocol.Metadata.Length);
-        return table.Usage.AdmitMemberGrowth(group.Id, GroupUsage.GrowthOf(oldBytes, newBytes), decision) is null;
+        return table.MemoryUsage.AdmitMemberGrowth(group.Id, GroupMemoryUsage.GrowthOf(oldBytes, newBytes), decision)
+            is null;
     }
 }

@@ -29,13 +29,13 @@ internal static class Limits
     public const int BytesPerAppendMax = 512 * 1024;
 
     /// <summary>Bytes of a batch before its first record.</summary>
-    public const int BatchFrameBytes = 61;
+    public const int BatchHeaderBytes = 61;
 
     /// <summary>
     /// The maximum overhead of a record: its length, attributes, timestamp, offset, key and value lengths, and header
     /// count.
     /// </summary>
-    public const int RecordFrameBytesMax = 36;
+    public const int RecordOverheadBytesMax = 36;
 
     /// <summary>
     /// The maximum number of operations (requests or timeouts) that share one append, which limits how long the oldest
@@ -47,7 +47,7 @@ internal static class Limits
     /// The maximum number of partitions of an offset commit or fetch that runs inline on the connection's thread, so
     /// that the thread's other connections do not wait long.
     /// </summary>
-    public const int PartitionsPerShortStepMax = 32;
+    public const int PartitionsPerInlineRequestMax = 32;
 
     /// <summary>
     /// The read size while a partition is loaded, unless a batch is larger. Each read occupies the loop, so requests

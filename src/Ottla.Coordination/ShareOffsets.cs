@@ -95,7 +95,7 @@ internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exc
     {
         var work = await groupCoordinator
             .RunOnGroupShard<ShareStateWork>(groupId, caller, ShareStateWork.Failed, (shard, reply, decision) =>
-                decision.Respond(reply, shard.SharePartitions.PendingWork(groupId, decision))
+                decision.Respond(reply, shard.SharePartitions.BeginPendingWork(groupId, decision))
             )
             .ConfigureAwait(false);
         return await Execute(groupId, work, caller).ConfigureAwait(false);
@@ -126,7 +126,7 @@ internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exc
         var succeeded = work.Operations.Where(operation => !failedTopics.Contains(operation.Key.TopicId)).ToList();
         return await RunOnShard<Dictionary<TopicIdPartition, ShareStateResult>>(groupId, caller, (shard, decision) =>
             {
-                shard.SharePartitions.Complete(groupId, succeeded, decision);
+                shard.SharePartitions.CompleteWork(groupId, succeeded, decision);
                 return (null, failures);
             })
             .ConfigureAwait(false);

@@ -27,7 +27,7 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
         // Every other check would time out or report a consequence of the outage.
         await examinationCancellation.CancelAsync();
         await ((Task)examination).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return [QuorumRules.OfOutage(outage)];
+        return [QuorumRules.OutageFinding(outage)];
     }
 
     private static async Task<NodeAddress?> FirstResponding(List<Task<AddressProbe>> probes)
@@ -52,7 +52,7 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
             clusterFindings = await ExamineCluster(responding, startedMs, cancellation);
 
         var clientCertificate = _platform.Security?.Tls?.Invoke().Certificate;
-        var bootstrapFindings = AddressRules.OfBootstrap(
+        var bootstrapFindings = AddressRules.CheckBootstrapAddresses(
             await Task.WhenAll(probes),
             clientCertificate?.NotAfter.ToUniversalTime(),
             _platform.Time.GetUtcNow()
@@ -80,7 +80,7 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
         }
         catch (BrokerException failed)
         {
-            return [AddressRules.OfMissingMetadata(address, failed.Message)];
+            return [AddressRules.MissingMetadataFinding(address, failed.Message)];
         }
     }
 }

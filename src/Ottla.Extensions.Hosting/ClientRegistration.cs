@@ -118,7 +118,7 @@ internal sealed class ClientRegistration
         );
         services.TryAddKeyedSingleton(_key, (provider, _) => provider.GetClientService<IKafkaClient>(_key).Admin);
         services.TryAddKeyedSingleton<ConsumerFailures>(_key);
-        services.TryAddKeyedSingleton<QueueStartup>(_key);
+        services.TryAddKeyedSingleton<ShareGroupStartupWaiter>(_key);
         return this;
     }
 
@@ -159,7 +159,8 @@ internal sealed class ClientRegistration
                 if (earlierBuilders.Count == 0)
                     return;
 
-                var isUsedBySeveralRegistrations = builder.IsUsed && earlierBuilders.Exists(other => other.IsUsed);
+                var isUsedBySeveralRegistrations =
+                    builder.HasProducerOrConsumer && earlierBuilders.Exists(other => other.HasProducerOrConsumer);
                 var isDeliberateOverride = !hasOtherConnectionName && !isUsedBySeveralRegistrations;
                 CheckServerChange(previousServers, options, isDeliberateOverride);
             });

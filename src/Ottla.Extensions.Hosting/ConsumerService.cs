@@ -56,9 +56,9 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         // host's start until the queue workers have fetched, or until this service has ended.
         var allFetched = Task.WhenAll(_members.Select(member => member.FirstFetch));
         var fetchedOrEnded = Task.WhenAny(allFetched, ExecuteTask!);
-        var startup = services.GetClientService<QueueStartup>(handler.ClientKey);
+        var startup = services.GetClientService<ShareGroupStartupWaiter>(handler.ClientKey);
         await startup
-            .Wait(kafka, handler.GroupId, [.. _options.Topics], fetchedOrEnded, _log, cancellationToken)
+            .WaitForFirstFetch(kafka, handler.GroupId, [.. _options.Topics], fetchedOrEnded, _log, cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -101,7 +101,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
             // Current tracks the records that are being handled, so that a retry can detect that a rebalance has
             // revoked them. It is null for share consumers and custom consumer types.
             var current = (member.Consumer as KafkaConsumer<TKey, TValue>)?.Current;
-            var waits = new RetryWaits<TKey, TValue>(
+            var waits = new RetryWaiter<TKey, TValue>(
                 current,
                 services.GetService<TimeProvider>() ?? TimeProvider.System,
                 stopping.Token
@@ -140,7 +140,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
 
     private void Configure(KafkaConsumerOptions<TKey, TValue> consumer)
     {
-        consumer.ValueDeserializer = handler.Values;
+        consumer.ValueDeserializer = handler.ValueDeserializer;
         _options.ConfigureConsumer?.Invoke(consumer);
     }
 
@@ -150,7 +150,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         {
             Configure(options);
             // A hosted consumer relies on automatic commits, whatever the application has configured.
-            options.Enforce = effective =>
+            options.OverrideFinalOptions = effective =>
             {
                 if (!effective.AutoCommit)
                     HostingLog.LogAutoCommitIgnored(_log, handler.GroupId);
@@ -199,7 +199,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
             options.OnPartitionsAssigned = options.OnPartitionsRevoked = options.OnPartitionsLost = null;
             // Start at the earliest offset, so that no retry is skipped. A static member needs its own instance ID, or
             // it would fence the main consumer.
-            options.Enforce = effective =>
+            options.OverrideFinalOptions = effective =>
                 effective with
                 {
                     AutoCommit = true,

@@ -9,6 +9,6 @@ internal sealed record HostedHandler<TKey, TValue>(
     string GroupId,
     HandlerKind Kind,
     KafkaHandlerOptions<TKey, TValue> Options,
-    IKafkaDeserializer<TValue>? Values,
+    IKafkaDeserializer<TValue>? ValueDeserializer,
     Func<IReadOnlyList<KafkaRecord<TKey, TValue>>, IServiceProvider, CancellationToken, Task> Handle
 );

@@ -21,7 +21,7 @@ public sealed class KafkaBuilder
     public IServiceCollection Services { get; }
 
     /// <summary>Whether a producer or a consumer was added through this builder.</summary>
-    internal bool IsUsed { get; private set; }
+    internal bool HasProducerOrConsumer { get; private set; }
 
     /// <summary>
     /// Registers an <see cref="IKafkaProducer{TKey, TValue}"/> as a singleton, under the client's key if it has one.
@@ -230,7 +230,7 @@ public sealed class KafkaBuilder
 
     private KafkaBuilder Add<TKey, TValue>(Func<IKafkaClient, IKafkaProducer<TKey, TValue>> create)
     {
-        IsUsed = true;
+        HasProducerOrConsumer = true;
         Services.AddKeyedSingleton(_clientKey, (services, _) =>
             create(services.GetClientService<IKafkaClient>(_clientKey))
         );
@@ -257,7 +257,7 @@ public sealed class KafkaBuilder
             [.. options.Topics],
             [.. options.RetryTopics.Select(retry => retry.Topic)]
         ).AddTo(Services);
-        IsUsed = true;
+        HasProducerOrConsumer = true;
         var hosted = new HostedHandler<TKey, TValue>(_clientKey, groupId, kind, options, valueDeserializer, handler);
         // AddHostedService would drop a second consumer with the same key and value types.
         Services.AddSingleton<IHostedService>(services => new ConsumerService<TKey, TValue>(services, hosted));

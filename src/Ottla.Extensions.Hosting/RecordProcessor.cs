@@ -29,7 +29,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
     IServiceProvider services,
     HostedHandler<TKey, TValue> handler,
     FailedRecordWriter? failedRecordWriter,
-    RetryWaits<TKey, TValue> retryWaiter,
+    RetryWaiter<TKey, TValue> retryWaiter,
     ILogger log,
     CancellationToken stopping,
     CancellationToken handlerCancellation
@@ -58,7 +58,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
         {
             // An exception would stop the handlers of all partitions before they have finished their pending records.
             // So mark only this record as not to be committed, if the consumer supports that.
-            var isLeftUncommitted = retryWaiter.Abandon(record);
+            var isLeftUncommitted = retryWaiter.TryLeaveUncommitted(record);
             if (!isLeftUncommitted)
                 throw;
         }
@@ -99,7 +99,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
     {
         foreach (var record in batch)
         {
-            var isValidAndOwned = record.Error is null && await retryWaiter.MayContinue(record).ConfigureAwait(false);
+            var isValidAndOwned = record.Error is null && await retryWaiter.IsStillOwned(record).ConfigureAwait(false);
             if (isValidAndOwned)
             {
                 var recordFailure = knownFailure
@@ -109,7 +109,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
             }
 
             // Let the record be committed now, so that it is not repeated if the rest of the batch is interrupted.
-            retryWaiter.Finish(record);
+            retryWaiter.MarkFinished(record);
         }
     }
 
@@ -156,14 +156,14 @@ internal sealed class RecordProcessor<TKey, TValue>(
     {
         foreach (var invalid in batch.Where(record => record.Error is not null))
         {
-            if (await retryWaiter.MayContinue(invalid).ConfigureAwait(false))
+            if (await retryWaiter.IsStillOwned(invalid).ConfigureAwait(false))
                 await Process(invalid).ConfigureAwait(false);
         }
     }
 
     /// <summary>Filters out the records of revoked partitions.</summary>
     private Task<List<KafkaRecord<TKey, TValue>>> KeepOwnedRecords(List<KafkaRecord<TKey, TValue>> records) =>
-        retryWaiter.Delay(TimeSpan.Zero, records);
+        retryWaiter.DelayAndKeepOwned(TimeSpan.Zero, records);
 
     private async Task WriteToRetryOrDeadLetterTopic(KafkaRecord<TKey, TValue> record, Failure failure)
     {
@@ -185,7 +185,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
                     mayOmitContents: nextRetry is null,
                     handlerCancellation
                 );
-                var wasWritten = await retryWaiter.Await(write).ConfigureAwait(false);
+                var wasWritten = await retryWaiter.AwaitWrite(write).ConfigureAwait(false);
                 if (!wasWritten)
                 {
                     // The record is too large for the retry topic, so it goes to the dead-letter topic instead.
@@ -204,7 +204,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
             {
                 // Like consuming, the write is retried for as long as the cluster is unavailable.
                 LogDeadLetterFailed(log, handler.GroupId, record.ToString(), topic, failed.Message);
-                if (!await retryWaiter.MayContinue(record, _options.MaxRetryDelay).ConfigureAwait(false))
+                if (!await retryWaiter.IsStillOwned(record, _options.MaxRetryDelay).ConfigureAwait(false))
                     return;
             }
         }
@@ -246,7 +246,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
                     return new Failure(failed, isRetriable);
                 var delay = ExponentialDelay.After(attempt, _options.RetryDelay, _options.MaxRetryDelay);
                 LogRetry(log, failed, handler.GroupId, Describe(records), attempt, maxAttempts, delay);
-                records = await retryWaiter.Delay(delay, records).ConfigureAwait(false);
+                records = await retryWaiter.DelayAndKeepOwned(delay, records).ConfigureAwait(false);
                 if (records.Count == 0)
                     return null;
             }

@@ -43,7 +43,7 @@ internal sealed class LabCluster : IDisposable
     public IReadOnlyList<LabNode> Nodes { get; private set; }
 
     /// <summary>Completes after the `quit` command.</summary>
-    public Task Quit => _quit.Task;
+    public Task QuitRequested => _quit.Task;
 
     /// <summary>Executes a command line and returns the text to show to the user.</summary>
     public async Task<string> Run(string line)

@@ -43,8 +43,8 @@ internal static class LabFiles
     /// <exception cref="IOException">A file cannot be written.</exception>
     public static async Task<LabPlan> AddNode(LabPlan plan, CliContext context)
     {
-        var grown = plan.WithBroker(FreePorts.Find(context.Transport, 1, first: plan.Nodes.Count)[0]);
-        grown = FreePorts.WithRegistries(context.Transport, grown);
+        var grown = plan.WithBroker(PortAllocator.Find(context.Transport, 1, first: plan.Nodes.Count)[0]);
+        grown = PortAllocator.AssignRegistryPorts(context.Transport, grown);
         var node = grown.Nodes[^1];
         plan.Security?.AddNode(node.Id, LabPlan.Host);
         if (await Prepare(grown, [node], context).ConfigureAwait(false) is { } problem)

@@ -289,7 +289,7 @@ public sealed class LabVerb(
                 is not { } savedPlan
             )
                 return $"{file} is not a valid lab file. Nothing was changed.";
-            plan = FreePorts.WithRegistries(context.Transport, savedPlan) with
+            plan = PortAllocator.AssignRegistryPorts(context.Transport, savedPlan) with
             {
                 Security = security.Exists ? security : null,
             };
@@ -300,10 +300,10 @@ public sealed class LabVerb(
                 : null;
         }
 
-        var ports = FreePorts.Find(context.Transport, nodeCount ?? NodesByDefault);
+        var ports = PortAllocator.Find(context.Transport, nodeCount ?? NodesByDefault);
         if (security.Exists)
             return $"{directory} has the files of another secured cluster. Nothing was changed.";
-        plan = FreePorts.WithRegistries(context.Transport, LabPlan.Create(directory, ports)) with
+        plan = PortAllocator.AssignRegistryPorts(context.Transport, LabPlan.Create(directory, ports)) with
         {
             Security = secure ? security : null,
         };
@@ -328,7 +328,7 @@ public sealed class LabVerb(
         while (
             context.Time.GetUtcNow() < deadline
             && !context.Cancelled.IsCancellationRequested
-            && !cluster.Quit.IsCompleted
+            && !cluster.QuitRequested.IsCompleted
         )
         {
             if (cluster.Nodes.Any(node => node.State == NodeState.Ended))
@@ -348,7 +348,7 @@ public sealed class LabVerb(
             static state => ((TaskCompletionSource)state!).TrySetResult(),
             signal
         );
-        var stopRequested = Task.WhenAny(signal.Task, cluster.Quit);
+        var stopRequested = Task.WhenAny(signal.Task, cluster.QuitRequested);
         while (true)
         {
             if (context.Interactive)
@@ -370,7 +370,7 @@ public sealed class LabVerb(
 
             if (line.Trim().Length > 0)
                 Print(context, await cluster.Run(line).ConfigureAwait(false));
-            if (cluster.Quit.IsCompleted)
+            if (cluster.QuitRequested.IsCompleted)
                 return;
         }
     }

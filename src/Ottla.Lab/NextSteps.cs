@@ -20,9 +20,9 @@ internal static class NextSteps
         );
         var registries = string.Join(',', plan.Nodes.Select(node => $"http://{LabPlan.Host}:{node.RegistryPort}"));
         var movedPort =
-            plan.Nodes[0].ClientPort == FreePorts.FirstClientPort
+            plan.Nodes[0].ClientPort == PortAllocator.FirstClientPort
                 ? ""
-                : $"\nPort {FreePorts.FirstClientPort} was in use. Where the guides name it, use {plan.Nodes[0].Address} to reach this lab.";
+                : $"\nPort {PortAllocator.FirstClientPort} was in use. Where the guides name it, use {plan.Nodes[0].Address} to reach this lab.";
         var exampleNode = plan.Nodes.Count > 1 ? "2" : "1";
         return $"""
             {(plan.Nodes.Count == 1 ? "One node is up:" : $"A cluster of {plan.Nodes.Count} nodes is up:")}

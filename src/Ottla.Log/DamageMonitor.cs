@@ -45,9 +45,9 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
     public Func<TopicPartition, bool> HasOtherReplicas { get; set; } = static _ => false;
 
     /// <summary>Increases with each scrub request. The scrubbers poll it to learn that they have new work.</summary>
-    public int Suspicions => Volatile.Read(ref _scrubRequestCount);
+    public int ScrubRequestCount => Volatile.Read(ref _scrubRequestCount);
 
-    public DamageEvent[] Recent
+    public DamageEvent[] RecentEvents
     {
         get
         {
@@ -62,7 +62,7 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
             return _counts.GetValueOrDefault(kind);
     }
 
-    public void NoteSuspicion() => Interlocked.Increment(ref _scrubRequestCount);
+    public void NoteScrubRequest() => Interlocked.Increment(ref _scrubRequestCount);
 
     public void RequestRepair() => Volatile.Write(ref _isRepairDue, true);
 
@@ -70,7 +70,7 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
 
     public void Report(DamageEventKind kind, TopicPartition partition, string text)
     {
-        var damageEvent = Record(kind, partition, text);
+        var damageEvent = RecordWithoutLogging(kind, partition, text);
         if (kind == DamageEventKind.Repaired)
             LogRepair(logger, damageEvent.Summary);
         else
@@ -78,7 +78,7 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
     }
 
     /// <summary>Counts and lists an event without logging it.</summary>
-    public DamageEvent Record(DamageEventKind kind, TopicPartition partition, string text)
+    public DamageEvent RecordWithoutLogging(DamageEventKind kind, TopicPartition partition, string text)
     {
         var damageEvent = new DamageEvent(kind, partition, text, time.GetUtcNow());
         lock (_recent)

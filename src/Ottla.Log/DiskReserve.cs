@@ -33,7 +33,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
     private int _activeLoanCount;
 
     /// <summary>Whether the reserve is below its full size, because borrowed space could not be restored yet.</summary>
-    public bool IsShort => _isBelowFullSize;
+    public bool IsBelowFullSize => _isBelowFullSize;
 
     private long FullSize => _fullSize ??= ComputeSize();
 
@@ -70,7 +70,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
     /// operations may borrow only half.
     /// </param>
     /// <param name="operation">What to run.</param>
-    public static void Run(DiskReserve? reserve, bool isVital, Action operation)
+    public static void RunBorrowingIfDiskFull(DiskReserve? reserve, bool isVital, Action operation)
     {
         using var loan = new Loan(reserve, isVital);
         while (true)
@@ -82,7 +82,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
             }
             catch (IOException fault) when (DiskFault.IsFull(fault))
             {
-                if (!loan.TryExtend())
+                if (!loan.TryBorrowMore())
                     throw;
             }
         }
@@ -141,7 +141,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
         private long _lastBorrowedBytes;
 
         /// <summary>Frees twice as much as the last time. Returns false if the reserve has no more to give.</summary>
-        public bool TryExtend()
+        public bool TryBorrowMore()
         {
             if (reserve is null)
                 return false;

@@ -222,7 +222,7 @@ public sealed class PartitionLog
             partition,
             topicId,
             settings,
-            new(logStartOffset.Value, recoveryPoint.Value, cleanShutdown, cleanedUpTo.Value, Closed: null)
+            new(logStartOffset.Value, recoveryPoint.Value, cleanShutdown, cleanedUpTo.Value, ShutdownRecord: null)
         );
 
     internal static PartitionLog Open(
@@ -236,7 +236,7 @@ public sealed class PartitionLog
     {
         PartitionLog? opened = null;
         // If the disk is full, this frees reserved space and runs the action again.
-        DiskReserve.Run(context.Reserve, settings.UsesReserve, () =>
+        DiskReserve.RunBorrowingIfDiskFull(context.Reserve, settings.UsesReserve, () =>
         {
             // Close the log of a failed earlier attempt. Its open files would keep their space even after they are
             // deleted.
@@ -544,7 +544,7 @@ public sealed class PartitionLog
     /// Flushes at least the records below <paramref name="upTo"/>, and advances the recovery point to it.
     /// </summary>
     public void Flush(Offset upTo) =>
-        DiskReserve.Run(_state.Context.Reserve, Settings.UsesReserve, () =>
+        DiskReserve.RunBorrowingIfDiskFull(_state.Context.Reserve, Settings.UsesReserve, () =>
             _state.Durability.Flush(_state, upTo.Value)
         );
 

@@ -67,7 +67,7 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     /// Whether the batch's client would treat OUT_OF_ORDER_SEQUENCE_NUMBER as fatal, instead of starting a new epoch at
     /// sequence 0.
     /// </summary>
-    internal bool KeepsSequence { get; init; }
+    internal bool IsSequenceErrorFatal { get; init; }
 
     /// <summary>
     /// Whether this is a retry of the first batch of its producer that the partition refused. Producers retry in order,

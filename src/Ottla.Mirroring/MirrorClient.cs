@@ -66,7 +66,7 @@ internal sealed class MirrorClient(AdminClient admin)
             if (brokers.Count == 0)
                 throw new BrokerException(ErrorCode.CoordinatorNotAvailable, "No broker is active.");
             var presumedCoordinator = await Cluster
-                .ConnectToNode(brokers[brokers.Keys.Min()], Purpose.Data, token)
+                .ConnectToNode(brokers[brokers.Keys.Min()], ConnectionPurpose.Data, token)
                 .ConfigureAwait(false);
             try
             {
@@ -74,7 +74,7 @@ internal sealed class MirrorClient(AdminClient admin)
                 if (response.Coordinator is { } id && brokers.TryGetValue(id, out var redirectTarget))
                 {
                     var coordinator = await Cluster
-                        .ConnectToNode(redirectTarget, Purpose.Data, token)
+                        .ConnectToNode(redirectTarget, ConnectionPurpose.Data, token)
                         .ConfigureAwait(false);
                     response = await Exchange(coordinator, request, token).ConfigureAwait(false);
                 }
@@ -107,7 +107,9 @@ internal sealed class MirrorClient(AdminClient admin)
     {
         if (!Cluster.Metadata.Brokers.ContainsKey(broker))
             await Cluster.Refresh([], autoCreate: false, cancellation).ConfigureAwait(false);
-        var connection = await Cluster.ConnectToNode(broker, Purpose.Data, cancellation).ConfigureAwait(false);
+        var connection = await Cluster
+            .ConnectToNode(broker, ConnectionPurpose.Data, cancellation)
+            .ConfigureAwait(false);
         var response = await Exchange(connection, new(MirrorAction.Status, name), cancellation).ConfigureAwait(false);
         return response.Partitions ?? [];
     }

@@ -45,7 +45,7 @@ internal interface IMirrorReplica
     ImportResult Append(ImportChunk chunk, LeaderEpoch sourceEpoch, out Task<ErrorCode> committed);
 
     /// <summary>Moves the log start offset, at most to the high watermark.</summary>
-    void MoveStart(Offset start);
+    void AdvanceLogStart(Offset start);
 }
 
 /// <summary>
@@ -58,7 +58,7 @@ internal sealed class MirrorHost
     public const string ClientId = "ottla-mirror";
 
     /// <summary>This broker's node ID.</summary>
-    public required int Self { get; init; }
+    public required int BrokerId { get; init; }
 
     public required string ClusterId { get; init; }
 
@@ -66,10 +66,10 @@ internal sealed class MirrorHost
     /// Returns a snapshot of the mirrors and their topics in this broker's metadata. It is the same object until the
     /// metadata changes.
     /// </summary>
-    public required Func<MirrorView> View { get; init; }
+    public required Func<MirrorView> CurrentView { get; init; }
 
     /// <summary>Returns the local replica of a topic's partition, or null if this broker is not its leader.</summary>
-    public required Func<MirroredTopic, int, IMirrorReplica?> Lead { get; init; }
+    public required Func<MirroredTopic, int, IMirrorReplica?> FindLeaderReplica { get; init; }
 
     /// <summary>A new client of this cluster, with the broker's own credentials.</summary>
     public required Func<AdminClient> ConnectToDestination { get; init; }
@@ -90,7 +90,7 @@ internal sealed class MirrorHost
     public required SecurityEnvironment Security { get; init; }
 
     /// <summary>Resolves the references in a value with the broker's config providers. Null if that fails.</summary>
-    public required Func<string, string?> Resolve { get; init; }
+    public required Func<string, string?> ResolveConfigReferences { get; init; }
 
     public required ILogger Log { get; init; }
 
@@ -105,11 +105,11 @@ internal sealed class MirrorHost
     /// Whether a failure is reported rather than fatal. No response from another cluster may stop this broker; only a
     /// violated invariant does.
     /// </summary>
-    public static bool IsReported(Exception failure) =>
+    public static bool IsNonFatal(Exception failure) =>
         failure is not (OperationCanceledException or InvariantException);
 
     /// <summary>Runs a loop on the thread pool until it is cancelled. The task never fails.</summary>
-    public async Task Start(Func<CancellationToken, Task> loop, CancellationToken cancellation)
+    public async Task RunInBackground(Func<CancellationToken, Task> loop, CancellationToken cancellation)
     {
         // Leave the caller's thread before the loop's first iteration.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

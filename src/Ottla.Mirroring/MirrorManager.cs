@@ -41,13 +41,14 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
     {
         lock (_gate)
         {
-            var mirrors = _isStopped ? new Dictionary<string, Mirror>() : host.View().Mirrors;
+            var mirrors = _isStopped ? new Dictionary<string, Mirror>() : host.CurrentView().Mirrors;
             foreach (var (name, session) in _sessions.ToList())
             {
                 // A session ends if its mirror was deleted or its source settings have changed. In the latter case, the
                 // next loop starts a new one.
                 var hasSameSource =
-                    mirrors.GetValueOrDefault(name)?.Definition.HasSourceOf(session.InitialMirror.Definition) == true;
+                    mirrors.GetValueOrDefault(name)?.Definition.HasSameSourceAs(session.InitialMirror.Definition)
+                    == true;
                 if (hasSameSource)
                     continue;
                 _sessions.Remove(name);
@@ -65,8 +66,8 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
         // actions.
         if (request.Action == MirrorAction.Status)
             return new() { Partitions = RefreshAndFindSession(request.Name)?.Copier.Status() };
-        var coordinator = host.View().Coordinator;
-        if (coordinator != host.Self)
+        var coordinator = host.CurrentView().Coordinator;
+        if (coordinator != host.BrokerId)
             return MirrorResponse.Failed(ErrorCode.NotCoordinator, "The coordinator of mirrors is changing.") with
             {
                 Coordinator = coordinator,
@@ -80,7 +81,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
                 MirrorLog.Changed(host.Log, request.Name!, response.Message);
             return response;
         }
-        catch (Exception failure) when (MirrorHost.IsReported(failure))
+        catch (Exception failure) when (MirrorHost.IsNonFatal(failure))
         {
             // A failure without a Kafka error code gets a non-retriable one, so that the client shows the message.
             var error = (failure as BrokerException)?.Code ?? ErrorCode.PolicyViolation;
@@ -117,8 +118,8 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             return Create(request, cancellation);
         var session = RefreshAndFindSession(request.Name);
         // A deleted mirror has no session, but commands still apply to the topics that it left behind.
-        if (session is null && !host.View().TopicsOf(request.Name ?? "").Any())
-            throw Refusals.Unknown(request.Name);
+        if (session is null && !host.CurrentView().TopicsOf(request.Name ?? "").Any())
+            throw Refusals.UnknownMirror(request.Name);
         var selection = new TopicSelection(request, host);
         var control = new MirrorControl(selection, _destination, host);
         if (request.Action == MirrorAction.Preview)
@@ -134,7 +135,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
                 MirrorAction.Alter => new MirrorSetup(_destination, host).Alter(request, token),
                 MirrorAction.Pause => control.Pause(token),
                 MirrorAction.Resume => control.Resume(
-                    session ?? throw Refusals.Unknown(request.Name),
+                    session ?? throw Refusals.UnknownMirror(request.Name),
                     request.IsForced,
                     token
                 ),
@@ -159,10 +160,10 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             _createLock.Release();
         }
 
-        var session = RefreshAndFindSession(request.Name) ?? throw Refusals.Unknown(request.Name);
+        var session = RefreshAndFindSession(request.Name) ?? throw Refusals.UnknownMirror(request.Name);
         // Run the first sync now, so that the response can report the created topics and any problems.
-        await session.RunRound(cancellation).ConfigureAwait(false);
-        var topicCount = host.View().CopiedBy(session.InitialMirror).Count();
+        await session.RunSyncRound(cancellation).ConfigureAwait(false);
+        var topicCount = host.CurrentView().TopicsCopiedBy(session.InitialMirror).Count();
         List<string> warnings = [.. session.Sync.Problems, .. session.Sync.Notices];
         if (topicCount == 0)
             warnings.Add(
@@ -173,7 +174,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
 
     private async Task<MirrorResponse> Describe(string? requestedName, CancellationToken cancellation)
     {
-        var view = host.View();
+        var view = host.CurrentView();
         // Include deleted mirrors whose topics still exist.
         var names = view.Mirrors.Keys.Union(view.Topics.Values.Select(topic => topic.State.Mirror));
         var selected = names
@@ -188,7 +189,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             )
             .ConfigureAwait(false);
         if (mirrors.Length == 0 && requestedName is not null)
-            throw Refusals.Unknown(requestedName);
+            throw Refusals.UnknownMirror(requestedName);
         return new() { Mirrors = mirrors };
     }
 }

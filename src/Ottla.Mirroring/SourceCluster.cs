@@ -105,7 +105,9 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
     {
         var offsets = new PartitionOffsets(Admin, waitsForLeaders: true, cancellation);
         var reading =
-            isolation == IsolationLevel.ReadCommitted ? offsets.StableEnds(partitions) : offsets.Ends(partitions);
+            isolation == IsolationLevel.ReadCommitted
+                ? offsets.ReadLastStableOffsets(partitions)
+                : offsets.ReadHighWatermarks(partitions);
         var ends = await reading.ConfigureAwait(false);
         foreach (var (partition, error) in offsets.Failures)
             BrokerException.ThrowIf(
@@ -130,7 +132,7 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
 
     private AdminClient Connect(Dictionary<string, string> properties)
     {
-        properties.TryAdd("client.id", $"{MirrorHost.ClientId}-{host.Self}");
+        properties.TryAdd("client.id", $"{MirrorHost.ClientId}-{host.BrokerId}");
         var options = ClientOptions.From(new ClientSettings(properties) { SecurityEnvironment = host.Security });
         return new(options with { ApiTimeoutMs = Math.Min(options.ApiTimeoutMs, ApiTimeoutMsMax) }, host.Platform);
     }
@@ -154,7 +156,7 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
         {
             // A message that names a property from a config provider may quote the secret, so it is replaced.
             var referencingNames = definition
-                .Source.Where(property => DynamicReferences.IsReference(property.Value))
+                .Source.Where(property => ConfigProviderReferences.IsReference(property.Value))
                 .Select(property => property.Key);
             var secretName = referencingNames.FirstOrDefault(name =>
                 invalid.Message.Contains(name, StringComparison.Ordinal)
@@ -162,22 +164,22 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
             var reason = secretName is null
                 ? invalid.Message
                 : $"{secretName} is invalid with the value from its config provider.";
-            throw Invalid($"On broker {host.Self}: {reason}");
+            throw Invalid($"On broker {host.BrokerId}: {reason}");
         }
     }
 
     private string ResolveReference(string name, string value)
     {
-        if (!DynamicReferences.IsReference(value))
+        if (!ConfigProviderReferences.IsReference(value))
             return value;
         if (!Array.Exists(_secretSuffixes, suffix => name.EndsWith(suffix, StringComparison.Ordinal)))
             throw Invalid(
                 $"{name} cannot refer to a config provider. Only passwords, keys, certificates and tokens can."
             );
-        if (host.Resolve(value) is { } resolved && resolved != value)
+        if (host.ResolveConfigReferences(value) is { } resolved && resolved != value)
             return resolved;
         throw Invalid(
-            $"{name} has a reference that the config.providers in the properties file of broker {host.Self} do not resolve."
+            $"{name} has a reference that the config.providers in the properties file of broker {host.BrokerId} do not resolve."
         );
     }
 }

@@ -34,10 +34,10 @@ public sealed class QuorumNode
     private readonly QuorumCore _core;
     private readonly ElectionManager _elections;
     private readonly EpochManager _epochs;
-    private readonly Follower _followerRole;
+    private readonly FollowerRole _followerRole;
     private readonly VoterSelfRegistration _selfRegistration;
     private readonly VoterChangeHandler _voterChanges;
-    private readonly Leadership _leaderRole;
+    private readonly LeaderRole _leaderRole;
     private bool _isStarted;
 
     /// <param name="settings">Timeouts and limits.</param>
@@ -50,9 +50,9 @@ public sealed class QuorumNode
         _elections = new ElectionManager(_core);
         _epochs = new EpochManager(_core);
         _selfRegistration = new VoterSelfRegistration(_core);
-        _followerRole = new Follower(_core, _selfRegistration);
+        _followerRole = new FollowerRole(_core, _selfRegistration);
         _voterChanges = new VoterChangeHandler(_core);
-        _leaderRole = new Leadership(_core, _voterChanges);
+        _leaderRole = new LeaderRole(_core, _voterChanges);
     }
 
     public QuorumRole Role => _core.Role;
@@ -129,7 +129,7 @@ public sealed class QuorumNode
         Invariant.That(isStartInput == !_isStarted);
         // After the shutdown, only StateSaved is still processed, because it releases outputs that were held back until
         // the quorum state was durable.
-        if (_core.IsFinished && input is not QuorumInput.StateSaved)
+        if (_core.IsShutdownComplete && input is not QuorumInput.StateSaved)
             return [];
         _isStarted = true;
         _core.NowMs = now;
@@ -208,18 +208,18 @@ public sealed class QuorumNode
             // Clear the wakeup time. Each handler below schedules its own again.
             _core.NextWakeupMs = long.MaxValue;
             // A leader that resigned in order to stop is finished once it learns of the next epoch.
-            if (_core.IsStopping && Role != QuorumRole.Resigned && !_core.IsFinished)
+            if (_core.IsStopping && Role != QuorumRole.Resigned && !_core.IsShutdownComplete)
                 _core.FinishShutdown();
-            if (_core.IsFinished)
+            if (_core.IsShutdownComplete)
                 return;
-            while (_core.InFlight.FirstExpired(_core.NowMs) is { } expired)
+            while (_core.InFlightRequests.FirstExpired(_core.NowMs) is { } expired)
                 HandleRequestFailure(expired.Id, RequestFailure.TimedOut);
             PollRole();
             // While there is no active leader, this periodically yields a message about the outage.
-            if (_core.Outage.Poll(_core.NowMs, HasActiveLeader, _core.Voters, _core.Leader) is { } text)
+            if (_core.OutageReporter.Poll(_core.NowMs, HasActiveLeader, _core.Voters, _core.Leader) is { } text)
                 _core.LogNotice(text);
-            _core.ScheduleWakeup(_core.Outage.NextReportMs);
-            _core.ScheduleWakeup(_core.InFlight.NextDeadline);
+            _core.ScheduleWakeup(_core.OutageReporter.NextReportMs);
+            _core.ScheduleWakeup(_core.InFlightRequests.NextDeadline);
         } while (_core.NeedsRepoll);
     }
 
@@ -314,7 +314,7 @@ public sealed class QuorumNode
 
     private void HandleResponse(long requestId, QuorumAnswer response)
     {
-        if (_core.InFlight.Remove(requestId) is not { } sent)
+        if (_core.InFlightRequests.Remove(requestId) is not { } sent)
             return;
         _core.NeedsRepoll = true;
         if (response.Error == ErrorCode.InconsistentClusterId)
@@ -362,7 +362,7 @@ public sealed class QuorumNode
                 _leaderRole.HandleBeginEpochResponse(sent.To.Id, begin.Epoch, done.Error);
                 break;
             case QuorumRequest.EndEpoch:
-                _core.UnacknowledgedVoters.Remove(sent.To.Id.Value);
+                _core.VotersAwaitingEndEpoch.Remove(sent.To.Id.Value);
                 break;
             case QuorumRequest.UpdateVoter or QuorumRequest.AddVoter or QuorumRequest.RemoveVoter:
                 _selfRegistration.HandleResponse(done);
@@ -375,14 +375,14 @@ public sealed class QuorumNode
 
     private void HandleRequestFailure(long requestId, RequestFailure failure)
     {
-        if (_core.InFlight.Remove(requestId) is { } sent)
+        if (_core.InFlightRequests.Remove(requestId) is { } sent)
             HandleRequestFailure(sent, failure, reason: null);
     }
 
     private void HandleRequestFailure(SentRequest sent, RequestFailure failure, string? reason)
     {
         _core.NeedsRepoll = true;
-        _core.Outage.RecordFailure(sent.To, reason ?? OutageReporter.Describe(failure));
+        _core.OutageReporter.RecordFailure(sent.To, reason ?? OutageReporter.Describe(failure));
         switch (sent.Request)
         {
             case QuorumRequest.Fetch or QuorumRequest.FetchSnapshot:
@@ -392,7 +392,7 @@ public sealed class QuorumNode
                 _voterChanges.HandleApiVersionsFailure(failure);
                 break;
             default:
-                _core.InFlight.BackOff(sent.To.Id, _core.NowMs + _core.Settings.RetryBackoffMs);
+                _core.InFlightRequests.BackOff(sent.To.Id, _core.NowMs + _core.Settings.RetryBackoffMs);
                 break;
         }
     }

@@ -39,11 +39,11 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     private static readonly TimeSpan _requestTimeout = TimeSpan.FromSeconds(25);
     private static readonly TimeSpan _retryPause = TimeSpan.FromMilliseconds(25);
 
-    private readonly SchemaReader _reader = new(topic, time, log, stopping);
+    private readonly SchemaTopicReader _reader = new(topic, time, log, stopping);
     private readonly SemaphoreSlim _writeLock = new(1);
 
     /// <summary>Computes decisions, and limits how many are computed at once.</summary>
-    private readonly DecisionSlots _evaluator = new();
+    private readonly ThrottledEvaluator _evaluator = new();
 
     internal ServerMetadata Metadata { get; init; } = new("", "");
 
@@ -91,7 +91,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     public async Task Confirm(CancellationToken cancellation)
     {
         var loaded = await _reader.CatchUp().WaitAsync(cancellation).ConfigureAwait(false);
-        await _reader.Confirm(loaded, cancellation).ConfigureAwait(false);
+        await _reader.ConfirmUpToDate(loaded, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Serves a message from another node, which has authenticated and authorized its client.</summary>
@@ -109,7 +109,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
                 return PeerMessages.Reply(
                     await WriteAsLeader(forwardedWrite, earlier: null, cancellation).ConfigureAwait(false)
                 );
-            if (fromOffset == PeerMessages.ConfirmedEnd)
+            if (fromOffset == PeerMessages.LeadershipCheckOffset)
                 await topic.ConfirmLeadership(cancellation).ConfigureAwait(false);
             return PeerMessages.Reply(topic.Read(fromOffset));
         }
@@ -132,7 +132,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     /// <exception cref="OperationCanceledException">The node stops.</exception>
     internal async Task<RestResponse> Serve(RestRequest request, SubjectAccess access)
     {
-        request = RequestSubjects.ApplyContext(request);
+        request = SubjectResolver.ApplyContext(request);
         // Server metadata and unknown routes need no schemas.
         var stateless = Metadata.Serve(request) ?? RestRoutes.NoRouteResponse(request);
         if (stateless is { } statelessResponse)
@@ -233,7 +233,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
             await topic.Create(cancellation).ConfigureAwait(false);
         // Continue with the request whose alias is resolved, so that the leader writes to the subject that was
         // authorized here.
-        request = decision.Request!;
+        request = decision.ResolvedRequest!;
         RestResponse response;
         if (topic.Place == TopicPlace.LedHere)
         {
@@ -291,7 +291,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
                 );
             }
 
-            await topic.Append(loaded.TopicId, loaded.End, batch, cancellation).ConfigureAwait(false);
+            await topic.Append(loaded.TopicId, loaded.EndOffset, batch, cancellation).ConfigureAwait(false);
             return decision.Response;
         }
         finally
@@ -314,7 +314,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         var decision = await _evaluator.Decide(loaded.State, request, access, cancellation).ConfigureAwait(false);
         if (decision.Records.Count > 0 || decision.Response.RequiredFreshness != Freshness.Confirmed)
             return new(loaded, decision);
-        var current = await _reader.Confirm(loaded, cancellation).ConfigureAwait(false);
+        var current = await _reader.ConfirmUpToDate(loaded, cancellation).ConfigureAwait(false);
         if (current != loaded)
             decision = await _evaluator.Decide(current.State, request, access, cancellation).ConfigureAwait(false);
         return new DecisionAtState(current, decision);
@@ -334,7 +334,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         if (creator is { } client)
         {
             if (hasRoom)
-                Limit.RecordCreated(client, bytes);
+                Limit.AttributeToClient(client, bytes);
             else
                 Limit.RecordRefusal(client, bytes);
         }

@@ -80,18 +80,18 @@ public sealed class EmbeddedBroker
     /// <exception cref="InvalidOperationException">The broker is not running.</exception>
     public void Freeze()
     {
-        _cluster.Health.ThrowIfEnded();
+        _cluster.Health.ThrowIfFailedOrDisposed();
         if (!IsRunning)
             throw new InvalidOperationException($"Broker {Id} is not running, so it cannot be frozen.");
-        Node.Gate!.Freeze();
+        Node.Process!.Freeze();
 
         // Disconnect the clients of helper methods such as ProduceAsync, so that they do not wait for the frozen
         // broker.
-        _clients.DropUnreachable();
+        _clients.DisconnectUnreachableBrokers();
     }
 
     /// <summary>Lets a frozen broker continue.</summary>
-    public void Resume() => Node.Gate?.Resume();
+    public void Resume() => Node.Process?.Resume();
 
     /// <summary>
     /// Makes every write to the broker's partitions fail with "no space left on device", until <see cref="FreeDisk"/>.
@@ -120,13 +120,13 @@ public sealed class EmbeddedBroker
     public void SlowDisk(TimeSpan perWrite)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(perWrite, TimeSpan.Zero);
-        _cluster.Health.ThrowIfEnded();
+        _cluster.Health.ThrowIfFailedOrDisposed();
         if (!IsRunning)
             throw new InvalidOperationException($"Broker {Id} is not running, so its disk cannot be slowed down.");
 
         // The delayed writes block thread pool threads, which the other brokers in this process need too.
         PoolScheduler.AllowBlocking();
-        Node.Delay.PerWrite = perWrite;
+        Node.DiskDelay.PerWrite = perWrite;
     }
 
     /// <summary>Makes each write of the broker hang, until <see cref="HealDisk"/> or until the broker stops.</summary>
@@ -134,9 +134,9 @@ public sealed class EmbeddedBroker
     public void HangDisk() => SlowDisk(TimeSpan.MaxValue);
 
     /// <summary>Ends <see cref="SlowDisk"/> and <see cref="HangDisk"/>. The waiting writes complete.</summary>
-    public void HealDisk() => Node.Delay.PerWrite = TimeSpan.Zero;
+    public void HealDisk() => Node.DiskDelay.PerWrite = TimeSpan.Zero;
 
-    private async Task Start(ClusterHealth.Attempt call)
+    private async Task Start(ClusterHealth.HelperCall call)
     {
         if (IsRunning)
             return;
@@ -151,10 +151,10 @@ public sealed class EmbeddedBroker
     /// <summary>Runs a start, stop or kill within the helpers' timeout, one at a time for this broker.</summary>
     private Task RunLifecycleChange(
         string verb,
-        Func<ClusterHealth.Attempt, Task> change,
+        Func<ClusterHealth.HelperCall, Task> change,
         CancellationToken cancellationToken
     ) =>
-        _cluster.Health.Run(
+        _cluster.Health.RunWithTimeout(
             $"{verb} broker {Id}",
             async call =>
             {

@@ -108,7 +108,7 @@ public sealed class EmbeddedFaults
     public IDisposable SplitNetwork(params IEnumerable<int> brokerIds)
     {
         ArgumentNullException.ThrowIfNull(brokerIds);
-        _cluster.Health.ThrowIfEnded();
+        _cluster.Health.ThrowIfFailedOrDisposed();
         if (_cluster.Brokers.Count == 1)
             throw new InvalidOperationException(
                 "A single broker cannot be split from itself. Freeze it, or start several."
@@ -118,7 +118,7 @@ public sealed class EmbeddedFaults
             throw new ArgumentException("Name at least one broker.", nameof(brokerIds));
         var heal = _cluster.Network.Split(isolatedBrokers);
         var split = new NetworkSplit(heal);
-        _clients.DropUnreachable();
+        _clients.DisconnectUnreachableBrokers();
         return split;
     }
 
@@ -135,7 +135,7 @@ public sealed class EmbeddedFaults
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
         var target = _cluster.Broker(brokerId).Id;
-        return _cluster.Health.Run(
+        return _cluster.Health.RunWithTimeout(
             $"move the leader of {topic}-{partition} to broker {target}",
             call => _topics.MoveLeader(call, new(topic, partition), target),
             cancellationToken
@@ -154,7 +154,7 @@ public sealed class EmbeddedFaults
     public Task ForceRebalanceAsync(string groupId, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(groupId);
-        return _cluster.Health.Run(
+        return _cluster.Health.RunWithTimeout(
             $"rebalance group {groupId}",
             call => _groups.Rebalance(call, groupId),
             cancellationToken
@@ -189,7 +189,7 @@ public sealed class EmbeddedFaults
     )
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
-        _cluster.Health.ThrowIfEnded();
+        _cluster.Health.ThrowIfFailedOrDisposed();
         var fault = new RequestFault(
             Parse<ApiKey>(api, nameof(api), "Produce, Fetch or OffsetCommit"),
             count,
@@ -208,7 +208,7 @@ public sealed class EmbeddedFaults
 
     /// <summary>Waits until a fault has affected as many requests as it was created for.</summary>
     private Task WaitUntilApplied(RequestFault fault, CancellationToken cancellationToken) =>
-        _cluster.Health.Run(
+        _cluster.Health.RunWithTimeout(
             $"apply a fault to {fault.Count} {fault.Api} request(s)",
             call =>
                 call.Until(() =>

@@ -111,7 +111,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
             kafka = new EmbeddedKafka(cluster);
             if (cluster.Security.UsesSasl)
                 await cluster
-                    .Health.Run("create the users", kafka._access.CreateUsers, cancellationToken)
+                    .Health.RunWithTimeout("create the users", kafka._access.CreateUsers, cancellationToken)
                     .ConfigureAwait(false);
             if (options.BackupDirectory is not null)
                 await new BackupOperations(cluster, kafka.Clients)
@@ -177,7 +177,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         ArgumentException.ThrowIfNullOrEmpty(user);
         if (topic is null && groupId is null && transactionalId is null)
             throw new ArgumentException("Name a topic, a group or a transactional ID.");
-        return Health.Run(
+        return Health.RunWithTimeout(
             $"create ACLs for user {user}",
             call =>
                 _access.Allow(
@@ -205,7 +205,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     )
     {
         var newTopic = KafkaAdmin.BuildNewTopic(topic, partitions, replicationFactor, config);
-        return Health.Run(
+        return Health.RunWithTimeout(
             $"create topic {topic}",
             call => _topics.Create(call, newTopic, mayExist: false),
             cancellationToken
@@ -256,7 +256,9 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         foreach (var record in all)
             ArgumentException.ThrowIfNullOrEmpty(record?.Topic, nameof(records));
         var goal = $"produce to {string.Join(", ", all.Select(record => record.Topic).Distinct())}";
-        return await Health.Get(goal, call => _records.Produce(call, all), cancellationToken).ConfigureAwait(false);
+        return await Health
+            .GetWithTimeout(goal, call => _records.Produce(call, all), cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -270,7 +272,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
         return await Health
-            .Get($"read topic {topic}", call => _records.ReadAll(call, topic), cancellationToken)
+            .GetWithTimeout($"read topic {topic}", call => _records.ReadAll(call, topic), cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -287,7 +289,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfNegative(count);
         var goal = $"read {count} record(s) from topic {topic}";
         return await Health
-            .Get(goal, call => _records.WaitForRecords(call, topic, count), cancellationToken)
+            .GetWithTimeout(goal, call => _records.WaitForRecords(call, topic, count), cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -298,7 +300,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     public Task<long> GetLagAsync(string groupId, string? topic = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(groupId);
-        return Health.Get(
+        return Health.GetWithTimeout(
             $"get the lag of group {groupId}",
             call => _groups.Lag(call, groupId, topic),
             cancellationToken
@@ -313,7 +315,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(groupId);
         var goal = $"see group {groupId} catch up" + (topic is null ? "" : $" with topic {topic}");
-        return Health.Run(goal, call => _groups.WaitUntilCaughtUp(call, groupId, topic), cancellationToken);
+        return Health.RunWithTimeout(goal, call => _groups.WaitUntilCaughtUp(call, groupId, topic), cancellationToken);
     }
 
     /// <summary>
@@ -322,7 +324,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     public Task<int> GetLeaderAsync(string topic, int partition = 0, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
-        return Health.Get(
+        return Health.GetWithTimeout(
             $"find the leader of {topic}-{partition}",
             call => _topics.WaitForLeader(call, new(topic, partition)),
             cancellationToken
@@ -333,7 +335,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     /// Waits until every partition has a leader and all its replicas are in sync, for example after a restart.
     /// </summary>
     public Task WaitForReplicationAsync(CancellationToken cancellationToken = default) =>
-        Health.Run("see all replicas in sync", _topics.WaitForReplication, cancellationToken);
+        Health.RunWithTimeout("see all replicas in sync", _topics.WaitForReplication, cancellationToken);
 
     /// <summary>Ends the brokers and releases their sockets, timers and temporary files.</summary>
     /// <exception cref="EmbeddedKafkaException">
@@ -343,7 +345,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _isDisposed, 1) != 0)
             return;
-        Health.End();
+        Health.CancelAllOperations();
         IAsyncDisposable[] attachments;
         lock (_attachments)
             attachments = [.. _attachments];
@@ -367,7 +369,7 @@ public sealed class EmbeddedKafka : IAsyncDisposable
     {
         lock (_attachments)
         {
-            Health.ThrowIfEnded();
+            Health.ThrowIfFailedOrDisposed();
             var attachment = create();
             _attachments.Add(attachment);
             return attachment;

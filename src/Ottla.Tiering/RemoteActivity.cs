@@ -75,13 +75,13 @@ public sealed class RemoteActivity
 
     internal void Forget(string topic) => _byTopic.TryRemove(topic, out _);
 
-    internal void Requested(string topic, RemoteOperation operation) =>
+    internal void RecordRequest(string topic, RemoteOperation operation) =>
         Add(topic, RemoteCounters.Kind.Requests, operation, 1);
 
-    internal void Transferred(string topic, RemoteOperation operation, long bytes) =>
+    internal void RecordBytes(string topic, RemoteOperation operation, long bytes) =>
         Add(topic, RemoteCounters.Kind.Bytes, operation, bytes);
 
-    internal void Failed(TopicPartition partition, RemoteOperation operation, Exception failure)
+    internal void RecordFailure(TopicPartition partition, RemoteOperation operation, Exception failure)
     {
         Add(partition.Topic, RemoteCounters.Kind.Errors, operation, 1);
         if (!_failureLogLimiters[(int)operation].MaySay(out var suppressed))
@@ -109,7 +109,7 @@ public sealed class RemoteActivity
         );
     }
 
-    internal void MetadataFailed(string action, string why)
+    internal void LogMetadataFailure(string action, string why)
     {
         if (_metadataFailureLogLimiter.MaySay(out var suppressed))
             TieringMessages.Failed(
@@ -122,7 +122,7 @@ public sealed class RemoteActivity
             );
     }
 
-    internal void MetadataMissing(TopicPartition partition, long offset)
+    internal void LogMissingMetadata(TopicPartition partition, long offset)
     {
         if (_missingMetadataLogLimiter.MaySay(out var suppressed))
             TieringMessages.MetadataMissing(_log, partition, offset, suppressed);

@@ -31,11 +31,11 @@ public sealed class RemoteLogManager : IAsyncDisposable
     private const long RetryMsMax = 2_000;
 
     private readonly TieringHost _host;
-    private readonly TimedStore _store;
+    private readonly DeadlineStore _store;
     private readonly RemoteMetadata _metadata;
     private readonly ReadContext _readContext;
     private readonly LeaderContext _leaderContext;
-    private readonly DeletedTopics _deletedTopics;
+    private readonly DeletedTopicCleaner _deletedTopics;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<PartitionKey, Task> _copyTasks = [];
     private readonly Dictionary<PartitionKey, Task> _deleteTasks = [];
@@ -193,7 +193,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
         {
             wasAllMetadataRead = false;
             if (!suppressesErrorLog)
-                Activity.MetadataFailed("reading", failure.Message);
+                Activity.LogMetadataFailure("reading", failure.Message);
         }
     }
 
@@ -208,7 +208,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
             StartIfIdle(_deleteTasks, key, () => _deletedTopics.Delete(key, metadataTopic));
         }
 
-        _deletedTopics.Expire(partitions, _host.NowMs);
+        _deletedTopics.ForgetOldDeletions(partitions, _host.NowMs);
     }
 
     private static void RemoveCompleted(Dictionary<PartitionKey, Task> tasks)
@@ -259,6 +259,6 @@ public sealed class RemoteLogManager : IAsyncDisposable
             .WaitAsync(_stopping.Token)
             .ConfigureAwait(false);
         if (result.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
-            Activity.MetadataFailed("creating the topic", result.ErrorMessage ?? result.ErrorCode.ProtocolName());
+            Activity.LogMetadataFailure("creating the topic", result.ErrorMessage ?? result.ErrorCode.ProtocolName());
     }
 }

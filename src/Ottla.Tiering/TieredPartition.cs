@@ -73,7 +73,7 @@ public sealed class TieredPartition : IRemoteCopies
 
     internal SegmentExpiry Expiry { get; }
 
-    private SegmentList Segments => _context.Metadata.Catalog.Of(Key);
+    private RemoteSegmentList Segments => _context.Metadata.Catalog.Of(Key);
 
     /// <summary>Returns cached records, or starts to load them. It never waits and never fails.</summary>
     public RemoteSlice Read(PartitionLog log, in RemoteRequest request) => _reader.Read(log, request);
@@ -115,7 +115,7 @@ public sealed class TieredPartition : IRemoteCopies
         }
         catch (RemoteStorageException failure)
         {
-            _context.Activity.Failed(Name, RemoteOperation.Fetch, failure);
+            _context.Activity.RecordFailure(Name, RemoteOperation.Fetch, failure);
             return (ErrorCode.KafkaStorageError, null);
         }
     }
@@ -129,19 +129,19 @@ public sealed class TieredPartition : IRemoteCopies
     /// </summary>
     public async Task<RemotePrefix?> LoadPrefix(BrokerId leader, LeaderEpoch epoch, CancellationToken cancellation)
     {
-        _context.Activity.Requested(Name.Topic, RemoteOperation.Restore);
+        _context.Activity.RecordRequest(Name.Topic, RemoteOperation.Restore);
         // A new, empty follower may start after the last remote segment instead of fetching tiered records (KIP-1023).
         var skipsTiered = _context.Host.Settings().FollowerStartsAtLastTiered && Replica.Log is { SizeInBytes: 0 };
         try
         {
-            return await new PrefixLoader(_context, Key, Name, leader, epoch, cancellation)
+            return await new FollowerStartStateLoader(_context, Key, Name, leader, epoch, cancellation)
                 .Load(skipsTiered)
                 .ConfigureAwait(false);
         }
         catch (RemoteStorageException failure)
         {
             if (!cancellation.IsCancellationRequested)
-                _context.Activity.Failed(Name, RemoteOperation.Restore, failure);
+                _context.Activity.RecordFailure(Name, RemoteOperation.Restore, failure);
             return null;
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
@@ -159,7 +159,7 @@ public sealed class TieredPartition : IRemoteCopies
             return null;
         var segments = Segments;
         var (lagSegments, lagBytes) = log.Settings.CopiesToRemote ? SegmentCopier.CopyLag(log, segments) : default;
-        var obsolete = Expiry.Obsolete(log, epoch);
+        var obsolete = Expiry.GetSegmentsToDelete(log, epoch);
         var obsoleteBytes = obsolete.Sum(static segment => (long)segment.Bytes);
         return new(segments.Count, segments.Finished.Bytes, lagSegments, lagBytes, obsolete.Count, obsoleteBytes)
         {
@@ -205,7 +205,7 @@ public sealed class TieredPartition : IRemoteCopies
 
     /// <summary>The end of the consecutive remote copies from an offset that may replace local segments.</summary>
     private Offset EndOfCopiesThatCanReplaceLocal(PartitionLog log, Offset from) =>
-        new(Segments.CopiedEnd(from.Value, Lineage.Of(log), CopyKind.Reliable));
+        new(Segments.CopiedEnd(from.Value, EpochHistory.Of(log), CopyRequirement.CanReplaceLocal));
 
     /// <summary>
     /// The log settings at a complete read of the metadata topic, and a check that turns false if the topic later loses

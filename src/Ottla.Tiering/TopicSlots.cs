@@ -17,7 +17,7 @@ internal sealed class TopicSlots(int count)
     private readonly Dictionary<string, Share> _sharesByTopic = new(StringComparer.Ordinal);
 
     /// <summary>How much of a shared resource one topic may hold.</summary>
-    public static long ShareOf(long total) => Math.Max(1, total * 3 / 4);
+    public static long PerTopicLimitOf(long total) => Math.Max(1, total * 3 / 4);
 
     /// <summary>Waits for a slot, which the caller disposes.</summary>
     public async Task<IDisposable> Take(string topic, CancellationToken cancellation)
@@ -45,7 +45,7 @@ internal sealed class TopicSlots(int count)
         {
             if (!_sharesByTopic.TryGetValue(topic, out var share))
             {
-                share = new(topic, new((int)ShareOf(count)));
+                share = new(topic, new((int)PerTopicLimitOf(count)));
                 _sharesByTopic[topic] = share;
             }
 

@@ -85,7 +85,7 @@ public sealed partial class WebServer : IAsyncDisposable
     {
         var hostPolicy = new Audience(Host, asksNobody) { Proxy = Proxy };
         var plainPageResponder = new ProbeResponder(pages ?? [], hostPolicy);
-        _frontServer.Begin(
+        _frontServer.Start(
             connection => HandleConnection(connection, plainPageResponder, StartKestrel),
             fault => LogFault(_log, fault)
         );

@@ -40,7 +40,7 @@ internal static partial class NodeWeb
     {
         console = null;
         var node = settings.Node;
-        if (node is { IsBroker: true, HttpListener: null } && ConsoleOidc.IsConfigured(settings.Config.Static))
+        if (node is { IsBroker: true, HttpListener: null } && ConsoleOidcLoader.IsConfigured(settings.Config.Static))
             throw new BrokerStartException(
                 $"{ConsoleSettings.OidcPrefix}client.id: single sign-on needs {OwnConfig.HttpListenerName}."
             );
@@ -54,7 +54,7 @@ internal static partial class NodeWeb
         {
             var server = WebServer.Listen(host.Transport, address.Host, address.Port, host.Time, logs);
             server.Proxy = node.HttpProxy;
-            console = new NodeConsole(settings, host, getRunningBroker).CreateOptions(server);
+            console = new NodeConsoleOptionsFactory(settings, host, getRunningBroker).CreateOptions(server);
             // IsForAnybody is ottla.console.users=*, which disables the console's own login.
             var isExposedWithoutLogin = server.IsExposed && node.Console.IsForAnybody && console?.KafkaLogin is null;
             LogConsoleAccess(log, settings, server, console, address.ToString(), isExposedWithoutLogin);

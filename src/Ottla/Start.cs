@@ -133,7 +133,7 @@ internal static partial class Start
     {
         var status = new NodeStatus();
         // The revocation lists of `ottla.ssl.crl.location`, if it is set, also apply to connections to S3.
-        var revokedCertificates = status.RevokedOf(settings);
+        var revokedCertificates = status.RevokedCertificatesOf(settings);
         return new BrokerHost(disk, transport, TimeProvider.System, Machine.NewRandom(), logs, OnFatalError)
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
@@ -204,7 +204,7 @@ internal static partial class Start
 
         // A node without a properties file formats its own storage. A container's volume is already
         // formatted.
-        var formatIfNeeded = arguments.IsEmbedded && arguments.Container is null;
+        var formatIfNeeded = arguments.HasNoPropertiesFile && arguments.Container is null;
         await using var broker = await BrokerServer.Start(settings, host, formatIfNeeded, stop);
         runningBroker = broker;
 
@@ -214,7 +214,7 @@ internal static partial class Start
 
         startupMemory.Schedule();
         using var metricsPush = otlp.IsEnabled
-            ? MetricsPush.Begin(broker, settings, otlp, host.Status.RevokedOf(settings), log)
+            ? MetricsPush.Begin(broker, settings, otlp, host.Status.RevokedCertificatesOf(settings), log)
             : null;
         return await exitStatus;
     }

@@ -14,8 +14,8 @@ namespace Ottla;
 /// <remarks>
 /// The container image passes `--container`, which uses the paths and environment variables of Apache Kafka's images.
 /// </remarks>
-/// <param name="IsEmbedded">Whether the node starts without a properties file.</param>
-internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSettings Loaded)
+/// <param name="HasNoPropertiesFile">Whether the node starts without a properties file.</param>
+internal sealed record StartArguments(string? File, bool HasNoPropertiesFile, LoadedSettings Loaded)
 {
     /// <summary>What `ottla start --help` prints.</summary>
     public const string Help = """
@@ -118,7 +118,7 @@ internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSetti
         IReadOnlyDictionary<string, string> environment
     )
     {
-        var variables = ContainerEnvironment.Complete(environment, files);
+        var variables = ContainerEnvironment.Preprocess(environment, files);
         var propertiesFiles = file is null ? ContainerPlaces.PropertiesFiles(files, variables).ToList() : [file];
         List<string> notes = [];
         if (propertiesFiles is [var used, .. var others])
@@ -145,7 +145,7 @@ internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSetti
                 .LogDirs.Append(node.MetadataLogDir)
                 .Select(Path.GetFullPath)
                 .Select(Path.TrimEndingDirectorySeparator);
-            notes.AddRange(new ContainerData(files, variables).Warnings([.. directories.Distinct()]));
+            notes.AddRange(new DataDirectorySelector(files, variables).Warnings([.. directories.Distinct()]));
         }
 
         return arguments with
@@ -163,7 +163,10 @@ internal sealed record StartArguments(string? File, bool IsEmbedded, LoadedSetti
     {
         builder.ResolveReferences(files, variables).CheckLogDirectories(files);
         var javaOptions = variables.GetValueOrDefault(SystemProperties.Variable);
-        return new(file, IsEmbedded: file is null, BrokerSettings.Load(builder.Build())) { JavaOptions = javaOptions };
+        return new(file, HasNoPropertiesFile: file is null, BrokerSettings.Load(builder.Build()))
+        {
+            JavaOptions = javaOptions,
+        };
     }
 
     private static byte[] ReadFile(string path, IFileSystem files)

@@ -36,7 +36,7 @@ internal static class Batches
         var copy = new PartitionCopy(topic, 0, new(start, end, 0), new Random(1), []);
         foreach (var response in responses)
         {
-            var file = copy.Accept(response, new(40), end, 0)!.Value;
+            var file = copy.OnBatchesFetched(response, new(40), end, 0)!.Value;
             await store.Objects.Put(file.Name.Key, file.Bytes, default);
         }
 

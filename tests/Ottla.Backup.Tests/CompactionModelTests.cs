@@ -63,7 +63,7 @@ public sealed class CompactionModelTests
                 if (random.Next(2) == 0)
                     log.Change();
                 var response = log.Fetch(copy.FetchOffset(LeaderEpoch.None));
-                if (copy.Accept(response, LeaderEpoch.None, log.End, log.NowMs) is { } file)
+                if (copy.OnBatchesFetched(response, LeaderEpoch.None, log.End, log.NowMs) is { } file)
                 {
                     var offsets = stored[file.Name.File] = [];
                     for (var reader = new BatchReader(file.Bytes.Span); reader.Next(); )

@@ -98,7 +98,7 @@ public sealed class FormatTests
             entries.RemoveAt(random.Next(entries.Count));
             entries.Insert(random.Next(entries.Count), Entry());
             var next = Encoding.UTF8.GetBytes(string.Join(',', entries));
-            var delta = ManifestDelta.Between(old, next);
+            var delta = ManifestDelta.Encode(old, next);
             Assert.Equal(next, ManifestDelta.Apply(old, delta));
             Assert.Null(ManifestDelta.Apply(old, delta[..12]));
             Assert.True(round == 0 || (delta.Length < 200 && ManifestDelta.Apply([], delta) is null));

@@ -39,7 +39,7 @@ public sealed class InterleavingTests
             var options = new BackupOptions(null, new(null, _ => cluster.Registry), (_, _) => default, 1 << 20);
             Task run =
                 first == "prune"
-                    ? new Pruning(paused, default).Run(new(Last: 1))
+                    ? new BackupPruner(paused, default).Run(new(Last: 1))
                     : new BackupRun(cluster.Admin, paused, options, default).Run(new());
             var failure = await Record.ExceptionAsync(() => run);
             Assert.True(failure is null or BackupException, $"{failure}");

@@ -39,14 +39,14 @@ public sealed class YearTests
             if (random.Next(40) == 0)
                 await cluster.Admin.DeleteRecords(At("orders", start = random.Next(start, log.Count)));
             await Run(cluster, isPrune: false, random);
-            foreach (var stored in await _store.Objects.List(BackupStore.ManifestsFolder, default))
+            foreach (var stored in await _store.Objects.ListRunObjects(BackupStore.ManifestsFolder, default))
                 model.TryAdd(stored.Id, $"{string.Join(' ', log.Skip(start))} at {log.Count - 1}");
             if (day % 7 == 6)
                 await Run(cluster, isPrune: true, random);
         }
 
         Succeeds(await _store.Manage("--verify"));
-        var kept = await _store.Objects.List(BackupStore.ManifestsFolder, default);
+        var kept = await _store.Objects.ListRunObjects(BackupStore.ManifestsFolder, default);
         Assert.InRange(kept.Count, 12, 45);
         foreach (var (id, _, _) in kept)
         {
@@ -97,7 +97,7 @@ public sealed class YearTests
         using var store = new BackupStore(objects, "", _store.Time);
         var options = new Saving.BackupOptions(null, new(null, _ => cluster.Registry), (_, _) => default, 1 << 20);
         Task run = isPrune
-            ? new Pruning(store, default).Run(new(Last: 1, Daily: 3, Weekly: 4, Monthly: 12, DeletedDays: 30))
+            ? new BackupPruner(store, default).Run(new(Last: 1, Daily: 3, Weekly: 4, Monthly: 12, DeletedDays: 30))
             : new Saving.BackupRun(cluster.Admin, store, options, default).Run(new(random.Next()));
         var failure = await Record.ExceptionAsync(() => run);
         Assert.True(failure is null || (objects.HasPaused && failure is BackupException), $"{failure}");

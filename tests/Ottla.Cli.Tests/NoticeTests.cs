@@ -20,7 +20,7 @@ public sealed class NoticeTests
             Random = new Random(1),
             Program = new OsProgram(),
         };
-        await Task.WhenAll(Repeat(() => context.Notify("notice")), Repeat(() => context.Error.WriteLine("error")));
+        await Task.WhenAll(Repeat(() => context.WriteNotice("notice")), Repeat(() => context.Error.WriteLine("error")));
         var counts = Encoding.UTF8.GetString(error.ToArray()).TrimEnd().Split('\n').CountBy(line => line);
         Assert.Equal([new("error", Lines), new("notice", Lines)], counts.OrderBy(count => count.Key));
 

@@ -87,7 +87,7 @@ public sealed class LookupTests : SerdeTests
         var (next, time) = (Task.FromResult("old"), new HeldTimers(_ => true));
         var cache = new LookupCache<int, string>(_ => next, _ => TimeSpan.Zero, time)
         {
-            IsOutage = failure => failure is IOException,
+            KeepsExpiredValueAfter = failure => failure is IOException,
         };
         await cache.Get(1);
         next = Task.FromException<string>(new IOException());

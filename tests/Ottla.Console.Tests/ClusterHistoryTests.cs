@@ -9,11 +9,11 @@ public sealed class ClusterHistoryTests
     {
         var clock = new ManualTime(DateTimeOffset.FromUnixTimeMilliseconds(60_000));
         var history = new ClusterHistory(clock, () => new TaskCompletionSource<HistoryPoint>().Task);
-        history.Prepend([
+        history.BackfillFromBrokers([
             [new(16_000, In: 1, Out: 2), new(31_000, In: 3, Out: 4)],
             [new(40_000, In: 10, Out: 20)],
         ]);
-        Assert.Equal([new HistoryPoint(40_000, In: 13, Out: 24, Lag: null)], history.Points());
+        Assert.Equal([new HistoryPoint(40_000, In: 13, Out: 24, Lag: null)], history.GetPointsAndKeepSampling());
     }
 
     private readonly ManualTime _time = new();
@@ -24,7 +24,7 @@ public sealed class ClusterHistoryTests
     {
         var history = new ClusterHistory(_time, () => Measure(_time.GetUtcNow()));
         Assert.Equal(0, _samples);
-        Assert.Single(history.Points());
+        Assert.Single(history.GetPointsAndKeepSampling());
         for (var seconds = 0; seconds < 2 * 3600; seconds += 5)
         {
             // Outside the test's synchronization context, the sampler's continuation runs inside Advance.
@@ -37,7 +37,9 @@ public sealed class ClusterHistoryTests
 
     [Fact]
     public void Samples_older_than_an_hour_are_dropped() =>
-        Assert.Empty(new ClusterHistory(_time, () => Measure(_time.GetUtcNow().AddMinutes(-61))).Points());
+        Assert.Empty(
+            new ClusterHistory(_time, () => Measure(_time.GetUtcNow().AddMinutes(-61))).GetPointsAndKeepSampling()
+        );
 
     private Task<HistoryPoint> Measure(DateTimeOffset at)
     {

@@ -16,7 +16,10 @@ public sealed class OffsetResetTests(SharedNode node) : IClassFixture<SharedNode
         await admin.CreateTopics([new NewTopic("t") { Partitions = 3 }]);
         await admin.Groups.AlterOffsets("g", new Dictionary<TopicPartition, Offset> { [new("t", 0)] = Offset.Zero });
 
-        var rows = await new OffsetReset(cluster).Preview(new("g", "t", "latest", Value: null, Partition: 1), default);
+        var rows = await new GroupOffsetResetter(cluster).Preview(
+            new("g", "t", "latest", Value: null, Partition: 1),
+            default
+        );
         Assert.Equal([1], rows.Select(row => row.Partition));
     }
 }

@@ -14,11 +14,11 @@ public sealed class ShareBacklogsTests
                 + $"ottla_sharegroup_oldest_open_record_age_seconds{labels} 1.5\n",
             $"ottla_sharegroup_records_in_flight{labels} 4\nottla_sharegroup_dead_letters_total 9\n",
         ];
-        var samples = pages.SelectMany(ShareBacklogs.Parse).ToList();
+        var samples = pages.SelectMany(ShareBacklogReader.Parse).ToList();
         Assert.All(samples, sample => Assert.Equal("""a",topic="b\n""", sample.Group));
         Assert.Equal(
             [new QueueRow("jobs", 3, StartOffset: null, Lag: 7, InFlight: 4, Delayed: 0, OldestAgeMs: 1_500)],
-            ShareBacklogs.BuildRows(samples)
+            ShareBacklogReader.BuildRows(samples)
         );
     }
 }

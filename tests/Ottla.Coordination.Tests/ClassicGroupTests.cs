@@ -343,7 +343,7 @@ public sealed class ClassicGroupTests
         var group = (ClassicGroup)_machine.Shard.Groups[G];
         Assert.True(group.IsSubscribedTo("a") && group.IsSubscribedTo("b"));
         Assert.False(group.IsSubscribedTo("c"));
-        Assert.Null(Subscriptions.Parse(new byte[] { 0, 1, 0x7f, 0xff, 0xff, 0xff }));
+        Assert.Null(ConsumerProtocolCodec.ParseSubscription(new byte[] { 0, 1, 0x7f, 0xff, 0xff, 0xff }));
     }
 
     [Fact]

@@ -358,9 +358,7 @@ public sealed class CommittedOffsetsTests
                     if (offset < 0)
                     {
                         machine.Run(d =>
-                            d.Append(
-                                Ottla.Broker.Coordination.Offsets.CommittedOffsets.Tombstone(group, "t", partition)
-                            )
+                            d.Append(Ottla.Broker.Coordination.Offsets.OffsetManager.Tombstone(group, "t", partition))
                         );
                         model.Remove((group, partition));
                     }

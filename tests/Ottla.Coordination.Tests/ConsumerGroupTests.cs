@@ -319,7 +319,7 @@ public sealed class ConsumerGroupTests
     public void The_assignor_that_most_members_request_is_used()
     {
         _machine.JoinConsumer("m1", ["orders", "bills"], assignor: "range");
-        Assert.Equal("range", _machine.Shard.Descriptions.Describe(C).AssignorName);
+        Assert.Equal("range", _machine.Shard.ConsumerDescriber.Describe(C).AssignorName);
     }
 
     [Fact]
@@ -327,7 +327,7 @@ public sealed class ConsumerGroupTests
     {
         _machine.JoinConsumer("m1", ["orders"], assignor: "uniform");
         _machine.JoinConsumer("m2", ["orders"], assignor: "range");
-        Assert.Equal("range", _machine.Shard.Descriptions.Describe(C).AssignorName);
+        Assert.Equal("range", _machine.Shard.ConsumerDescriber.Describe(C).AssignorName);
     }
 
     [Fact]
@@ -406,9 +406,9 @@ public sealed class ConsumerGroupTests
         _machine.Advance(1_000);
         _machine.JoinConsumer("m2");
         _machine.ConsumerHeartbeat("m1", 2);
-        var before = _machine.Shard.Descriptions.Describe(C);
+        var before = _machine.Shard.ConsumerDescriber.Describe(C);
         _machine.Restart();
-        var after = _machine.Shard.Descriptions.Describe(C);
+        var after = _machine.Shard.ConsumerDescriber.Describe(C);
         Assert.Equal(Text(before), Text(after));
         Assert.Equal(ErrorCode.None, _machine.ConsumerHeartbeat("m2", 3).ErrorCode);
         _machine.Advance(60_000);
@@ -482,13 +482,13 @@ public sealed class ConsumerGroupTests
         _machine.StableGroup();
         Assert.Equal(
             "Group team is not a consumer group.",
-            _machine.Shard.Descriptions.Describe(ClassicFixture.G).ErrorMessage
+            _machine.Shard.ConsumerDescriber.Describe(ClassicFixture.G).ErrorMessage
         );
         Assert.Equal(
             "Group readers is not a classic group.",
             _machine.Shard.Administration.Describe(C, 6).ErrorMessage
         );
-        Assert.Equal("Group x not found.", _machine.Shard.Descriptions.Describe("x").ErrorMessage);
+        Assert.Equal("Group x not found.", _machine.Shard.ConsumerDescriber.Describe("x").ErrorMessage);
         Assert.Equal(
             [(C, "consumer", "consumer")],
             _machine.Shard.Administration.List([], ["Consumer"]).Select(g => (g.GroupId, g.ProtocolType, g.GroupType))

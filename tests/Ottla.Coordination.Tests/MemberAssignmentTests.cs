@@ -26,7 +26,7 @@ public sealed class MemberAssignmentTests
                     ordered
                         .GroupBy(p => p.Topic)
                         .Select(topic => $"{topic.Key} {string.Join(',', topic.Select(p => p.Partition))}"),
-                    assignment.Partitions.ByTopic((topic, numbers) => $"{topic} {string.Join(',', numbers)}")
+                    assignment.Partitions.GroupByTopic((topic, numbers) => $"{topic} {string.Join(',', numbers)}")
                 );
                 for (var number = 0; number < 32; number++)
                     Assert.Equal(

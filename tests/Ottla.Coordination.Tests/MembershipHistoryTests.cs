@@ -7,7 +7,7 @@ namespace Ottla.Broker.Coordination.Tests;
 
 public sealed class MembershipHistoryTests : IDisposable
 {
-    private static readonly MemberName Worker = new("worker-1", "worker", "/10.0.0.1");
+    private static readonly GroupMemberIdentity Worker = new("worker-1", "worker", "/10.0.0.1");
 
     private readonly ManualTime _time = new();
     private readonly RecordedLogs _logs = new() { Level = LogLevel.Information };

@@ -44,7 +44,7 @@ public sealed class MigrationTests
         Assert.Equal([1, 1, 1], current.AssignedPartitions.Single().AssignmentEpochs);
         Assert.Null(((ConsumerGroupMemberMetadataValue)records[6].Value!).ClassicMemberMetadata);
         Assert.Equal(GroupKind.Consumer, _machine.Shard.Groups[G].Kind);
-        var described = _machine.Shard.Descriptions.Describe(G);
+        var described = _machine.Shard.ConsumerDescriber.Describe(G);
         Assert.Equal("Reconciling", described.GroupState);
         Assert.Equal(
             [(a, 0), ("b", 1)],
@@ -392,7 +392,7 @@ public sealed class MigrationTests
     private static int[] Partitions(ReadOnlyMemory<byte> assignment) =>
         [
             .. Ottla
-                .Broker.Coordination.Classic.Subscriptions.ParseAssignment(assignment)!
+                .Broker.Coordination.Classic.ConsumerProtocolCodec.ParseAssignment(assignment)!
                 .AssignedPartitions.SelectMany(t => t.Partitions)
                 .Order(),
         ];

@@ -10,7 +10,7 @@ namespace Ottla.Broker.Coordination.Tests;
 public sealed class ShareGroupTests
 {
     private readonly GroupShardDriver _shard = new(
-        new GroupSettings { OfShareGroup = _ => new() { AssignmentIntervalMs = 0 } }
+        new GroupSettings { ShareSettingsOf = _ => new() { AssignmentIntervalMs = 0 } }
     );
     private readonly Dictionary<string, int> _epochs = [];
 
@@ -46,7 +46,7 @@ public sealed class ShareGroupTests
         _shard.Restart();
         _shard.Advance(30L * 24 * 3_600_000);
         var group = _shard.Shard.Groups["g"];
-        Assert.Equal(("Empty", ShareGroup.HasState), (group.StateName, group.ValidateDelete()));
+        Assert.Equal(("Empty", ShareGroup.MustDeleteStateFirst), (group.StateName, group.ValidateDelete()));
         _shard.Run(decision => _shard.Shard.SharePartitions.BeginDelete("g", null, decision));
         _shard.Restart();
         Assert.Equal(["Delete 0 at -1"], FinishWork());
@@ -82,10 +82,10 @@ public sealed class ShareGroupTests
             {
                 var members = Enumerable
                     .Range(random.Next(3), random.Next(1, 15))
-                    .Select(id => new ShareMember($"m{id}") { Topics = ["jobs"] })
+                    .Select(id => new ShareMember($"m{id}") { SubscribedTopicNames = ["jobs"] })
                     .ToList();
                 target = SimpleAssignor.Assign(members, assignable, id =>
-                    target.GetValueOrDefault(id, PartitionSet.None)
+                    target.GetValueOrDefault(id, PartitionSet.Empty)
                 );
                 var sharing = (members.Count + partitions.Count - 1) / partitions.Count;
                 Assert.All(partitions, partition =>
@@ -125,8 +125,8 @@ public sealed class ShareGroupTests
     private List<string> FinishWork()
     {
         IReadOnlyList<ShareStateOperation> operations = [];
-        _shard.Run(decision => operations = _shard.Shard.SharePartitions.PendingWork("g", decision).Operations);
-        _shard.Run(decision => _shard.Shard.SharePartitions.Complete("g", operations, decision));
+        _shard.Run(decision => operations = _shard.Shard.SharePartitions.BeginPendingWork("g", decision).Operations);
+        _shard.Run(decision => _shard.Shard.SharePartitions.CompleteWork("g", operations, decision));
         return
         [
             .. operations.Select(operation =>

@@ -25,8 +25,8 @@ public sealed class ShortStepsTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Theory]
-    [InlineData(Limits.PartitionsPerShortStepMax, false, true)]
-    [InlineData(Limits.PartitionsPerShortStepMax + 1, false, false)]
+    [InlineData(Limits.PartitionsPerInlineRequestMax, false, true)]
+    [InlineData(Limits.PartitionsPerInlineRequestMax + 1, false, false)]
     [InlineData(1, true, false)]
     public void A_single_small_commit_runs_inline(int partitions, bool isOneOfMany, bool isInline)
     {
@@ -44,8 +44,8 @@ public sealed class ShortStepsTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(1, Limits.PartitionsPerShortStepMax, true)]
-    [InlineData(1, Limits.PartitionsPerShortStepMax + 1, false)]
+    [InlineData(1, Limits.PartitionsPerInlineRequestMax, true)]
+    [InlineData(1, Limits.PartitionsPerInlineRequestMax + 1, false)]
     [InlineData(1, null, false)]
     [InlineData(2, 1, false)]
     public void A_fetch_of_a_few_partitions_of_one_group_runs_inline(int groups, int? partitions, bool isInline)

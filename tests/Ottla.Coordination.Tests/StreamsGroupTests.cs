@@ -15,7 +15,7 @@ public sealed class StreamsGroupTests
 
     public StreamsGroupTests()
     {
-        _shard = new(new GroupSettings { InitialRebalanceDelayMs = 0, OfStreamsGroup = _ => _settings });
+        _shard = new(new GroupSettings { InitialRebalanceDelayMs = 0, StreamsSettingsOf = _ => _settings });
         _shard.Topics.Add("input", 5);
         _shard.Topics.Add("plain", 3);
         _shard.Topics.Add("changelog", 5);

@@ -125,7 +125,7 @@ public sealed class RegistrationTests
         var stuck = producer.SendAsync("t", "stuck");
         await ((IAsyncDisposable)host).DisposeAsync();
         await Assert.ThrowsAsync<BrokerException>(() => stuck);
-        Assert.True(budget.Left(TimeSpan.FromSeconds(1)) <= TimeSpan.FromSeconds(0.5));
+        Assert.True(budget.RemainingOf(TimeSpan.FromSeconds(1)) <= TimeSpan.FromSeconds(0.5));
     }
 
     private async Task SendWithTwoNames(string orders, string audit)

@@ -115,9 +115,9 @@ public sealed class LabClusterTests : IDisposable
     {
         await _lab.Run("start 1");
         await _lab.Run("start 3");
-        Assert.False(_lab.Quit.IsCompleted);
+        Assert.False(_lab.QuitRequested.IsCompleted);
         Assert.Equal("Stopping the lab.", await _lab.Run("quit"));
-        Assert.True(_lab.Quit.IsCompletedSuccessfully);
+        Assert.True(_lab.QuitRequested.IsCompletedSuccessfully);
         await _lab.StopAll();
         Assert.All(_processes.Children, child => Assert.Equal([ProcessSignal.Terminate], child.Signals));
         Assert.All(_lab.Nodes, node => Assert.Equal(NodeState.Stopped, node.State));

@@ -41,7 +41,7 @@ public sealed class LabPlanTests
     {
         const string kept = "1 9092 9093 8080\n2 9102 9103 8181\n";
         using var transport = new Runtime.Platform.OsTransport();
-        var plan = FreePorts.WithRegistries(transport, LabPlan.Parse("/lab", kept)!);
+        var plan = PortAllocator.AssignRegistryPorts(transport, LabPlan.Parse("/lab", kept)!);
         Assert.Equal(kept, plan.ToText());
         var ports = plan
             .Nodes.Select(node => new StaticConfigBuilder().AddFile("f", plan.PropertiesOf(node)).Build())

@@ -47,7 +47,7 @@ internal sealed class LogFixture
         long recoveryPoint = 0,
         long logStartOffset = 0,
         long cleanedUpTo = 0,
-        ClosedFolder? closed = null
+        FolderAtShutdown? closed = null
     )
     {
         Context = NewContext();

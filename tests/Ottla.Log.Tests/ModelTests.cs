@@ -277,22 +277,22 @@ public sealed class ModelTests
             _log.Close(clean);
             if (clean)
                 _checkpoint = _end;
-            var closed = usesCachedListing ? ClosedFolder.Of(_log.State) : null;
+            var closed = usesCachedListing ? FolderAtShutdown.Of(_log.State) : null;
             if (closed is not null)
                 AssertListingMatchesDisk(closed);
             _log = _fixture.Open(clean, _checkpoint, _start, closed: closed);
             AssertRetryIsDuplicate();
         }
 
-        private void AssertListingMatchesDisk(ClosedFolder closed)
+        private void AssertListingMatchesDisk(FolderAtShutdown closed)
         {
             var listed = closed with
             {
                 Contents = DirectoryContents.ListAndCleanUp(_fixture.Context, LogFixture.Directory),
             };
             Assert.Equal(Text(listed), Text(closed));
-            string Text(ClosedFolder folder) =>
-                Encoding.ASCII.GetString(ClosedFoldersFile.Format(new(1), [new("weather-0", folder)]).Span);
+            string Text(FolderAtShutdown folder) =>
+                Encoding.ASCII.GetString(FoldersAtShutdownFile.Format(new(1), [new("weather-0", folder)]).Span);
         }
 
         private void RestartWithGarbage(int argument)

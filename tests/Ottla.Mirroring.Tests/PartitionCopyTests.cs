@@ -25,7 +25,7 @@ public sealed class PartitionCopyTests
     )
     {
         Fetch(Batches.At(offset), end: 20, nowMs);
-        Assert.Equal(stop, _copy.Stop?.ToString());
+        Assert.Equal(stop, _copy.StopCause?.ToString());
         Assert.Equal(stop is null ? offset + 1 : 10, _copy.FetchOffset.Value);
     }
 
@@ -35,9 +35,9 @@ public sealed class PartitionCopyTests
         Fetch(Batches.At(11), end: 14, nowMs: 500);
         Fetch(Batches.At(13), end: 30, nowMs: 900);
         Fetch(Batches.At(15), end: 30, nowMs: 1_499);
-        Assert.Null(_copy.Stop);
+        Assert.Null(_copy.StopCause);
         Fetch(Batches.At(17), end: 30, nowMs: 1_500);
-        Assert.Equal(StopKind.Compacted, _copy.Stop);
+        Assert.Equal(StopKind.Compacted, _copy.StopCause);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class PartitionCopyTests
         var damaged = Batches.At(12);
         damaged[^1] ^= 1;
         Fetch(damaged, end: 20, nowMs: 2);
-        Assert.Equal((new Offset(12), StopKind.InvalidBatch), (_copy.FetchOffset, _copy.Stop));
+        Assert.Equal((new Offset(12), StopKind.InvalidBatch), (_copy.FetchOffset, _copy.StopCause));
     }
 
     [Theory]
@@ -88,7 +88,7 @@ public sealed class PartitionCopyTests
     )
     {
         Assert.Null(_copy.OnOutOfRange(new(start), new(end), new(epoch), [new(0, 5, 10), new(1, 10, 13)]));
-        Assert.Equal(stop, _copy.Stop?.ToString());
+        Assert.Equal(stop, _copy.StopCause?.ToString());
     }
 
     [Fact]
@@ -104,7 +104,7 @@ public sealed class PartitionCopyTests
         Assert.Equal(new(0, 10, 15), _copy.Status(new(15), new(15), isPaused: false, 0).Skipped);
         Fetch(Batches.At(15), end: 20, nowMs: 1);
         Assert.Null(_copy.OnOutOfRange(new(18), new(20), Batches.Epoch, accepted));
-        Assert.Equal(StopKind.Gap, _copy.Stop);
+        Assert.Equal(StopKind.Gap, _copy.StopCause);
     }
 
     [Fact]
@@ -156,7 +156,7 @@ public sealed class PartitionCopyTests
         plan.Add(chunk.Batches.ToArray());
         plan.PadTo(chunk.End, LeaderEpoch.None);
         _copy.OnAppended(
-            new ImportResult(plan.Error, plan.ErrorMessage, new(Offset.Zero, plan.End, 0)),
+            new ImportResult(plan.Error, plan.ErrorMessage, new(Offset.Zero, plan.EndOffset, 0)),
             batches.LastEpoch
         );
     }

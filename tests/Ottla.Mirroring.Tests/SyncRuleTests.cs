@@ -55,7 +55,7 @@ public sealed class SyncRuleTests
         _queue.Add(
             checkpoint with
             {
-                Ends = checkpoint.Ends with { Unsettled = new HashSet<TopicPartition> { First } },
+                Ends = checkpoint.Ends with { PartitionsAwaitingMarkers = new HashSet<TopicPartition> { First } },
             },
             Reports(end: 20)
         );
@@ -76,8 +76,13 @@ public sealed class SyncRuleTests
             Configs = Configs(policy, 9_000),
             State = topic.State with { EarlierRetention = earlier },
         };
-        Assert.Equal(earlier, new TopicStates(Reports(end: 0, syncedMs: 499), null).Next(topic, 600).EarlierRetention);
-        Assert.Null(new TopicStates(Reports(end: 0, syncedMs: 501), null).Next(topic, 600).EarlierRetention);
+        Assert.Equal(
+            earlier,
+            new TopicStateUpdater(Reports(end: 0, syncedMs: 499), null).ComputeNextState(topic, 600).EarlierRetention
+        );
+        Assert.Null(
+            new TopicStateUpdater(Reports(end: 0, syncedMs: 501), null).ComputeNextState(topic, 600).EarlierRetention
+        );
 
         static Dictionary<string, string> Configs(string policy, int ms) =>
             new() { ["cleanup.policy"] = policy, ["delete.retention.ms"] = $"{ms}" };
@@ -86,7 +91,7 @@ public sealed class SyncRuleTests
     [Fact]
     public void A_fetch_session_repeats_what_is_unchanged_and_ends_after_a_throttled_response()
     {
-        var session = new SourceSession();
+        var session = new SourceFetchSession();
         Assert.Equal((0, 1), Fetch(new() { [First] = new() { HighWatermark = 7 } }));
         Assert.Equal((1, 1), Fetch([]));
         Assert.Equal((2, 0), Fetch([], throttleMs: 5));
@@ -98,8 +103,8 @@ public sealed class SyncRuleTests
         )
         {
             var request = new FetchRequest();
-            session.Begin(request, []);
-            session.Complete(request, new() { SessionId = 3, ThrottleTimeMs = throttleMs }, found);
+            session.PrepareRequest(request, []);
+            session.OnResponse(request, new() { SessionId = 3, ThrottleTimeMs = throttleMs }, found);
             return (request.SessionEpoch, found.Values.Count(data => data.HighWatermark == 7));
         }
     }
@@ -107,13 +112,17 @@ public sealed class SyncRuleTests
     [Fact]
     public async Task A_forced_promotion_cancels_the_running_and_the_waiting_work()
     {
-        var gate = new WorkGate();
+        var gate = new ExclusiveWorkRunner();
         var silentSource = new TaskCompletionSource<int>().Task;
-        Task[] stuck = [gate.Run(silentSource.WaitAsync, default), gate.Run(silentSource.WaitAsync, default)];
+        Task[] stuck =
+        [
+            gate.RunPreemptible(silentSource.WaitAsync, default),
+            gate.RunPreemptible(silentSource.WaitAsync, default),
+        ];
         await gate.RunUrgently(Task.FromResult, default).WaitAsync(TestWait.Timeout);
         foreach (var work in stuck)
             Assert.True((await Assert.ThrowsAsync<BrokerException>(() => work)).IsRetriable);
-        await gate.Run(Task.FromResult, default);
+        await gate.RunPreemptible(Task.FromResult, default);
     }
 
     private static Checkpoint CheckpointAt(long offset, long end, long start = 0) =>

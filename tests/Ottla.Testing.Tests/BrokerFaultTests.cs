@@ -25,10 +25,10 @@ public sealed class BrokerFaultTests
         await using var kafka = await InProcessCluster.Start(options => options.UseTemporaryDirectory = isOnDisk);
         await kafka.ProduceAsync("orders", "before");
         var broker = kafka.GetBroker(1);
-        var gate = broker.Node.Gate!;
+        var gate = broker.Node.Process!;
         await broker.KillAsync();
         Assert.False(broker.IsRunning);
-        Assert.False(gate.TryBeginStep());
+        Assert.False(gate.TryBeginCallback());
         Assert.True(await LifecycleTests.IsRefused(broker.Port));
         Assert.False(
             broker.Node.Disk.FileExists(

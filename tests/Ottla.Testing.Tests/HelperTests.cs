@@ -97,7 +97,7 @@ public sealed class HelperTests
         var checks = 0;
         var health = new ClusterHealth(TimeSpan.FromMilliseconds(20));
         var timeout = await Assert.ThrowsAsync<TimeoutException>(() =>
-            health.Run("see rain", attempt => attempt.Until(() => $"sun {++checks}"), default)
+            health.RunWithTimeout("see rain", attempt => attempt.Until(() => $"sun {++checks}"), default)
         );
         Assert.Equal($"Timed out after 0.02 s waiting to see rain. Last seen: sun {checks}.", timeout.Message);
 
@@ -115,10 +115,10 @@ public sealed class HelperTests
         );
         await clients.Close();
 
-        static async Task AssertLastSeen(string expected, Func<ClusterHealth.Attempt, Task> wait)
+        static async Task AssertLastSeen(string expected, Func<ClusterHealth.HelperCall, Task> wait)
         {
             using var stop = new CancellationTokenSource();
-            var attempt = new ClusterHealth.Attempt(stop.Token);
+            var attempt = new ClusterHealth.HelperCall(stop.Token);
             var waiting = wait(attempt);
             await TestWait.UntilEqual(expected, () => attempt.DescribeLastState());
             await stop.CancelAsync();

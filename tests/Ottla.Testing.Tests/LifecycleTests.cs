@@ -172,7 +172,7 @@ public sealed class LifecycleTests
         var connection = new TcpClient("127.0.0.1", kafka.GetBroker(1).Port);
         await kafka.ProduceAsync("orders", "tea");
         Assert.NotEmpty(Directory.GetFiles(kafka.DataDirectory!, "*.log", SearchOption.AllDirectories));
-        return (kafka.DataDirectory!, connection, new WeakReference(kafka.GetBroker(1).Node.Gate));
+        return (kafka.DataDirectory!, connection, new WeakReference(kafka.GetBroker(1).Node.Process));
     }
 
     /// <summary>Records the category of each log entry.</summary>

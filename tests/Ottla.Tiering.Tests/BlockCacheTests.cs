@@ -82,7 +82,7 @@ public sealed class BlockCacheTests
             return Task.FromResult<BlockContents?>(new([new(range.Length, range.Offset + 1)], false, true));
         }
 
-        public void Loaded()
+        public void OnBlockLoaded()
         {
             // The tests poll.
         }

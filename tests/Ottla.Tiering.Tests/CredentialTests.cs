@@ -32,18 +32,18 @@ public sealed class CredentialTests : IDisposable
         sts.Start();
 
         using var ports = new ClusterNetwork();
-        var controller = $"127.0.0.1:{ports.Reserve(1)}";
+        var controller = $"127.0.0.1:{ports.ReservePort(1)}";
         await using var node = new NodeProcess(
             _directory,
             new Dictionary<string, string>(TieredTopic.BrokerConfigs)
             {
                 ["node.id"] = "1",
                 ["process.roles"] = "broker,controller",
-                ["listeners"] = $"PLAINTEXT://127.0.0.1:{ports.Reserve(1)},CONTROLLER://{controller}",
+                ["listeners"] = $"PLAINTEXT://127.0.0.1:{ports.ReservePort(1)},CONTROLLER://{controller}",
                 ["controller.quorum.voters"] = $"1@{controller}",
                 ["remote.log.storage.manager.class.name"] = "io.aiven.kafka.tieredstorage.RemoteStorageManager",
                 ["rsm.config.storage.backend.class"] = "io.aiven.kafka.tieredstorage.storage.s3.S3Storage",
-                ["rsm.config.storage.s3.endpoint.url"] = $"http://127.0.0.1:{ports.Reserve(1)}",
+                ["rsm.config.storage.s3.endpoint.url"] = $"http://127.0.0.1:{ports.ReservePort(1)}",
                 ["rsm.config.storage.s3.bucket.name"] = "unused",
                 ["ottla.ssl.crl.location"] = Write("crl.pem", PemEncoding.WriteString("X509 CRL", list)),
             }

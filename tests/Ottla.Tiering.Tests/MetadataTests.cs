@@ -10,7 +10,7 @@ namespace Ottla.Tiering.Tests;
 
 public sealed class MetadataTests
 {
-    private static readonly Lineage OneEpoch = new(Epochs((0, 0)), 1_000);
+    private static readonly EpochHistory OneEpoch = new(Epochs((0, 0)), 1_000);
 
     /// <summary>The values are from RemoteLogMetadataTopicPartitioner of Apache Kafka 4.4.0.</summary>
     [Theory]
@@ -38,7 +38,7 @@ public sealed class MetadataTests
         Assert.Null(catalog.Of(Key).Find(0, OneEpoch));
         foreach (var state in (SegmentState[])[SegmentState.DeleteStarted, SegmentState.CopyFinished])
             catalog.Replay(SegmentRecords.EncodeStateChange(segment, state, new(1), 0));
-        Assert.Equal(SegmentState.DeleteStarted, catalog.Current(segment)?.State);
+        Assert.Equal(SegmentState.DeleteStarted, catalog.FindCurrent(segment)?.State);
         foreach (var state in (SegmentState[])[SegmentState.DeleteFinished, SegmentState.CopyFinished])
             catalog.Replay(SegmentRecords.EncodeStateChange(segment, state, new(1), 0));
         Assert.Empty(catalog.Of(Key).All);
@@ -70,7 +70,7 @@ public sealed class MetadataTests
             restored.Catalog.Of(Key).All.Select(SegmentRecords.EncodeSegment)
         );
         Assert.All(restored.Catalog.Of(Key).All, segment =>
-            Assert.True(segment is { IsFenced: true, IsUnlisted: false })
+            Assert.True(segment is { IsFenced: true, IsMetadataRecordLost: false })
         );
         Assert.Equal(9, restored.Catalog.Of(Key).DeletedEnd);
         for (var at = 0; at < bytes.Length; at++)
@@ -84,14 +84,16 @@ public sealed class MetadataTests
     public void After_an_unclean_election_only_the_shared_part_of_a_segment_counts_as_copied()
     {
         var (shared, lost) = (Segment(0, 100), Segment(100, 200));
-        var lineage = new Lineage(Epochs((0, 0), (1, 60)), 300);
-        Assert.Equal(new SegmentPart(shared, 50, 60), new SegmentList([shared, lost]).Find(50, lineage));
-        Assert.Null(new SegmentList([shared, lost]).Find(100, lineage));
+        var lineage = new EpochHistory(Epochs((0, 0), (1, 60)), 300);
+        Assert.Equal(new SegmentPart(shared, 50, 60), new RemoteSegmentList([shared, lost]).Find(50, lineage));
+        Assert.Null(new RemoteSegmentList([shared, lost]).Find(100, lineage));
 
         var again = Segment(40, 150, (0, 40), (1, 60));
         Assert.Equal(
             [(shared, 60), (again, 150)],
-            new SegmentList([shared, lost, again]).ConsecutiveParts(0, lineage).Select(part => (part.Segment, part.End))
+            new RemoteSegmentList([shared, lost, again])
+                .ConsecutiveParts(0, lineage)
+                .Select(part => (part.Segment, part.End))
         );
     }
 
@@ -169,7 +171,7 @@ public sealed class MetadataTests
         writer.PatchInt32(0, (int)Crc32C.Compute(writer.WrittenSpan[4..]));
         var snapshot = CatalogSnapshot.Parse(writer.WrittenSpan.ToArray())!;
         Assert.Equal(ReplayPosition.At(77), snapshot.Positions[5]);
-        Assert.Equal(10, snapshot.Catalog.Of(Key).CopiedEnd(0, OneEpoch, CopyKind.Reliable));
+        Assert.Equal(10, snapshot.Catalog.Of(Key).CopiedEnd(0, OneEpoch, CopyRequirement.CanReplaceLocal));
     }
 
     [Theory]
@@ -183,12 +185,12 @@ public sealed class MetadataTests
         long expected
     )
     {
-        var remote = new SegmentList([Segment(50, 60)]) { DeletedEnd = deletedEnd };
+        var remote = new RemoteSegmentList([Segment(50, 60)]) { DeletedEnd = deletedEnd };
         Assert.Equal(
             expected,
             RemoteRetention.FirstAvailableOffset(
                 remote,
-                new(Epochs((0, firstEpochStart)), 99) { LocalStart = 60 },
+                new(Epochs((0, firstEpochStart)), 99) { LocalLogStartOffset = 60 },
                 logStartOffset: 0
             )
         );
@@ -205,7 +207,7 @@ public sealed class MetadataTests
     )
     {
         var discarded = Segment(100, 200);
-        var lineage = new Lineage(Epochs((0, 0), (1, 100)), 120) { LocalStart = 100 };
+        var lineage = new EpochHistory(Epochs((0, 0), (1, 100)), 120) { LocalLogStartOffset = 100 };
         var settings = new LogSettings { RetentionMs = retentionMs };
         var obsolete = RemoteRetention.FindObsoleteSegments(
             new([Segment(0, 100), discarded]),
@@ -228,7 +230,7 @@ public sealed class MetadataTests
     public void Total_retention_counts_both_tiers(long retentionMs, long retentionBytes, long expected)
     {
         var settings = new LogSettings { RetentionMs = retentionMs, RetentionBytes = retentionBytes };
-        var remote = new SegmentList([Segment(0, 10), Segment(10, 20), Segment(10, 20), Segment(20, 30)]);
+        var remote = new RemoteSegmentList([Segment(0, 10), Segment(10, 20), Segment(10, 20), Segment(20, 30)]);
         Assert.Equal(
             expected,
             RemoteRetention.LogStartAfterRetention(remote, OneEpoch, settings, 0, uncopiedBytes: 50, nowMs: 100)

@@ -60,7 +60,12 @@ public sealed class ObjectTests
     {
         byte[] bytes = [.. Batch(10), .. Batch(12), .. Batch(14)];
         var segment = Segment(10, 16) with { Bytes = bytes.Length };
-        var range = new BlockRange(0, bytes.Length, 10, hasChecksum ? Crc32C.Append(BlockRange.Seed(10), bytes) : null);
+        var range = new BlockRange(
+            0,
+            bytes.Length,
+            10,
+            hasChecksum ? Crc32C.Append(BlockRange.ChecksumSeed(10), bytes) : null
+        );
         Assert.True(SegmentBlocks.Validate(segment, range, bytes).IsFullyVerified);
         for (var bit = 0; bit < 8 * bytes.Length; bit++)
         {

@@ -26,7 +26,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     [Fact]
     public async Task Segments_go_to_S3_and_outlast_wrong_credentials_a_kill_and_the_loss_of_their_metadata()
     {
-        var (port, controller) = (_ports.Reserve(1), _ports.Reserve(1));
+        var (port, controller) = (_ports.ReservePort(1), _ports.ReservePort(1));
         await using var node = Node(
             1,
             port,
@@ -94,11 +94,11 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     public async Task An_error_whose_body_comes_after_its_headers_is_logged_with_its_code()
     {
         using var server = new ThrottlingServer();
-        var port = _ports.Reserve(1);
+        var port = _ports.ReservePort(1);
         await using var node = Node(
             1,
             port,
-            _ports.Reserve(1),
+            _ports.ReservePort(1),
             new()
             {
                 ["rsm.config.storage.s3.endpoint.url"] = server.Endpoint,
@@ -122,7 +122,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
             Directory.Exists(NodeProcess.KafkaHome),
             $"There is no Apache Kafka at {NodeProcess.KafkaHome}; set KAFKA_HOME"
         );
-        var (ports, controller) = ((int[])[_ports.Reserve(1), _ports.Reserve(2)], _ports.Reserve(1));
+        var (ports, controller) = ((int[])[_ports.ReservePort(1), _ports.ReservePort(2)], _ports.ReservePort(1));
         var root = Directory.CreateDirectory(Path.Combine(_directory, "remote")).FullName;
         var configs = new Dictionary<string, string>
         {

@@ -11,7 +11,7 @@ public sealed class SegmentListTests
         for (var seed = Seeds.First; seed < Seeds.First + 100; seed++)
         {
             var (random, catalog, next) = (new Random(seed), new SegmentCatalog(), 0L);
-            var lineage = new Lineage(Epochs((0, 0), (1, random.Next(20, 24)), (2, 60)), random.Next(61, 120));
+            var lineage = new EpochHistory(Epochs((0, 0), (1, random.Next(20, 24)), (2, 60)), random.Next(61, 120));
             var added = new List<RemoteSegment>();
             for (var step = 0; step < 50; step++)
             {
@@ -19,7 +19,7 @@ public sealed class SegmentListTests
                 if (choice == 0)
                     catalog.Replay(SegmentRecords.EncodeFence(added[0], new(1), 0));
                 else if (choice == 1)
-                    catalog.MarkUnlisted(_ => true);
+                    catalog.MarkMetadataRecordsLost(_ => true);
                 else if (choice < 6)
                     Update(catalog, added[random.Next(added.Count) / 4], (SegmentState)random.Next(2, 4));
                 else
@@ -27,10 +27,10 @@ public sealed class SegmentListTests
                         Copy(catalog, choice < 9 ? Math.Max(0, next - random.Next(9)) : next, next += random.Next(1, 5))
                     );
                 var from = random.NextInt64(next);
-                foreach (var kind in Enum.GetValues<CopyKind>())
+                foreach (var kind in Enum.GetValues<CopyRequirement>())
                 {
                     var expected = from;
-                    while (added.Exists(segment => Covers(catalog.Current(segment), expected, lineage, kind)))
+                    while (added.Exists(segment => Covers(catalog.FindCurrent(segment), expected, lineage, kind)))
                         expected++;
                     Assert.True(
                         expected == catalog.Of(Key).CopiedEnd(from, lineage, kind),
@@ -47,7 +47,7 @@ public sealed class SegmentListTests
         var catalog = new SegmentCatalog();
         for (var offset = 0; offset < 20_000; offset++)
             catalog.Add(Segment(offset, offset + 1, (1, offset)));
-        var lineage = new Lineage(Epochs((1, 0)), long.MaxValue);
+        var lineage = new EpochHistory(Epochs((1, 0)), long.MaxValue);
         Turn(0);
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var turn = 1; turn <= 10; turn++)
@@ -80,14 +80,14 @@ public sealed class SegmentListTests
     private static void Update(SegmentCatalog catalog, RemoteSegment segment, SegmentState state) =>
         catalog.Replay(SegmentRecords.EncodeStateChange(segment, state, new(1), 0));
 
-    private static bool Covers(RemoteSegment? segment, long offset, Lineage lineage, CopyKind kind)
+    private static bool Covers(RemoteSegment? segment, long offset, EpochHistory lineage, CopyRequirement kind)
     {
         if (segment?.State != SegmentState.CopyFinished || segment.FirstOffset > offset)
             return false;
-        var end = lineage.SharedEnd(segment, offset);
+        var end = lineage.MatchingEndOffset(segment, offset);
         var isReliable = !segment.IsFenced && end == segment.NextOffset;
         return end > offset
-            && (kind == CopyKind.Readable || !segment.IsUnlisted)
-            && (kind != CopyKind.Reliable || isReliable);
+            && (kind == CopyRequirement.Readable || !segment.IsMetadataRecordLost)
+            && (kind != CopyRequirement.CanReplaceLocal || isReliable);
     }
 }

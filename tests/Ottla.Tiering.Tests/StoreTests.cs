@@ -24,7 +24,7 @@ public sealed class StoreTests
             proceed.Wait(TestWait.Timeout);
         });
         files.CreateDirectory("/remote");
-        using var store = new TimedStore(
+        using var store = new DeadlineStore(
             new DirectoryStore(files, "/remote", PoolScheduler.Shared, fault => Assert.Fail($"{fault}")),
             time
         );

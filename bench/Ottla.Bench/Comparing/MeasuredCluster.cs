@@ -125,7 +125,7 @@ internal sealed class MeasuredCluster : IAsyncDisposable
         foreach (var path in partitions.SelectMany(partition => Directory.GetFiles(partition, "*.log")))
         {
             using var segment = File.OpenHandle(path);
-            PageCacheCalls.Drop(segment, 0, RandomAccess.GetLength(segment));
+            PageCacheCalls.EvictCleanPages(segment, 0, RandomAccess.GetLength(segment));
         }
     }
 

@@ -89,7 +89,7 @@ internal sealed record SavedTopic(
     /// How long tombstones and transaction markers are certain to stay in the log; <see cref="long.MaxValue"/> if the
     /// topic is not compacted.
     /// </summary>
-    internal long TombstoneLifeMs =>
+    internal long DeleteRetentionMs =>
         IsCompacted && long.TryParse(Configs.GetValueOrDefault("delete.retention.ms"), out var ms) ? ms : long.MaxValue;
 
     internal IEnumerable<StoredFile> Files => Enumerable.Range(0, Partitions.Count).SelectMany(FilesOf);

@@ -16,7 +16,7 @@ internal static class ManifestDelta
 {
     private const int LiteralPosition = -1;
 
-    public static byte[] Between(ReadOnlySpan<byte> oldText, ReadOnlySpan<byte> newText)
+    public static byte[] Encode(ReadOnlySpan<byte> oldText, ReadOnlySpan<byte> newText)
     {
         using var result = new MemoryStream();
         using (var writer = new BinaryWriter(new BufferedStream(new GZipStream(result, CompressionLevel.Optimal))))

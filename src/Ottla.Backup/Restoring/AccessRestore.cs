@@ -187,7 +187,7 @@ internal sealed class AccessRestore(
     private bool AllowsAccessToExcludedTopic(Acl acl) =>
         acl.Entry.Permission == AclPermission.Allow
         && acl.Resource is { Type: AclResourceType.Topic, Pattern: AclPatternType.Literal, Name: { } name }
-        && options.Excluded?.Matches(name) == true;
+        && options.ExcludedTopics?.Matches(name) == true;
 
     /// <summary>
     /// Returns the ACLs that replace a saved one, so that a renamed topic keeps the rules of its old name. A literal

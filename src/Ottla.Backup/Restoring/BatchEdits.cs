@@ -11,7 +11,7 @@ internal static class BatchEdits
     /// <summary>
     /// Converts messages from before Kafka 0.11, which brokers do not import. Other contents are returned as they are.
     /// </summary>
-    public static ReadOnlyMemory<byte> Upgrade(ReadOnlyMemory<byte> batches)
+    public static ReadOnlyMemory<byte> ConvertLegacyMessages(ReadOnlyMemory<byte> batches)
     {
         // Null until the first old message, so that a file without any is not copied.
         ArrayBufferWriter<byte>? converted = null;
@@ -36,7 +36,7 @@ internal static class BatchEdits
     }
 
     /// <summary>Removes the records at and after <paramref name="end"/>.</summary>
-    public static ReadOnlyMemory<byte> Before(ReadOnlyMemory<byte> batches, Offset end)
+    public static ReadOnlyMemory<byte> TruncateTo(ReadOnlyMemory<byte> batches, Offset end)
     {
         for (var reader = new BatchReader(batches.Span); reader.Next(); )
         {

@@ -49,9 +49,9 @@ internal static class ConfigRestore
         CancellationToken cancellation
     )
     {
-        var topics = options.Select(manifest);
-        BackupException.ThrowIfAny([.. RestorePlan.NameProblems(topics, options)]);
-        var changesByTopic = topics.ToDictionary(options.TargetOf, DeferredConfigs);
+        var topics = options.SelectTopics(manifest);
+        BackupException.ThrowIfAny([.. RestorePlan.FindTopicNameProblems(topics, options)]);
+        var changesByTopic = topics.ToDictionary(options.TargetNameOf, DeferredConfigs);
         await ThrowUnlessTopicsAreRestored(admin, manifest, changesByTopic, cancellation);
         List<Result> results = [];
         foreach (var chunk in changesByTopic.Where(topic => topic.Value.Count > 0).Chunk(TopicsPerRequest))

@@ -248,8 +248,8 @@ internal sealed class GroupRestore(
     )
     {
         var offsets = new PartitionOffsets(admin, waitsForLeaders: true, cancellation);
-        var starts = await offsets.Starts(planned.Values.Select(partition => partition.Target));
-        var ends = await offsets.Ends(starts.Keys);
+        var starts = await offsets.ReadLogStartOffsets(planned.Values.Select(partition => partition.Target));
+        var ends = await offsets.ReadHighWatermarks(starts.Keys);
         foreach (var (partition, error) in offsets.Failures)
             notes.Add(new(Note.NotRestored, $"Group offsets for {partition} ({error.ProtocolName()})."));
         return planned
@@ -274,7 +274,7 @@ internal sealed class GroupRestore(
                 _describeGroupsApi,
                 request,
                 reply => reply.Groups[0].ErrorCode,
-                new Coordinator(admin.Calls.Cluster, group),
+                new CoordinatorLocator(admin.Calls.Cluster, group),
                 cancellation
             );
             BrokerException.ThrowIf(response.Groups[0].ErrorCode);

@@ -33,7 +33,7 @@ internal sealed class PartitionPlanner(
                     $"{offsetsAfterCut} offset(s) of {topic.Name}, from each partition's first record after --until on."
                 )
             );
-        return new(options.TargetOf(topic), topic, partitions);
+        return new(options.TargetNameOf(topic), topic, partitions);
     }
 
     private async Task<PlannedPartition> PlanPartition(SavedTopic topic, int index)
@@ -42,7 +42,7 @@ internal sealed class PartitionPlanner(
         var files = topic.FilesOf(index).ToList();
         var damaged = options.SkipsDamaged ? await FindDamaged(files) : [];
         var end = saved.End;
-        var cutFinder = options.UntilMs is { } untilMs ? new TimeCut(_buffer, untilMs, cancellation) : null;
+        var cutFinder = options.UntilMs is { } untilMs ? new TimeCutFinder(_buffer, untilMs, cancellation) : null;
         if (cutFinder is not null && await cutFinder.Find([.. files.Except(damaged.Keys)], saved.Start) is { } found)
         {
             end = found.End;
@@ -71,7 +71,7 @@ internal sealed class PartitionPlanner(
                 $"{damaged[file]} It is left out, and the transactions that were open before it are aborted.{effect}"
             ))
         );
-        var target = new TopicPartition(options.TargetOf(topic), index);
+        var target = new TopicPartition(options.TargetNameOf(topic), index);
         return new PlannedPartition(target, saved, end, files) { LostFiles = lost };
     }
 

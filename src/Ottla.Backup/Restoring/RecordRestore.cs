@@ -120,7 +120,7 @@ internal sealed class RecordRestore(
             {
                 var isGroupFull =
                     readGroup.Count == PartitionsPerReadGroup
-                    || (readGroup.Count > 0 && BytesOf(readGroup) + piece.Bytes > FileBuffer.StepBytes);
+                    || (readGroup.Count > 0 && BytesOf(readGroup) + piece.Bytes > FileBuffer.TargetReadBytes);
                 if (isGroupFull)
                 {
                     yield return readGroup;
@@ -157,8 +157,8 @@ internal sealed class RecordRestore(
     private async Task AddToRequestAndSendIfFull(Piece piece, ReadOnlyMemory<byte> content)
     {
         var (target, saved, end, _) = piece.Partition;
-        var currentFormatBatches = BatchEdits.Upgrade(content);
-        var rest = BatchEdits.Before(currentFormatBatches, new(end));
+        var currentFormatBatches = BatchEdits.ConvertLegacyMessages(content);
+        var rest = BatchEdits.TruncateTo(currentFormatBatches, new(end));
         do
         {
             var bytes = BytesForRequest(rest.Span);

@@ -27,20 +27,20 @@ internal sealed record RestoreOptions(RegistryLocator Registry, TransferObserver
     /// <summary>Null keeps the source's replication factor, capped at the destination's broker count.</summary>
     public short? ReplicationFactor { get; init; }
 
-    public IReadOnlyCollection<RestorePart> Skipped { get; init; } = [];
+    public IReadOnlyCollection<RestorePart> SkippedParts { get; init; } = [];
 
     /// <summary>If this is not empty, only the listed parts are restored, and no records.</summary>
-    public IReadOnlyCollection<RestorePart> Only { get; init; } = [];
+    public IReadOnlyCollection<RestorePart> OnlyParts { get; init; } = [];
 
-    public TopicPattern? Excluded { get; init; }
+    public TopicPattern? ExcludedTopics { get; init; }
 
     public bool SkipsDamaged { get; init; }
 
     public bool IsDryRun { get; init; }
 
-    public bool RestoresRecords => Only.Count == 0;
+    public bool RestoresRecords => OnlyParts.Count == 0;
 
-    public bool Includes(RestorePart part) => RestoresRecords ? !Skipped.Contains(part) : Only.Contains(part);
+    public bool Includes(RestorePart part) => RestoresRecords ? !SkippedParts.Contains(part) : OnlyParts.Contains(part);
 
     /// <summary>
     /// Whether the restore covers only a part of the destination cluster: topics were selected for the restore or for
@@ -62,7 +62,7 @@ internal sealed record RestoreOptions(RegistryLocator Registry, TransferObserver
     /// Returns the backup's topics that pass the topic filters. The registry's `_schemas` topic is selected only if
     /// schemas are restored.
     /// </summary>
-    public List<SavedTopic> Select(Manifest manifest)
+    public List<SavedTopic> SelectTopics(Manifest manifest)
     {
         return [.. manifest.Topics.Where(IsSelected)];
 
@@ -70,11 +70,11 @@ internal sealed record RestoreOptions(RegistryLocator Registry, TransferObserver
         {
             if (Topics is not null && !Topics.Matches(topic.Name))
                 return false;
-            if (Excluded is not null && Excluded.Matches(topic.Name))
+            if (ExcludedTopics is not null && ExcludedTopics.Matches(topic.Name))
                 return false;
             return topic.Name != RegistryLocator.Topic || Includes(RestorePart.Schemas);
         }
     }
 
-    public string TargetOf(SavedTopic topic) => Renames.GetValueOrDefault(topic.Name, topic.Name);
+    public string TargetNameOf(SavedTopic topic) => Renames.GetValueOrDefault(topic.Name, topic.Name);
 }

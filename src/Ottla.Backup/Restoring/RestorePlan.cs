@@ -52,8 +52,8 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
         CancellationToken cancellation
     )
     {
-        var selectedTopics = options.Select(manifest);
-        BackupException.ThrowIfAny([.. NameProblems(selectedTopics, options)]);
+        var selectedTopics = options.SelectTopics(manifest);
+        BackupException.ThrowIfAny([.. FindTopicNameProblems(selectedTopics, options)]);
         foreach (var name in (options.Topics?.Names ?? []).Except(manifest.Topics.Select(topic => topic.Name)))
             notes.Add(new(Note.NotRestored, $"--topics names {name}, which is not in this backup."));
         if (options.UntilMs > manifest.Started.ToUnixTimeMilliseconds())
@@ -66,7 +66,7 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
         var plan = new RestorePlan(manifest, topics, OwnerIdOf(manifest, options));
         var neededFiles = plan.Partitions.SelectMany(partition => partition.Files.Except(partition.LostFiles));
         if (options.RestoresRecords)
-            BackupException.ThrowIfAny(storedDataFiles.ProblemsOf(neededFiles), SkipDamagedAdvice);
+            BackupException.ThrowIfAny(storedDataFiles.FindFileProblems(neededFiles), SkipDamagedAdvice);
         if (plan.Partitions.Any(partition => partition.LostFiles.Count > 0))
             notes.AddRange(
                 Note.GroupsAtRisk(manifest.Groups.Select(group => group.Id), "a gap may have had their input or output")
@@ -80,7 +80,7 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
     /// </summary>
     public static string OwnerIdOf(Manifest manifest, RestoreOptions options)
     {
-        var names = options.Select(manifest).Select(topic => $"{topic.Id}={options.TargetOf(topic)}");
+        var names = options.SelectTopics(manifest).Select(topic => $"{topic.Id}={options.TargetNameOf(topic)}");
         var identity = Encoding.UTF8.GetBytes($"{options.UntilMs} {string.Join(' ', names)}");
         var hash = Convert.ToHexStringLower(SHA256.HashData(identity), 0, 8);
         return $"{ImportState.RestoreOwnerPrefix}{manifest.Id}:{hash}";
@@ -89,7 +89,7 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
     /// <summary>
     /// A message for each invalid rename, duplicate target name, and target name of an internal topic.
     /// </summary>
-    public static IEnumerable<string> NameProblems(List<SavedTopic> selected, RestoreOptions options)
+    public static IEnumerable<string> FindTopicNameProblems(List<SavedTopic> selected, RestoreOptions options)
     {
         foreach (var (old, name) in options.Renames)
         {
@@ -99,7 +99,7 @@ internal sealed record RestorePlan(Manifest Manifest, IReadOnlyList<PlannedTopic
                 yield return $"--rename {old}={name}: {why}";
         }
 
-        foreach (var (name, count) in selected.CountBy(options.TargetOf))
+        foreach (var (name, count) in selected.CountBy(options.TargetNameOf))
         {
             if (count > 1)
                 yield return $"{count} topics would be restored as {name}.";

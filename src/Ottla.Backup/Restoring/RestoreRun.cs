@@ -63,8 +63,8 @@ internal sealed class RestoreRun(
     {
         try
         {
-            var unfinishedOwnerIds = await UnfinishedRestores.Owners(admin, cancellation);
-            var manifest = await new BackupChoice(store, options, _notes, cancellation).Choose(unfinishedOwnerIds);
+            var unfinishedOwnerIds = await UnfinishedRestores.ReadOwnerIds(admin, cancellation);
+            var manifest = await new BackupSelector(store, options, _notes, cancellation).Choose(unfinishedOwnerIds);
             var plan = await RestorePlan.Create(manifest, store, options, _notes, cancellation);
             return await Restore(plan);
         }
@@ -85,7 +85,7 @@ internal sealed class RestoreRun(
         var access = new AccessRestore(admin, options, _notes, cancellation);
         // Check everything before the first write.
         var problems = options.RestoresRecords ? await topics.PlanTopics(options.ReplicationFactor) : [];
-        if (options.Skipped.Contains(RestorePart.Groups))
+        if (options.SkippedParts.Contains(RestorePart.Groups))
             groups.WarnOfRunningConsumers();
         // Sealed topics mean that an interrupted run has already written the records, group offsets and schemas.
         if (!topics.IsSealed && options.Includes(RestorePart.Groups))

@@ -129,7 +129,7 @@ internal sealed class TopicRestore(
     private static string NameConflictMessage(PlannedTopic topic, ImportState state) =>
         state.IsRestoring
             ? $"Topic {topic.Name} is left from an unfinished restore of another backup or selection. Repeat that command with "
-                + $"--backup {UnfinishedRestores.BackupOf(state.Owner!)}, or delete the topic."
+                + $"--backup {UnfinishedRestores.BackupIdOf(state.Owner!)}, or delete the topic."
             : $"Topic {topic.Name} already exists. Use --rename {topic.Saved.Name}=NEW, or leave it out with --exclude-topics.";
 
     private static string FormatConfigs(IEnumerable<KeyValuePair<string, string>> configs) =>

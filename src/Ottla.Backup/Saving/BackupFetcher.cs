@@ -59,7 +59,7 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
         if (_leaderLink?.Address != leader.Address)
         {
             _leaderLink?.Dispose();
-            _leaderLink = new(leader.Address, cluster.Options.LinkOptions(), cluster.Platform);
+            _leaderLink = new(leader.Address, cluster.Options.ToLinkOptions(), cluster.Platform);
         }
 
         var offsets = copies.ToDictionary(

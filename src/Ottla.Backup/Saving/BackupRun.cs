@@ -84,7 +84,7 @@ internal sealed class BackupRun(
         }
 
         var id = await CreateBackupId(random);
-        await using var lease = await RunLease.Take(store, id, cancellation);
+        await using var lease = await RunLease.Acquire(store, id, cancellation);
         var emptyManifest = new Manifest(
             id,
             metadata.ClusterId ?? "",
@@ -103,11 +103,17 @@ internal sealed class BackupRun(
         // Backups are incremental. A series is the backups of the same cluster and topic selection.
         var earlier = await EarlierRuns.Read(store, emptyManifest.Series, _notes, cancellation);
         _notes.AddRange(earlier.NotesOnMissingTopics(metadata, options.Topics?.Names ?? []));
-        var copies = new CopySet(new(admin, waitsForLeaders: true, cancellation), earlier, Time, random, _notes);
+        var copies = new PartitionCopySet(
+            new(admin, waitsForLeaders: true, cancellation),
+            earlier,
+            Time,
+            random,
+            _notes
+        );
         await copies.Add(topics, metadata);
         var state = new SourceState(admin, _notes, cancellation);
         var groups = new SourceGroups(admin, state, _notes, cancellation);
-        var (manifest, copiedBytes) = await CopyRecordsAndGroups(emptyManifest, copies, groups, earlier.Previous);
+        var (manifest, copiedBytes) = await CopyRecordsAndGroups(emptyManifest, copies, groups, earlier.PreviousBackup);
 
         // The registry's topic appears with the first schema, which may have been registered during the run.
         if (metadata.Topic(RegistryLocator.Topic) is null)
@@ -116,9 +122,9 @@ internal sealed class BackupRun(
             manifest,
             state,
             registry,
-            new FileRewrite(store, random, _notes, cancellation)
+            new DataFileRewriter(store, random, _notes, cancellation)
         );
-        await Publish(manifest, earlier.Previous, lease);
+        await Publish(manifest, earlier.PreviousBackup, lease);
         return new(manifest, copiedBytes);
     }
 
@@ -132,8 +138,8 @@ internal sealed class BackupRun(
     /// <summary>Returns an ID that sorts after those of all stored runs. IDs start with a timestamp.</summary>
     private async Task<string> CreateBackupId(Random random)
     {
-        var manifests = await store.List(BackupStore.ManifestsFolder, cancellation);
-        var checkpoints = await store.List(BackupStore.CheckpointsFolder, cancellation);
+        var manifests = await store.ListRunObjects(BackupStore.ManifestsFolder, cancellation);
+        var checkpoints = await store.ListRunObjects(BackupStore.CheckpointsFolder, cancellation);
         var newest = manifests.Concat(checkpoints).Select(run => run.Id).Max(StringComparer.Ordinal);
         if (BackupId.TimeOf(newest) > Time.GetUtcNow() + _clockSkewMax)
             _notes.Add(
@@ -176,7 +182,7 @@ internal sealed class BackupRun(
     /// </summary>
     private async Task<BackupResult> CopyRecordsAndGroups(
         Manifest emptyManifest,
-        CopySet copies,
+        PartitionCopySet copies,
         SourceGroups groups,
         Manifest? previous
     )
@@ -192,7 +198,7 @@ internal sealed class BackupRun(
         var cut = new FinalCut(copies, groups, IsTopicSelected, CopyToEndOffsets);
         var progress = await cut.Take();
         await uploads.Flush();
-        await copies.DropDeleted();
+        await copies.DropDeletedTopics();
         var topics = copies.Snapshot();
         return new(
             emptyManifest with
@@ -206,10 +212,10 @@ internal sealed class BackupRun(
         // Copies the partitions up to their end offsets, and stores a checkpoint from time to time.
         async Task CopyToEndOffsets(IEnumerable<PartitionCopy> partitionCopies)
         {
-            loop.Begin(partitionCopies);
+            loop.Enqueue(partitionCopies);
             while (!loop.IsDone)
             {
-                await loop.Step(cancellation);
+                await loop.FetchOnce(cancellation);
                 var fractionDone = Math.Max(1 - (loop.OffsetsLeft / totalOffsets), 0);
                 await options.Observer(loop.CopiedBytes, fractionDone);
                 if (Time.GetElapsedTime(lastCheckpointAt) < checkpointInterval)
@@ -236,15 +242,18 @@ internal sealed class BackupRun(
         Manifest copied,
         SourceState state,
         RegistryClient? registry,
-        FileRewrite rewrite
+        DataFileRewriter rewrite
     )
     {
         var manifest = copied with
         {
-            Acls = await state.Acls(),
-            Quotas = await state.Quotas(),
+            Acls = await state.ReadAcls(),
+            Quotas = await state.ReadQuotas(),
             Schemas = registry is null ? null : await SchemaExport.Read(registry, cancellation),
-            Restoring = [.. (await UnfinishedRestores.Owners(admin, cancellation)).Select(UnfinishedRestores.BackupOf)],
+            Restoring =
+            [
+                .. (await UnfinishedRestores.ReadOwnerIds(admin, cancellation)).Select(UnfinishedRestores.BackupIdOf),
+            ],
         };
         await state.AddNotesOnUnsavedState();
         if (manifest.Schemas is { Versions.Count: > 0 })
@@ -270,19 +279,19 @@ internal sealed class BackupRun(
         const string revoked = "Pruning has revoked this run's lease, because the run seemed to have stopped.";
         var key = BackupStore.KeyOf(BackupStore.ManifestsFolder, manifest.Id);
         // A large manifest goes into separate index files, and the bytes then only list those files.
-        var (bytes, index) = await store.Index.Write(manifest, previous, cancellation);
+        var (bytes, index) = await store.IndexFiles.Write(manifest, previous, cancellation);
         manifest = manifest with { Index = index };
         var listing = await DataListing.Read(store, cancellation);
         if (!await lease.IsHeld(cancellation))
             throw new BackupException(revoked);
-        BackupException.ThrowIfAny(listing.ProblemsOf(manifest), "The store has lost files during the backup.");
+        BackupException.ThrowIfAny(listing.FindFileProblems(manifest), "The store has lost files during the backup.");
         await store.Put(key, bytes, cancellation);
         if (!await lease.IsHeld(cancellation))
         {
             // If none of its files is missing, the backup must stay, because pruning may have deleted older ones in its
             // favor.
             var currentListing = await DataListing.Read(store, cancellation);
-            if (currentListing.ProblemsOf(manifest).Count == 0)
+            if (currentListing.FindFileProblems(manifest).Count == 0)
                 throw new BackupException(
                     $"{revoked} Backup {manifest.Id} was stored, but needs --verify after the pruning has ended."
                 );

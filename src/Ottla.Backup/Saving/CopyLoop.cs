@@ -18,7 +18,7 @@ namespace Ottla.Backup.Saving;
 internal sealed class CopyLoop(
     Cluster cluster,
     BackupFetcher fetcher,
-    CopySet copySet,
+    PartitionCopySet copySet,
     UploadQueue uploads,
     TimeProvider time
 )
@@ -40,8 +40,8 @@ internal sealed class CopyLoop(
     private long _lastProgressAt;
 
     /// <summary>
-    /// The number of calls to <see cref="Step"/> since a copy last advanced or failed. It is incremented before each
-    /// fetch, so 0 after the fetch means that there was progress.
+    /// The number of calls to <see cref="FetchOnce"/> since a copy last advanced or failed. It is incremented before
+    /// each fetch, so 0 after the fetch means that there was progress.
     /// </summary>
     private int _fetchesWithoutProgress;
     private int _consecutiveEmptyResponses;
@@ -59,7 +59,7 @@ internal sealed class CopyLoop(
     private bool HasFetchMadeProgress => _fetchesWithoutProgress == 0;
 
     /// <summary>Queues the unfinished copies, sorted by leader, so that neighbors can share a fetch request.</summary>
-    public void Begin(IEnumerable<PartitionCopy> copies)
+    public void Enqueue(IEnumerable<PartitionCopy> copies)
     {
         var ordered = copies.Where(copy => !copy.IsDone).OrderBy(LeaderOf);
         foreach (var copy in ordered)
@@ -69,7 +69,7 @@ internal sealed class CopyLoop(
     }
 
     /// <summary>Sends one fetch request and handles its response. Backs off if no copy has made progress.</summary>
-    public async Task Step(CancellationToken cancellation)
+    public async Task FetchOnce(CancellationToken cancellation)
     {
         if (HasFetchMadeProgress)
             _lastProgressAt = time.GetTimestamp();
@@ -108,7 +108,7 @@ internal sealed class CopyLoop(
             if (copies.Count > 0 && LeaderOf(next) != LeaderOf(copies[0]))
                 break;
             _pending.RemoveFirst();
-            if (!next.IsDone && !SourceTopics.IsGone(next.Topic, cluster.Metadata))
+            if (!next.IsDone && !SourceTopics.IsDeletedOrRecreated(next.Topic, cluster.Metadata))
                 copies.Add(next);
         }
 
@@ -220,7 +220,7 @@ internal sealed class CopyLoop(
                 files.Count > 0 && data.Records.Length < RemainderBytesMin && responseEndOffset < data.HighWatermark;
             if (isSmallRemainder)
                 return;
-            if (copy.Accept(data.Records.Memory, epoch, data.HighWatermark, sentAtMs) is { } file)
+            if (copy.OnBatchesFetched(data.Records.Memory, epoch, data.HighWatermark, sentAtMs) is { } file)
                 files.Add(file);
         }
         else
@@ -232,7 +232,7 @@ internal sealed class CopyLoop(
                 && data.HighWatermark >= fetchOffset + copy.OffsetsLeft;
             if (!isTailCompactedAway)
                 return;
-            copy.AcceptEmptyTail(epoch);
+            copy.SkipCompactedTail(epoch);
         }
 
         copy.FinishIfComplete(NowMs);

@@ -8,11 +8,15 @@ namespace Ottla.Backup.Saving;
 /// The data files that an incremental backup can reuse from other runs for the same cluster. A finished run lists its
 /// files in its manifest. A killed or still running one lists them in a checkpoint.
 /// </summary>
-/// <param name="Topics">The newest state of each topic, by ID.</param>
-/// <param name="Previous">
+/// <param name="TopicsById">The newest state of each topic, by ID.</param>
+/// <param name="PreviousBackup">
 /// The newest backup of the same series, that is, of the same cluster and selection of topics.
 /// </param>
-internal sealed record EarlierRuns(Dictionary<string, SavedTopic> Topics, Manifest? Previous, DataListing Listing)
+internal sealed record EarlierRuns(
+    Dictionary<string, SavedTopic> TopicsById,
+    Manifest? PreviousBackup,
+    DataListing Listing
+)
 {
     /// <summary>
     /// Reads the manifests and checkpoints. The caller must already hold its <see cref="RunLease"/>, which keeps
@@ -25,8 +29,8 @@ internal sealed record EarlierRuns(Dictionary<string, SavedTopic> Topics, Manife
         CancellationToken cancellation
     )
     {
-        var manifests = await store.List(BackupStore.ManifestsFolder, cancellation);
-        var checkpoints = await store.List(BackupStore.CheckpointsFolder, cancellation);
+        var manifests = await store.ListRunObjects(BackupStore.ManifestsFolder, cancellation);
+        var checkpoints = await store.ListRunObjects(BackupStore.CheckpointsFolder, cancellation);
         var topics = new Dictionary<string, SavedTopic>();
         Manifest? previous = null;
         // Read from newest to oldest, down to the last finished backup of this series. The first state found for a
@@ -71,7 +75,7 @@ internal sealed record EarlierRuns(Dictionary<string, SavedTopic> Topics, Manife
     /// </summary>
     public IEnumerable<Note> NotesOnMissingTopics(ClusterMetadata metadata, IEnumerable<string> requested)
     {
-        var previousTopics = Previous?.Topics ?? [];
+        var previousTopics = PreviousBackup?.Topics ?? [];
         foreach (
             var name in previousTopics
                 .Select(topic => topic.Name)
@@ -82,10 +86,10 @@ internal sealed record EarlierRuns(Dictionary<string, SavedTopic> Topics, Manife
                 Note.NotSaved,
                 $"Topic {name}, which does not exist now, or which this user may not describe."
             );
-        foreach (var topic in previousTopics.Where(topic => SourceTopics.IsReplaced(topic, metadata)))
+        foreach (var topic in previousTopics.Where(topic => SourceTopics.IsRecreated(topic, metadata)))
             yield return new(
                 Note.Replaced,
-                $"Topic {topic.Name} was deleted and created again. Backup {Previous!.Id} has the old one."
+                $"Topic {topic.Name} was deleted and created again. Backup {PreviousBackup!.Id} has the old one."
             );
     }
 
@@ -96,9 +100,9 @@ internal sealed record EarlierRuns(Dictionary<string, SavedTopic> Topics, Manife
     public void ReuseFilesFor(PartitionCopy copy, long nowMs, List<Note> notes)
     {
         var index = copy.Partition.Partition;
-        if (!Topics.TryGetValue(copy.Topic.Id, out var earlier) || index >= earlier.Partitions.Count)
+        if (!TopicsById.TryGetValue(copy.Topic.Id, out var earlier) || index >= earlier.Partitions.Count)
             return;
-        if (Listing.ProblemsOf(earlier.FilesOf(index)) is [var problem, ..])
+        if (Listing.FindFileProblems(earlier.FilesOf(index)) is [var problem, ..])
             notes.Add(new(Note.CopiedAgain, $"{problem} The partition was copied again."));
         else
             copy.ContinueFrom(earlier, nowMs);

@@ -26,7 +26,7 @@ namespace Ottla.Backup.Saving;
 /// <param name="includes">Whether a topic belongs in the backup.</param>
 /// <param name="transfer">Fetches and stores the given partitions up to their end offsets.</param>
 internal sealed class FinalCut(
-    CopySet copies,
+    PartitionCopySet copies,
     SourceGroups groups,
     Func<string, bool> includes,
     Func<List<PartitionCopy>, Task> transfer
@@ -61,10 +61,10 @@ internal sealed class FinalCut(
     {
         for (var pass = 1; ; pass++)
         {
-            var source = new CopyOrder(copies.Offsets);
+            var source = new OrderedSourceReader(copies.OffsetReader);
             var partitions = copies.All.Select(copy => copy.Partition).ToList();
             var progress = await source.ReadProgress(partitions, () => groups.Read(partitions));
-            var hasNewPartitions = await copies.Refresh(includes);
+            var hasNewPartitions = await copies.RefreshTopics(includes);
             PartitionWithOpenTransaction = null;
             // A transaction's offsets can become visible before its commit markers reach the output partitions. If the
             // backup had the offsets but not the markers, a restore would abort the output and still skip the input. So
@@ -80,7 +80,7 @@ internal sealed class FinalCut(
             // If records were deleted during this pass, the group offsets that it read may point at records that the
             // backup lacks.
             var hasLogStartAdvanced = copies.All.Any(copy =>
-                copy.Start > progress.Starts.GetValueOrDefault(copy.Partition, copy.Start)
+                copy.LogStartOffset > progress.LogStartOffsets.GetValueOrDefault(copy.Partition, copy.LogStartOffset)
             );
             var needsAnotherPass = hasNewPartitions || hasLogStartAdvanced;
             if (pass == PassesMax || !needsAnotherPass)
@@ -92,7 +92,8 @@ internal sealed class FinalCut(
         copy.Topic switch
         {
             { Name: RegistryLocator.Topic } => Stage.Schemas,
-            var topic when CopyOrder.HoldsProgress(topic.Name, topic.IsCompacted) => Stage.Positions,
+            var topic when OrderedSourceReader.IsOffsetsOrChangelogTopic(topic.Name, topic.IsCompacted) =>
+                Stage.Positions,
             { IsCompacted: true } => Stage.Compacted,
             _ => Stage.Uncompacted,
         };
@@ -100,7 +101,7 @@ internal sealed class FinalCut(
     /// <summary>Reads the end offsets of the stage's partitions, and copies up to them.</summary>
     private async Task CopyStage(
         List<PartitionCopy> stage,
-        CopyOrder source,
+        OrderedSourceReader source,
         SourceProgress progress,
         bool needsMarkers
     )
@@ -108,16 +109,18 @@ internal sealed class FinalCut(
         var nowMs = copies.NowMs;
         // Wait for open transactions to end, unless an earlier stage has already waited in vain.
         var waitMs =
-            needsMarkers && PartitionWithOpenTransaction is null ? copies.Offsets.Admin.Calls.Options.ApiTimeoutMs : 0;
-        var ends = await source.ReadEnds(stage.ConvertAll(copy => copy.Partition), waitMs);
+            needsMarkers && PartitionWithOpenTransaction is null
+                ? copies.OffsetReader.Admin.Calls.Options.ApiTimeoutMs
+                : 0;
+        var ends = await source.ReadEndOffsets(stage.ConvertAll(copy => copy.Partition), waitMs);
         // The transactions of these partitions were still open when the wait ended.
-        if (needsMarkers && ends.Unsettled.Count > 0)
-            PartitionWithOpenTransaction ??= ends.Unsettled.First();
+        if (needsMarkers && ends.PartitionsAwaitingMarkers.Count > 0)
+            PartitionWithOpenTransaction ??= ends.PartitionsAwaitingMarkers.First();
         foreach (var copy in stage)
         {
-            var start = Math.Max(progress.Starts.GetValueOrDefault(copy.Partition), copy.Start);
+            var start = Math.Max(progress.LogStartOffsets.GetValueOrDefault(copy.Partition), copy.LogStartOffset);
             if (ends.Offsets.TryGetValue(copy.Partition, out var end))
-                copy.Extend(new(Math.Min(start, end), end, nowMs));
+                copy.ExtendTo(new(Math.Min(start, end), end, nowMs));
             else
                 copies.FailForUnreadableOffsets(copy);
         }

@@ -17,9 +17,9 @@ internal readonly record struct NewFile(StoredFile Name, ReadOnlyMemory<byte> By
 /// <remarks>
 /// <para>
 /// A backup is incremental: it continues after the files of an earlier run. The caller fetches at
-/// <see cref="FetchOffset"/>, passes the batches to <see cref="Accept"/>, and calls <see cref="FinishIfComplete"/>,
-/// until <see cref="IsDone"/>. The copy restarts from the log start offset if the saved batches may no longer fit the
-/// source's log. That has two main causes.
+/// <see cref="FetchOffset"/>, passes the batches to <see cref="OnBatchesFetched"/>, and calls
+/// <see cref="FinishIfComplete"/>, until <see cref="IsDone"/>. The copy restarts from the log start offset if the saved
+/// batches may no longer fit the source's log. That has two main causes.
 /// </para>
 /// <para>
 /// Truncation: under each new leader, the last saved batch is fetched again and compared. Unlike a comparison of
@@ -60,7 +60,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// The lowest delete.retention.ms that applied to the saved records; <see cref="long.MaxValue"/> if the topic was
     /// not compacted.
     /// </summary>
-    private long _deleteRetentionMs = topic.TombstoneLifeMs;
+    private long _deleteRetentionMs = topic.DeleteRetentionMs;
 
     /// <summary>
     /// When the saved records were last known to match the source. A tombstone written since then may expire before it
@@ -110,7 +110,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
 
     public bool HasFailed { get; private set; }
 
-    public long Start => _sourceRange.Start;
+    public long LogStartOffset => _sourceRange.Start;
 
     public long OffsetsLeft => Math.Max(_sourceRange.End - _nextOffset, 0);
 
@@ -139,7 +139,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _lastMarkerOffset = earlier.LastMarker;
         _caughtUpMs = earlier.CaughtUpMs;
         _fullCopyBytes = earlier.FullCopyBytes;
-        _deleteRetentionMs = Math.Min(_deleteRetentionMs, earlierTopic.TombstoneLifeMs);
+        _deleteRetentionMs = Math.Min(_deleteRetentionMs, earlierTopic.DeleteRetentionMs);
         UpdateRange(_sourceRange);
 
         // The log start offset can move back in an unclean election.
@@ -156,7 +156,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     }
 
     /// <summary>Continues the copy up to the end offset at which the backup finally ends.</summary>
-    public void Extend(SourceRange cut)
+    public void ExtendTo(SourceRange cut)
     {
         Invariant.That(!HasFailed);
         var wasDone = IsDone;
@@ -210,7 +210,12 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// Returns the file to store, if any.
     /// </summary>
     /// <param name="sentAtMs">When the fetch was sent.</param>
-    public NewFile? Accept(ReadOnlyMemory<byte> batches, LeaderEpoch leaderEpoch, long highWatermark, long sentAtMs)
+    public NewFile? OnBatchesFetched(
+        ReadOnlyMemory<byte> batches,
+        LeaderEpoch leaderEpoch,
+        long highWatermark,
+        long sentAtMs
+    )
     {
         Invariant.That(!IsDone);
         if (_lastBatchVerifiedInEpoch != leaderEpoch && !VerifyLastBatchOrRestart(batches.Span))
@@ -273,7 +278,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// <summary>
     /// Skips to the end offset, because compaction has removed every batch up to there, as it can in Kafka before 4.0.
     /// </summary>
-    public void AcceptEmptyTail(LeaderEpoch leaderEpoch)
+    public void SkipCompactedTail(LeaderEpoch leaderEpoch)
     {
         Invariant.That(topic.IsCompacted);
         // If the fetch was for the last saved batch, that batch is gone and cannot be compared.
@@ -310,10 +315,18 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     {
         if (HasFailed)
             return _snapshotIfFailed
-                ?? new(Start, End: Start, CaughtUpMs: 0, FullCopyBytes: 0, LastMarker: -1, LastBatch: null, Files: []);
+                ?? new(
+                    LogStartOffset,
+                    End: LogStartOffset,
+                    CaughtUpMs: 0,
+                    FullCopyBytes: 0,
+                    LastMarker: -1,
+                    LastBatch: null,
+                    Files: []
+                );
         Invariant.That(_nextOffset >= _sourceRange.Start && (_lastBatch is null) == (_files.Count == 0));
         var saved = new SavedPartition(
-            Start,
+            LogStartOffset,
             End: _nextOffset,
             CaughtUpMs: 0,
             _fullCopyBytes ?? Bytes,
@@ -403,7 +416,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// compaction has removed at the source, and only another full copy drops them from the backup.
     /// </summary>
     private bool MayHoldCompactedValues(long nowMs) =>
-        _files.Count > 0 && Math.Abs(nowMs - _fullCopyMs) >= topic.TombstoneLifeMs;
+        _files.Count > 0 && Math.Abs(nowMs - _fullCopyMs) >= topic.DeleteRetentionMs;
 
     private void RestartForTombstones()
     {
@@ -443,7 +456,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _caughtUpMs = null;
         _fullCopyBytes = null;
         _fullCopyMs = _sourceRange.ReadAtMs;
-        _deleteRetentionMs = topic.TombstoneLifeMs;
+        _deleteRetentionMs = topic.DeleteRetentionMs;
         _currentPass = default;
         _slowPass = null;
         _recordsUpToSlowPassEnd = 0;

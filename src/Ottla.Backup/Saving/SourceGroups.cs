@@ -32,9 +32,9 @@ internal sealed class SourceGroups(
     /// Returns the consumer groups' offsets. It also reads the share groups, and keeps them for
     /// <see cref="ChooseOffsets"/>.
     /// </summary>
-    public async Task<List<GroupPosition>> Read(List<TopicPartition> partitions)
+    public async Task<List<GroupOffsetsResult>> Read(List<TopicPartition> partitions)
     {
-        _shareGroups = await state.ShareGroups([.. partitions]);
+        _shareGroups = await state.ReadShareGroups([.. partitions]);
         return await GroupOffsetCopy.Read(admin, _ => true, partitions, admin.Calls.Options.ApiTimeoutMs, cancellation);
     }
 
@@ -87,7 +87,7 @@ internal sealed class SourceGroups(
                 // offset.
                 var offset = SafePosition.Of(latest, safeOffsetByPartition.GetValueOrDefault(latest.Partition), start);
                 var wasDeletedDuringBackup =
-                    offset.Offset < start && start > progress.Starts.GetValueOrDefault(latest.Partition);
+                    offset.Offset < start && start > progress.LogStartOffsets.GetValueOrDefault(latest.Partition);
                 if (wasDeletedDuringBackup)
                     groupsWithDeletedInput.Add(group.Id);
                 offsets.Add(ToSavedOffset(offset));

@@ -11,12 +11,12 @@ namespace Ottla.Backup.Saving;
 /// </summary>
 internal sealed class SourceState(AdminClient admin, List<Note> notes, CancellationToken cancellation)
 {
-    public async Task<IReadOnlyList<Acl>> Acls() =>
+    public async Task<IReadOnlyList<Acl>> ReadAcls() =>
         await ReadOrAddNote("ACLs, and any topics and groups that this user may not describe", () =>
             AclCopy.Read(admin, cancellation)
         ) ?? [];
 
-    public async Task<IReadOnlyList<QuotaDescription>> Quotas() =>
+    public async Task<IReadOnlyList<QuotaDescription>> ReadQuotas() =>
         await ReadOrAddNote("Quotas", () => admin.Quotas.DescribeAll(cancellation)) ?? [];
 
     public async Task AddNotesOnUnsavedState()
@@ -38,7 +38,7 @@ internal sealed class SourceState(AdminClient admin, List<Note> notes, Cancellat
             notes.Add(new(Note.NotSaved, $"The SCRAM secrets of these users: {users}."));
     }
 
-    public async Task<List<SavedGroup>> ShareGroups(HashSet<TopicPartition> partitions)
+    public async Task<List<SavedGroup>> ReadShareGroups(HashSet<TopicPartition> partitions)
     {
         var groups = new List<SavedGroup>();
         foreach (var group in (await admin.Groups.List([], [], cancellation)).Where(GroupOffsetCopy.IsShareGroup))

@@ -36,7 +36,7 @@ internal static class SourceTopics
             var topic = metadata.Topics[name];
             var error = topic.Error == ErrorCode.None ? configs.Error : topic.Error;
             if (error == ErrorCode.UnknownTopicOrPartition)
-                notes.Add(Deleted(name));
+                notes.Add(CreateDeletedNote(name));
             else if (error != ErrorCode.None)
                 notes.Add(
                     new(
@@ -62,14 +62,15 @@ internal static class SourceTopics
         return [.. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
     }
 
-    public static bool IsGone(SavedTopic topic, ClusterMetadata metadata) =>
+    public static bool IsDeletedOrRecreated(SavedTopic topic, ClusterMetadata metadata) =>
         metadata.Topics.GetValueOrDefault(topic.Name) is null or { Error: ErrorCode.UnknownTopicOrPartition }
-        || IsReplaced(topic, metadata);
+        || IsRecreated(topic, metadata);
 
-    public static bool IsReplaced(SavedTopic topic, ClusterMetadata metadata) =>
+    public static bool IsRecreated(SavedTopic topic, ClusterMetadata metadata) =>
         metadata.Topic(topic.Name) is { } current && IdOf(current, metadata) != topic.Id;
 
-    public static Note Deleted(string topic) => new(Note.NotSaved, $"Topic {topic} was deleted during the backup.");
+    public static Note CreateDeletedNote(string topic) =>
+        new(Note.NotSaved, $"Topic {topic} was deleted during the backup.");
 
     private static bool IsBrokerOwned(TopicMetadata topic) =>
         topic.Name != RegistryLocator.Topic && (topic.IsInternal || TopicName.IsCreatedByBroker(topic.Name));

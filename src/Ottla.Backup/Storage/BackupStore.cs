@@ -26,12 +26,12 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
     private const string Extension = ".json";
     private const int AttemptsMax = 4;
 
-    private readonly TimedStore _objects = new(objects, time);
+    private readonly DeadlineStore _objects = new(objects, time);
 
     public TimeProvider Time => time;
 
     /// <summary>Reads and writes the files of manifests that are too large to be stored whole.</summary>
-    public IndexFiles Index => field ??= new(this);
+    public IndexFiles IndexFiles => field ??= new(this);
 
     public static string KeyOf(string folder, string id) => folder + id + Extension;
 
@@ -56,7 +56,7 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
     }
 
     /// <summary>Lists the run objects in a folder, newest first. Other files in the folder are ignored.</summary>
-    public async Task<List<RunObject>> List(string folder, CancellationToken cancellation) =>
+    public async Task<List<RunObject>> ListRunObjects(string folder, CancellationToken cancellation) =>
         [
             .. (await ListSizes(folder, cancellation))
                 .Select(one => new RunObject(Path.GetFileNameWithoutExtension(one.Key), one.Key, one.Value))
@@ -69,7 +69,7 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
     /// </summary>
     public async Task<List<RunObject>> FindManifests(string? id, CancellationToken cancellation)
     {
-        var all = await List(ManifestsFolder, cancellation);
+        var all = await ListRunObjects(ManifestsFolder, cancellation);
         if (all.Count == 0)
             throw new BackupException("The store has no complete backup.");
         var selected = all.FindAll(one => id is null || one.Id == id);
@@ -86,7 +86,7 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
         // The file of a large manifest only lists the parts from which the manifest is rebuilt.
         var parts = ManifestFile.ReadIndex(stored.Key, file.Span)?.Parts;
         if (parts is not null)
-            file = await Index.Read(parts, cancellation);
+            file = await IndexFiles.Read(parts, cancellation);
         var manifest = ManifestFile.Read(stored.Key, file.Span) with { Index = parts ?? [] };
         return manifest.Id == stored.Id
             ? manifest
@@ -94,7 +94,7 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
     }
 
     /// <summary>All readable backups, newest first. Throws if the store has no manifest.</summary>
-    public async IAsyncEnumerable<Manifest> ReadAll(
+    public async IAsyncEnumerable<Manifest> ReadAllManifests(
         Action<RunObject, BackupException> onUnreadable,
         [EnumeratorCancellation] CancellationToken cancellation
     )

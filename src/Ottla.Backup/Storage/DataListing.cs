@@ -16,14 +16,15 @@ internal sealed record DataListing(Dictionary<string, long> Sizes)
         return bytes == file.File.Bytes ? null : $"{file} has {bytes} bytes instead of {file.File.Bytes}.";
     }
 
-    public List<string> ProblemsOf(IEnumerable<StoredFile> files) => [.. files.Select(ProblemOf).OfType<string>()];
+    public List<string> FindFileProblems(IEnumerable<StoredFile> files) =>
+        [.. files.Select(ProblemOf).OfType<string>()];
 
     /// <summary>
     /// Reports the data files that are missing or have the wrong size, and the index parts that have no copy left.
     /// </summary>
-    public List<string> ProblemsOf(Manifest manifest) =>
+    public List<string> FindFileProblems(Manifest manifest) =>
         [
-            .. ProblemsOf(manifest.Files),
+            .. FindFileProblems(manifest.Files),
             .. manifest
                 .Index.Where(part => !part.Keys.Any(Sizes.ContainsKey))
                 .Select(part => $"{part.Keys[0]} is missing."),

@@ -9,7 +9,7 @@ namespace Ottla.Backup.Storage;
 internal sealed class FileBuffer(BackupStore store)
 {
     /// <summary>The most that is fetched or read at once, unless a single batch is larger.</summary>
-    public const int StepBytes = 8 << 20;
+    public const int TargetReadBytes = 8 << 20;
 
     private const int ReadsAtOnce = 16;
 
@@ -41,7 +41,7 @@ internal sealed class FileBuffer(BackupStore store)
         var memory =
             _reusableArray.Length >= bytes
                 ? _reusableArray
-                : GC.AllocateUninitializedArray<byte>(Math.Max(bytes, StepBytes));
+                : GC.AllocateUninitializedArray<byte>(Math.Max(bytes, TargetReadBytes));
         // Give up the array for now, so that it is not reused if a read throws.
         _reusableArray = [];
 

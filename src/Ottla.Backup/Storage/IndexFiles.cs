@@ -37,9 +37,9 @@ internal sealed class IndexFiles(BackupStore store)
             return (manifestBytes, []);
         var chain = previous?.Index ?? [];
         // Start a new chain if the previous one is full or has an unreadable copy.
-        if (chain.Count == ManifestIndex.PartsMax || (await ProblemsOf(chain, cancellation)).Count > 0)
+        if (chain.Count == ManifestIndex.PartsMax || (await FindUnreadableCopies(chain, cancellation)).Count > 0)
             chain = [];
-        var delta = ManifestDelta.Between(await Read(chain, cancellation), manifestBytes);
+        var delta = ManifestDelta.Encode(await Read(chain, cancellation), manifestBytes);
         var part = new IndexPart(manifest.Id, delta.Length, Crc32C.Compute(delta));
         foreach (var key in part.Keys)
             await store.Put(key, delta, cancellation);
@@ -63,7 +63,10 @@ internal sealed class IndexFiles(BackupStore store)
     }
 
     /// <summary>Reads both copies of each part, and returns the failures.</summary>
-    public async Task<List<BackupException>> ProblemsOf(IEnumerable<IndexPart> parts, CancellationToken cancellation)
+    public async Task<List<BackupException>> FindUnreadableCopies(
+        IEnumerable<IndexPart> parts,
+        CancellationToken cancellation
+    )
     {
         var reads = parts
             .SelectMany(part => part.Keys, (part, key) => (Task)ReadCopy(part, key, cancellation))

@@ -12,8 +12,8 @@ namespace Ottla.Backup.Storage;
 /// </remarks>
 internal sealed class RunLease : IAsyncDisposable
 {
-    public const string Leases = "leases/";
-    public const string Heartbeats = "heartbeats/";
+    public const string LeasesFolder = "leases/";
+    public const string HeartbeatsFolder = "heartbeats/";
 
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
@@ -31,9 +31,9 @@ internal sealed class RunLease : IAsyncDisposable
         _heartbeatLoop = WriteHeartbeats();
     }
 
-    public static async Task<RunLease> Take(BackupStore store, string id, CancellationToken cancellation)
+    public static async Task<RunLease> Acquire(BackupStore store, string id, CancellationToken cancellation)
     {
-        await WriteTime(store, Leases, id, cancellation);
+        await WriteTime(store, LeasesFolder, id, cancellation);
         return new(store, id);
     }
 
@@ -41,8 +41,8 @@ internal sealed class RunLease : IAsyncDisposable
     /// <returns>A message that explains why a backup may still be running, or null if no lease is left.</returns>
     public static async Task<string?> RevokeExpired(BackupStore store, CancellationToken cancellation)
     {
-        var heartbeats = await store.List(Heartbeats, cancellation);
-        foreach (var lease in await store.List(Leases, cancellation))
+        var heartbeats = await store.ListRunObjects(HeartbeatsFolder, cancellation);
+        foreach (var lease in await store.ListRunObjects(LeasesFolder, cancellation))
         {
             // A new lease has no heartbeat yet. Both objects contain a Unix time in milliseconds; an invalid one counts
             // as expired.
@@ -62,7 +62,7 @@ internal sealed class RunLease : IAsyncDisposable
     }
 
     public async Task<bool> IsHeld(CancellationToken cancellation) =>
-        (await _store.List(Leases, cancellation)).Exists(lease => lease.Id == _id);
+        (await _store.ListRunObjects(LeasesFolder, cancellation)).Exists(lease => lease.Id == _id);
 
     /// <summary>Releases the lease. A failure is ignored, because the lease then expires.</summary>
     public async ValueTask DisposeAsync()
@@ -75,8 +75,8 @@ internal sealed class RunLease : IAsyncDisposable
 
     private static async Task Release(BackupStore store, string id, CancellationToken cancellation)
     {
-        await store.Delete(BackupStore.KeyOf(Heartbeats, id), cancellation);
-        await store.Delete(BackupStore.KeyOf(Leases, id), cancellation);
+        await store.Delete(BackupStore.KeyOf(HeartbeatsFolder, id), cancellation);
+        await store.Delete(BackupStore.KeyOf(LeasesFolder, id), cancellation);
     }
 
     private static Task WriteTime(BackupStore store, string folder, string id, CancellationToken cancellation) =>
@@ -91,7 +91,7 @@ internal sealed class RunLease : IAsyncDisposable
         while (true)
         {
             await Task.Delay(_heartbeatInterval, _store.Time, _stopHeartbeats.Token);
-            await WriteTime(_store, Heartbeats, _id, _stopHeartbeats.Token)
+            await WriteTime(_store, HeartbeatsFolder, _id, _stopHeartbeats.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -44,7 +44,7 @@ internal sealed class Verification(BackupStore store, TransferObserver observer,
                 }
 
                 foreach (var part in manifest.Index.Where(part => !_indexProblems.ContainsKey(part)))
-                    _indexProblems[part] = await store.Index.ProblemsOf([part], cancellation);
+                    _indexProblems[part] = await store.IndexFiles.FindUnreadableCopies([part], cancellation);
                 var dataProblems = files.Select(file => _problemByDataFile[file]).OfType<BackupException>();
                 results.Add(
                     new(

@@ -14,9 +14,9 @@ internal readonly record struct Node(int Rack, bool AcceptsReplicas)
 }
 
 /// <summary>A partition in the planner's numbering.</summary>
-/// <param name="Index">Its position in the caller's list.</param>
+/// <param name="LayoutIndex">Its position in the caller's list.</param>
 /// <param name="OriginalNodes">Where its replicas are before any move. Never written.</param>
-internal readonly record struct PlannerPartition(int Index, string Topic, long Bytes, int[] OriginalNodes);
+internal readonly record struct PlannerPartition(int LayoutIndex, string Topic, long Bytes, int[] OriginalNodes);
 
 /// <summary>
 /// The working state while a rebalance is planned: which node holds which replicas. The planner's steps change it with
@@ -51,7 +51,7 @@ internal sealed class Assignment
         Nodes = nodes;
         Partitions = [.. partitions.OrderBy(item => item.Bytes)];
         OpenNodes = [.. Enumerable.Range(0, nodes.Length).Where(node => nodes[node].AcceptsReplicas)];
-        OpenRackCount = RackSpread(OpenNodes);
+        OpenRackCount = CountRacks(OpenNodes);
         _replicasAbleToChangeRack = new int[nodes.Length];
         ReplicaCounts = new int[nodes.Length];
         BytesByNode = new long[nodes.Length];
@@ -122,12 +122,12 @@ internal sealed class Assignment
     public long SizeOf(int partition) => _rows[partition].Bytes;
 
     /// <summary>The partitions on a node, smallest first.</summary>
-    public List<int> HeldBy(int node) => _partitionsByNode[node];
+    public List<int> PartitionsOn(int node) => _partitionsByNode[node];
 
     /// <summary>
     /// The partitions that this run has moved to a node. Redirecting one of them does not add a move to the plan.
     /// </summary>
-    public List<int> ArrivedAt(int node) => _movedPartitionsByNode[node];
+    public List<int> PartitionsMovedTo(int node) => _movedPartitionsByNode[node];
 
     /// <summary>How many replicas of the partition's topic are on a node.</summary>
     public int ReplicasOfSameTopicOn(int partition, int node) =>
@@ -188,7 +188,7 @@ internal sealed class Assignment
     }
 
     /// <summary>The number of different racks that these nodes are in.</summary>
-    public int RackSpread(ReadOnlySpan<int> nodes)
+    public int CountRacks(ReadOnlySpan<int> nodes)
     {
         var spread = 0;
         for (var at = 0; at < nodes.Length; at++)

@@ -42,7 +42,7 @@ public static class BalancePlanner
             .SelectMany(broker => DiskPlanner.Plan(cluster, assignment, broker.Index, byteTolerance));
         var plan = BalanceLeadersAndBuildPlan(cluster, assignment, diskMoves);
         var blockedInLayoutOrder = blocked
-            .Select(entry => (LayoutIndex: assignment.Partitions[entry.Partition].Index, entry.Reason))
+            .Select(entry => (LayoutIndex: assignment.Partitions[entry.Partition].LayoutIndex, entry.Reason))
             .Order();
         return plan with
         {
@@ -160,10 +160,10 @@ public static class BalancePlanner
         foreach (var (partition, item) in assignment.Partitions.Index())
         {
             var target = targetReplicas[partition];
-            if (target.AsSpan().SequenceEqual(item.OriginalNodes) && !diskMoves.Contains(item.Index))
+            if (target.AsSpan().SequenceEqual(item.OriginalNodes) && !diskMoves.Contains(item.LayoutIndex))
                 continue;
-            Invariant.That(assignment.RackSpread(target) >= assignment.RackSpread(item.OriginalNodes));
-            var layout = cluster.Partitions[item.Index];
+            Invariant.That(assignment.CountRacks(target) >= assignment.CountRacks(item.OriginalNodes));
+            var layout = cluster.Partitions[item.LayoutIndex];
 
             // A pinned partition keeps its replicas. Its target can still contain the placeholder node, which is no
             // broker.
@@ -171,9 +171,9 @@ public static class BalancePlanner
                 ? layout.Replicas
                 : Array.ConvertAll(target, node => cluster.Brokers[node].Id);
             Invariant.That(brokers.Distinct().Count() == brokers.Count && brokers.Count >= layout.Replicas.Count);
-            moves[item.Index] = new PartitionMove(layout.Partition, layout.Replicas, brokers, layout.Bytes)
+            moves[item.LayoutIndex] = new PartitionMove(layout.Partition, layout.Replicas, brokers, layout.Bytes)
             {
-                Disks = [.. diskMoves[item.Index]],
+                Disks = [.. diskMoves[item.LayoutIndex]],
             };
         }
 

@@ -88,25 +88,25 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
     /// </summary>
     private Step FindCheapestStep(int heavy, int light)
     {
-        var onHeavyNode = assignment.HeldBy(heavy);
-        var movedToHeavyNode = assignment.ArrivedAt(heavy);
+        var onHeavyNode = assignment.PartitionsOn(heavy);
+        var movedToHeavyNode = assignment.PartitionsMovedTo(heavy);
         if (!onHeavyNode.Exists(partition => assignment.CanMove(partition, heavy, light)))
             return default;
         var mayMoveWithoutSwap = assignment.ReplicaCounts[heavy] > assignment.ReplicaCounts[light];
         // These two steps consider all replicas, so they have the best possible gains. A default step has no gain and
         // is never chosen.
         var bestMove = mayMoveWithoutSwap ? BestMove(onHeavyNode, heavy, light) : default;
-        var bestSwap = BestSwap(onHeavyNode, assignment.HeldBy(light), heavy, light);
+        var bestSwap = BestSwap(onHeavyNode, assignment.PartitionsOn(light), heavy, light);
 
         // The candidates are in ascending order of the copies that they add to the plan. If the plan already moves a
         // replica to a node, sending it elsewhere adds no copy.
         ReadOnlySpan<Step> steps =
         [
             mayMoveWithoutSwap ? BestMove(movedToHeavyNode, heavy, light) : default,
-            BestSwap(movedToHeavyNode, assignment.ArrivedAt(light), heavy, light),
+            BestSwap(movedToHeavyNode, assignment.PartitionsMovedTo(light), heavy, light),
             bestMove,
-            BestSwap(onHeavyNode, assignment.ArrivedAt(light), heavy, light),
-            BestSwap(movedToHeavyNode, assignment.HeldBy(light), heavy, light),
+            BestSwap(onHeavyNode, assignment.PartitionsMovedTo(light), heavy, light),
+            BestSwap(movedToHeavyNode, assignment.PartitionsOn(light), heavy, light),
             bestSwap,
         ];
 

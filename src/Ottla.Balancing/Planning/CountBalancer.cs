@@ -16,7 +16,7 @@ namespace Ottla.Balancing.Planning;
 /// <param name="weights">By node. Among equal counts, the heavier node gives first and receives last.</param>
 internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weights)
 {
-    protected const int None = -1;
+    protected const int NoPartition = -1;
 
     private const int NoNode = -1;
 
@@ -31,7 +31,8 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
     }
 
     /// <summary>
-    /// A partition whose unit can go from one node to the other, or <see cref="None"/> if there is no such partition.
+    /// A partition whose unit can go from one node to the other, or <see cref="NoPartition"/> if there is no such
+    /// partition.
     /// </summary>
     protected abstract int FindMovablePartition(int from, int to);
 
@@ -63,8 +64,8 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
             if (hasSearchFailed[from, to])
                 continue;
             var partition = FindMovablePartition(from, to);
-            hasSearchFailed[from, to] = partition == None;
-            if (partition == None)
+            hasSearchFailed[from, to] = partition == NoPartition;
+            if (partition == NoPartition)
                 continue;
             Move(partition, from, to);
             return true;
@@ -111,7 +112,7 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
                 if (reachedBy[to] is not null)
                     continue;
                 var partition = FindMovablePartition(from, to);
-                if (partition == None)
+                if (partition == NoPartition)
                     continue;
                 reachedBy[to] = new ChainLink(from, partition);
                 queue.Enqueue(to);
@@ -139,7 +140,7 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
     /// <summary>One link of a chain: the node that gives up a unit, and the unit's partition.</summary>
     private readonly record struct ChainLink(int From, int Partition)
     {
-        public static ChainLink Start => new(NoNode, None);
+        public static ChainLink Start => new(NoNode, NoPartition);
     }
 
     /// <summary>Insertion sort: only two nodes have changed since the last call.</summary>

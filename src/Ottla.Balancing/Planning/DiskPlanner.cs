@@ -44,7 +44,7 @@ internal static class DiskPlanner
             var (from, to) = (item.OriginalNodes[0], assignment.ReplicasOf(partition)[0]);
             if (from != to)
                 yield return (
-                    item.Index,
+                    item.LayoutIndex,
                     new DiskMove(broker.Id, from == incomingNodeIndex ? null : disks[from].Path, disks[to].Path)
                 );
         }
@@ -71,13 +71,13 @@ internal static class DiskPlanner
         }
 
         var items = new List<PlannerPartition>(brokers.ReplicaCounts[node]);
-        foreach (var partition in brokers.HeldBy(node))
+        foreach (var partition in brokers.PartitionsOn(node))
         {
             var item = brokers.Partitions[partition];
             var isNewOnBroker = !item.OriginalNodes.Contains(node);
             if (isNewOnBroker)
                 items.Add(item with { OriginalNodes = [incomingNodeIndex] });
-            else if (diskByPartition.TryGetValue(cluster.Partitions[item.Index].Partition, out var currentDisk))
+            else if (diskByPartition.TryGetValue(cluster.Partitions[item.LayoutIndex].Partition, out var currentDisk))
                 items.Add(item with { OriginalNodes = currentDisk });
         }
 

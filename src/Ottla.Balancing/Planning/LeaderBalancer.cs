@@ -50,7 +50,7 @@ internal sealed class LeaderBalancer : CountBalancer
         var stack = _partitionsByLeaderAndFollower[from, to];
         while (stack is { Count: > 0 } && _replicas[stack.Peek()][0] != from)
             stack.Pop();
-        return stack is { Count: > 0 } ? stack.Peek() : None;
+        return stack is { Count: > 0 } ? stack.Peek() : NoPartition;
     }
 
     protected override void Move(int partition, int from, int to)

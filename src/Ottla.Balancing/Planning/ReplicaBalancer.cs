@@ -22,10 +22,10 @@ internal sealed class ReplicaBalancer(Assignment assignment)
     protected override int FindMovablePartition(int from, int to)
     {
         if (!assignment.MayMoveAny(from, to))
-            return None;
+            return NoPartition;
         // Prefer a replica that this plan moves anyway, because redirecting it adds no move.
-        var redirected = Best(assignment.ArrivedAt(from), from, to);
-        return redirected != None ? redirected : Best(assignment.HeldBy(from), from, to);
+        var redirected = Best(assignment.PartitionsMovedTo(from), from, to);
+        return redirected != NoPartition ? redirected : Best(assignment.PartitionsOn(from), from, to);
     }
 
     protected override void Move(int partition, int from, int to) => assignment.Move(partition, from, to);
@@ -42,7 +42,7 @@ internal sealed class ReplicaBalancer(Assignment assignment)
         var idealBytes =
             (double)(assignment.BytesByNode[from] - assignment.BytesByNode[to])
             / Math.Max(1, assignment.ReplicaCounts[from] - assignment.ReplicaCounts[to]);
-        var (best, bestCost, candidates) = (None, double.MaxValue, 0);
+        var (best, bestCost, candidates) = (NoPartition, double.MaxValue, 0);
         // Each search samples other candidates.
         _cursor += _candidatesMax;
         foreach (var at in new ScatteredRange(partitions.Count, _cursor))

@@ -52,9 +52,9 @@ internal sealed class RequiredMoves(Assignment assignment)
             return BlockReason.ReplicationFactor;
         // If only some nodes have a rack, choose by load alone, unless that would reduce the number of racks.
         var target = ReplaceDrainingNodes(partition, prefersOtherRacks: assignment.AreRacksComplete);
-        if (!assignment.AreRacksComplete && assignment.RackSpread(target) < assignment.RackSpread(replicas))
+        if (!assignment.AreRacksComplete && assignment.CountRacks(target) < assignment.CountRacks(replicas))
             target = ReplaceDrainingNodes(partition, prefersOtherRacks: true);
-        if (assignment.RackSpread(target) < assignment.RackSpread(replicas))
+        if (assignment.CountRacks(target) < assignment.CountRacks(replicas))
             return BlockReason.RackSpread;
         for (var slot = 0; slot < target.Length; slot++)
         {

@@ -99,7 +99,7 @@ internal static class AccessRules
 
         private async ValueTask<HandlerResult> RunAfterAclsLoaded(Task loaded, RequestContext context)
         {
-            await loaded.WaitAsync(context.Ending).ConfigureAwait(false);
+            await loaded.WaitAsync(context.RequestAborted).ConfigureAwait(false);
             return await rule(endpoint, context).ConfigureAwait(false);
         }
     }

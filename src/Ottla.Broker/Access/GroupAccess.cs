@@ -27,7 +27,7 @@ internal static class GroupAccess
                 Operation.Read,
                 request => request.GroupId,
                 WholeRequest<ConsumerGroupHeartbeatRequest>(
-                    (request, context) => CheckDescribe(request.SubscribedTopicNames ?? [], context)
+                    (request, context) => RequireDescribeOnTopics(request.SubscribedTopicNames ?? [], context)
                 )
             ),
             ApiKey.OffsetCommit => OnGroup<OffsetCommitRequest>(
@@ -79,7 +79,7 @@ internal static class GroupAccess
         };
 
     /// <summary>Requires Describe on all of these topics.</summary>
-    public static ErrorCode CheckDescribe(IEnumerable<string> topics, RequestContext context) =>
+    public static ErrorCode RequireDescribeOnTopics(IEnumerable<string> topics, RequestContext context) =>
         topics.All(topic => context.Authorize(Operation.Describe, ResourceType.Topic, topic))
             ? ErrorCode.None
             : ErrorCode.TopicAuthorizationFailed;
@@ -203,7 +203,8 @@ internal static class GroupAccess
             var topics = group.Members.SelectMany(member =>
                 member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions)
             );
-            return CheckDescribe(topics.Select(topic => topic.TopicName).Distinct(), context) == ErrorCode.None
+            return
+                RequireDescribeOnTopics(topics.Select(topic => topic.TopicName).Distinct(), context) == ErrorCode.None
                 ? group
                 : new()
                 {

@@ -22,7 +22,8 @@ internal static class ShareAccess
                 Operation.Read,
                 request => request.GroupId,
                 WholeRequest<ShareGroupHeartbeatRequest>(
-                    (request, context) => GroupAccess.CheckDescribe(request.SubscribedTopicNames ?? [], context)
+                    (request, context) =>
+                        GroupAccess.RequireDescribeOnTopics(request.SubscribedTopicNames ?? [], context)
                 )
             ),
             ApiKey.ShareGroupDescribe => PerEntry(
@@ -87,7 +88,7 @@ internal static class ShareAccess
                 .Members.SelectMany(member => member.Assignment.TopicPartitions)
                 .Select(topic => topic.TopicName)
                 .Distinct();
-            return GroupAccess.CheckDescribe(topics, context) == ErrorCode.None
+            return GroupAccess.RequireDescribeOnTopics(topics, context) == ErrorCode.None
                 ? group
                 : new()
                 {

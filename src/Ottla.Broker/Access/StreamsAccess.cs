@@ -19,7 +19,7 @@ internal static class StreamsAccess
                 request => request.GroupId,
                 WholeRequest<StreamsGroupHeartbeatRequest>(
                     (request, context) =>
-                        GroupAccess.CheckDescribe(StreamsGroupHeartbeat.TopicsOf(request.Topology), context)
+                        GroupAccess.RequireDescribeOnTopics(StreamsGroupHeartbeat.TopicsOf(request.Topology), context)
                 )
             ),
             ApiKey.StreamsGroupDescribe => PerEntry(
@@ -39,7 +39,7 @@ internal static class StreamsAccess
         response.Groups = response.Groups.ConvertAll(group =>
         {
             var topics = (group.Topology?.Subtopologies ?? []).SelectMany(TopicsOf);
-            return GroupAccess.CheckDescribe(topics.Distinct(), context) == ErrorCode.None
+            return GroupAccess.RequireDescribeOnTopics(topics.Distinct(), context) == ErrorCode.None
                 ? group
                 : new()
                 {

@@ -105,7 +105,8 @@ internal static class TopicAccess
     private static ValueTask<HandlerResult> Fetch(Endpoint endpoint, RequestContext context)
     {
         var request = (FetchRequest)context.Request!;
-        var isConsumer = FetchSource.ReplicaOf(request) < 0 && RepairTags.ReadRepairRead(request) == RepairRead.None;
+        var isConsumer =
+            FetchSource.ReplicaOf(request) < 0 && RepairTags.ReadFetchMode(request) == RepairFetchMode.None;
         if (isConsumer || context.Authorize(Operation.ClusterAction, ResourceType.Cluster))
             return endpoint.Run(context);
         return new(new HandlerResult(ErrorResponses.ForFetch(request, ErrorCode.TopicAuthorizationFailed)));

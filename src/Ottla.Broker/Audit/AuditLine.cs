@@ -27,7 +27,7 @@ internal sealed class AuditLine(int nodeId, TimeProvider time)
             json.WriteString("detail", Truncate(audited.Detail));
         });
 
-    public string OfDropped(AuditCategory category, long count) => Format("dropped", json =>
+    public string FormatDropCount(AuditCategory category, long count) => Format("dropped", json =>
         {
             json.WriteString("of", NameOf(category.Kind));
             json.WriteString("action", category.Action);

@@ -87,7 +87,7 @@ internal sealed partial class AuditLog : IDisposable
         {
             foreach (var (category, count) in _unreportedDrops)
             {
-                if (TryEmit(_formatter.OfDropped(category, count), nameof(ReportDropped)))
+                if (TryEmit(_formatter.FormatDropCount(category, count), nameof(ReportDropped)))
                     _unreportedDrops.Remove(category);
             }
         }

@@ -59,16 +59,21 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         Incarnation = Uuid.Random(host.Random);
         _platform = security.ToControllers;
         _committedMetadata = new PublishedMetadata("", settings.NodeId);
-        Active = new ActiveController();
+        ActiveController = new ActiveController();
         _forwardingChannel = CreateChannel("forwarded requests");
-        BrokerChannel = CreateChannel("requests of this broker");
+        BrokerToControllerChannel = CreateChannel("requests of this broker");
         Forwarder = new Forwarder(_forwardingChannel);
-        Remote = new RemoteController(Forwarder, BrokerChannel, published.WaitUntilApplied, host.Time)
+        RemoteController = new RemoteController(
+            Forwarder,
+            BrokerToControllerChannel,
+            published.WaitUntilApplied,
+            host.Time
+        )
         {
             IsSecured = _platform.Security is not null || security.Authorizer is not null,
         };
         var controllerListenerName = settings.Node.ControllerListenerNames is [var listener, ..] ? listener : "";
-        _controllerSearch = new(Active, settings.NodeId, controllerListenerName);
+        _controllerSearch = new(ActiveController, settings.NodeId, controllerListenerName);
         Health = new(settings, host, security, controller, published, _controllerSearch);
         ReachabilityProbes = new(settings.NodeId, published.ClusterId, node =>
             Health.RouteTo(node, controllerListenerName)
@@ -91,10 +96,10 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <summary>
     /// The active controller (the quorum leader), as known to this node's replica of the metadata log.
     /// </summary>
-    public ActiveController Active { get; }
+    public ActiveController ActiveController { get; }
 
     /// <summary>Sends requests to the active controller when that is another node.</summary>
-    public RemoteController Remote { get; }
+    public RemoteController RemoteController { get; }
 
     public Forwarder Forwarder { get; }
 
@@ -102,7 +107,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// Carries AlterPartition and AssignReplicasToDirs, which must neither queue behind client requests nor delay
     /// heartbeats.
     /// </summary>
-    public ControllerChannel BrokerChannel { get; }
+    public ControllerChannel BrokerToControllerChannel { get; }
 
     /// <summary>This node's broker in the cluster; null before <see cref="JoinAsBroker"/>.</summary>
     public BrokerMembership? Membership { get; private set; }
@@ -238,8 +243,10 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     {
         var isSelf = leader == _settings.NodeId;
         var isUnknown = leader == BrokerId.None || (address is null && !isSelf);
-        Active.Set(isUnknown ? null : new ActiveControllerLocation(leader, epoch, address ?? default, isSelf));
-        Health.OnControllerChanged(Active.Current);
+        ActiveController.Set(
+            isUnknown ? null : new ActiveControllerLocation(leader, epoch, address ?? default, isSelf)
+        );
+        Health.OnControllerChanged(ActiveController.Current);
     }
 
     /// <summary>Called when this broker has fully applied an image.</summary>
@@ -273,14 +280,14 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         _controllerRegistration?.Dispose();
         Health.Dispose();
         _forwardingChannel.Dispose();
-        BrokerChannel.Dispose();
+        BrokerToControllerChannel.Dispose();
     }
 
     private ControllerChannel CreateChannel(string purpose, bool isForHeartbeats = false)
     {
         // A node learns of a new active controller through its metadata log. While that log is stalled, heartbeats try
         // each controller in turn. Only heartbeats do so, because they can be repeated safely.
-        var active = isForHeartbeats ? _controllerSearch.Candidate : Active;
+        var active = isForHeartbeats ? _controllerSearch.Candidate : ActiveController;
         var log = _host.Logs.CreateLogger(nameof(ControllerChannel));
         return new(purpose, _settings.NodeId, active, _localController, [.. ConfiguredControllers()], _platform, log)
         {

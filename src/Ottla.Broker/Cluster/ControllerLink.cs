@@ -22,7 +22,7 @@ internal sealed class ControllerLink(
 )
 {
     /// <summary>This broker's limits on what a forwarded request may create. Null on a controller listener.</summary>
-    public ForwardedLimits? Limits { get; init; }
+    public ForwardedRequestLimits? Limits { get; init; }
 
     /// <summary>Sends a request on this node's own behalf.</summary>
     public async Task<TResponse> Send<TRequest, TResponse, TApi>(TRequest request, short version, Asker requester)

@@ -25,13 +25,13 @@ internal interface IReplicaHealth
     /// Stops leading the partitions that have a newer leader in the update. The update comes from a heartbeat response,
     /// while a hung disk keeps this broker from applying new metadata.
     /// </summary>
-    void Supersede(LeaderUpdate update);
+    void StopLeading(LeaderUpdate update);
 
     /// <summary>
     /// Stops leading all partitions without waiting for new metadata. Called when the broker has been fenced, which has
     /// raised the leader epochs of its partitions.
     /// </summary>
-    void SupersedeAll();
+    void StopLeadingReplicatedPartitions();
 
     /// <summary>
     /// Refuses client requests for the given partitions, because this broker reaches no other node and they may have

@@ -93,7 +93,7 @@ internal sealed partial class NodeHealth : IDisposable
             var directories = Replicas?.Directories ?? [];
             var worst = MostOverdueMetadataCall;
             foreach (var directory in directories)
-                worst = worst.Worse(directory.MostOverdueDiskCall);
+                worst = worst.MoreOverdue(directory.MostOverdueDiskCall);
             return worst.IsHung ? $"Node {_settings.NodeId} is not ready: {worst.Evidence}." : _isolationAlert;
         }
     }
@@ -122,15 +122,15 @@ internal sealed partial class NodeHealth : IDisposable
         {
             var write = new PendingCall(
                 "a write or fsync of the metadata log",
-                _controller.Writes.OldestPendingMs,
+                _controller.WriteTimer.OldestPendingMs,
                 PendingCall.RequestLimitMs
             );
             var processing = new PendingCall(
                 "processing the metadata log",
-                _controller.Steps.OldestPendingMs,
+                _controller.QuorumStepTimer.OldestPendingMs,
                 PendingCall.BackgroundLimitMs
             );
-            return write.Worse(processing);
+            return write.MoreOverdue(processing);
         }
     }
 
@@ -145,7 +145,7 @@ internal sealed partial class NodeHealth : IDisposable
             {
                 _membership = membership;
                 if (_lastReport is not null)
-                    membership.Report(_lastReport);
+                    membership.SetHealthReport(_lastReport);
             }
         );
     }
@@ -186,9 +186,9 @@ internal sealed partial class NodeHealth : IDisposable
             return;
 
         // A broker that cannot apply metadata learns of its partitions' new leaders from this response. For any other
-        // broker, NeedsLeadersAfter is null and the update is empty, which still shows that this controller supports
-        // demotions.
-        var hasNewLeaders = report?.NeedsLeadersAfter?.Value < Volatile.Read(ref _topicsChangedOffset);
+        // broker, NeedsLeadersAfterOffset is null and the update is empty, which still shows that this controller
+        // supports demotions.
+        var hasNewLeaders = report?.NeedsLeadersAfterOffset?.Value < Volatile.Read(ref _topicsChangedOffset);
         var update = hasNewLeaders ? LeaderUpdate.For(request.BrokerId, _controller.Image) : LeaderUpdate.Empty;
         response.UnknownTags = [update.ToTag()];
     }
@@ -218,13 +218,13 @@ internal sealed partial class NodeHealth : IDisposable
                 // This broker's metadata may be stalled, so it stops leading the partitions that it has lost right
                 // away. A broker that was fenced at its own request has lost all replicated partitions.
                 if (isFenced && _lastReport is { WantsFence: true })
-                    Replicas?.SupersedeAll();
+                    Replicas?.StopLeadingReplicatedPartitions();
                 if (update is not { Partitions.Count: > 0 })
                     return;
                 // The update lists partitions that this broker does not lead. Show their leaders to clients, and stop
                 // acting as their leader.
                 _publishedMetadata.OverlayLeaders(update);
-                Replicas?.Supersede(update);
+                Replicas?.StopLeading(update);
             }
         );
 
@@ -259,7 +259,7 @@ internal sealed partial class NodeHealth : IDisposable
 
     private HealthSamples TakeSamples() =>
         new(
-            _controller.Writes.TakeSample(),
+            _controller.WriteTimer.TakeSample(),
             Replicas?.SampleDirectories() ?? [],
             Replicas?.SampleFollowers() ?? [],
             _publishedMetadata.Image.Provenance.EndOffset
@@ -278,7 +278,7 @@ internal sealed partial class NodeHealth : IDisposable
                 break;
             case HealthAction.SendReport report:
                 _lastReport = report;
-                _membership?.Report(report);
+                _membership?.SetHealthReport(report);
                 break;
             case HealthAction.FenceDead(var broker, var epoch, var fencedEvent):
                 CountAndLog(fencedEvent);

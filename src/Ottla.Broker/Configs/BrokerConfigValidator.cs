@@ -23,13 +23,13 @@ internal sealed class BrokerConfigValidator(PublishedMetadata cluster, DynamicSe
     /// Awaiting this moves the caller to the thread pool if validation may read files. Await it before
     /// <see cref="Validate"/>, which must not load key stores on a thread that polls sockets.
     /// </summary>
-    public ConfiguredTaskAwaitable Ready =>
+    public ConfiguredTaskAwaitable SwitchToWorkerThread =>
         Task.CompletedTask.ConfigureAwait(
             ReadsFiles ? ConfigureAwaitOptions.ForceYielding : ConfigureAwaitOptions.None
         );
 
     private bool ReadsFiles =>
-        security.Certificates.Listeners.Count > 0 || settings.Current.Config.Static.Providers is not null;
+        security.Certificates.TlsByListener.Count > 0 || settings.Current.Config.Static.Providers is not null;
 
     /// <summary>Returns null if the changes are valid.</summary>
     /// <param name="name">The name of the broker resource: this broker's ID, or empty for the defaults.</param>

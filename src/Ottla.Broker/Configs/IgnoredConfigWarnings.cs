@@ -52,7 +52,7 @@ internal sealed partial class IgnoredConfigWarnings(BrokerSettings settings, ILo
         var hasDynamicListeners = image.Configs.Value(ConfigResource.Broker(settings.NodeId), "listeners") is not null;
         // A supported broker config still has no effect if it holds a config provider reference, such as
         // ${file:PATH:KEY}, that this node cannot use.
-        var referenceProblem = DynamicReferences.ProblemOf(
+        var referenceProblem = ConfigProviderReferences.FindResolutionError(
             name,
             image.Configs.Value(resource, name)!,
             settings.Config.Static

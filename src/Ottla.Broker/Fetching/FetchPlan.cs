@@ -55,7 +55,7 @@ internal sealed class FetchPlan
     /// The time of the session's last fetch, which also counts for the partitions that it omitted. Null for a
     /// sessionless fetch.
     /// </summary>
-    public FetchClock? Clock => _session?.Clock;
+    public SessionFetchTime? SessionFetchTime => _session?.FetchTime;
 
     /// <summary>Plans a sessionless fetch of all partitions in the request.</summary>
     public static FetchPlan Sessionless(FetchRequest request)
@@ -99,7 +99,7 @@ internal sealed class FetchPlan
     /// Updates the session, and returns whether the partition belongs in the response. Call it once per partition of
     /// the final response.
     /// </summary>
-    public bool IncludeInResponse(FetchEntry entry, FetchResponse.PartitionData response)
+    public bool RecordAndCheckIfIncluded(FetchEntry entry, FetchResponse.PartitionData response)
     {
         if (_session is null)
             return true;

@@ -27,12 +27,13 @@ namespace Ottla.Broker.Fetching;
 /// </para>
 /// <para>
 /// A follower's session can have thousands of partitions of which few have changed. A partition whose state
-/// (<see cref="FetchStateVersion"/>) is the same as at the last fetch is neither read nor included in the response.
+/// (<see cref="ObservedPartitionState"/>) is the same as at the last fetch is neither read nor included in the
+/// response.
 /// </para>
 /// <para>
 /// Besides consumers and followers, a fetch can be a repair: another broker reads records to replace damaged ones in
-/// its own replica. Followers and repairs also get a <see cref="RemovalNotice"/>, a tagged field that reports where
-/// compaction may have removed tombstones and transaction markers.
+/// its own replica. Followers and repairs also get a <see cref="TombstoneRemovalNotice"/>, a tagged field that reports
+/// where compaction may have removed tombstones and transaction markers.
 /// </para>
 /// </remarks>
 internal sealed class FetchReader(
@@ -71,9 +72,9 @@ internal sealed class FetchReader(
 
     /// <summary>
     /// Whether the fetch has anything to wait for. False if all its partitions are unknown or unauthorized. It matters
-    /// only while <see cref="CanComplete"/> is false.
+    /// only while <see cref="IsReadyToRespond"/> is false.
     /// </summary>
-    public bool MayWait { get; private set; } = plan.HasIdlePartitions;
+    public bool HasPartitionsToWaitFor { get; private set; } = plan.HasIdlePartitions;
 
     /// <summary>
     /// The rights of the consumer, checked at each read of a partition; null if it may read everything.
@@ -81,7 +82,7 @@ internal sealed class FetchReader(
     public ClientAccess? ConsumerAccess { get; init; }
 
     /// <summary>Whether the fetch has enough bytes, or a result that the client needs immediately.</summary>
-    public bool CanComplete => _urgentCount > 0 || _recordBytes >= BytesToComplete;
+    public bool IsReadyToRespond => _urgentCount > 0 || _recordBytes >= BytesToComplete;
 
     /// <summary>
     /// Normally the request's MinBytes. Loading remote records extends the wait, so meanwhile any records complete the
@@ -111,7 +112,7 @@ internal sealed class FetchReader(
     /// <summary>
     /// Reads the partitions that have changed. An idle partition of the session is added to the plan first.
     /// </summary>
-    public void ReadWoken(FetchEntry[] changedEntries)
+    public void ReadChangedPartitions(FetchEntry[] changedEntries)
     {
         foreach (var entry in changedEntries)
         {
@@ -132,9 +133,9 @@ internal sealed class FetchReader(
             ref readonly var result = ref _results[i];
             if (result.Partition is not { } partition)
                 continue;
-            plan.Watch.Add(plan.Entries[i], partition, source.Signals);
-            if (FetchStateVersion.Of(partition) != result.ObservedState)
-                plan.Watch.Wake(plan.Entries[i]);
+            plan.Watch.Add(plan.Entries[i], partition, source.WakingEvents);
+            if (ObservedPartitionState.Of(partition) != result.ObservedState)
+                plan.Watch.MarkChanged(plan.Entries[i]);
         }
     }
 
@@ -151,9 +152,9 @@ internal sealed class FetchReader(
             for (var i = 0; i < _resultCount; i++)
             {
                 if (TryWatchAsIdle(i))
-                    session.Deactivate(plan.Entries[i]);
+                    session.MarkIdle(plan.Entries[i]);
                 else
-                    session.KeepActive(plan.Entries[i]);
+                    session.ActivateUnlessRemoved(plan.Entries[i]);
             }
         }
     }
@@ -211,15 +212,15 @@ internal sealed class FetchReader(
             return false;
         if (source.IsFollower && !partition.Leader.IsFollowerUpToDate(source.Replica.Value))
             return false;
-        plan.Watch.Add(entry, partition, source.Signals);
-        return FetchStateVersion.Of(partition) == entry.UpToDateVersion;
+        plan.Watch.Add(entry, partition, source.WakingEvents);
+        return ObservedPartitionState.Of(partition) == entry.StateWhenUpToDate;
     }
 
     /// <summary>
     /// Whether the entry holds a partition state at which the client had nothing left to fetch. An unset state is the
     /// default value, which has no registration.
     /// </summary>
-    private static bool WasUpToDate(FetchEntry entry) => entry.UpToDateVersion.Registration is not null;
+    private static bool WasUpToDate(FetchEntry entry) => entry.StateWhenUpToDate.Registration is not null;
 
     private void AppendEmptyResult()
     {
@@ -253,10 +254,10 @@ internal sealed class FetchReader(
         if (!source.IsRepair || partition.Log is not { } log)
             return;
 
-        (response.UnknownTags ??= []).Add(RepairTags.WriteDonorNotice(log, from));
+        (response.UnknownTags ??= []).Add(RepairTags.WriteDonorLogStatus(log, from));
         // The other broker received invalid records from this log, so request a check of the local segment.
-        if (source.Repair == RepairRead.AfterInvalidRecords)
-            log.Integrity.RequestCheckAt(from.Value);
+        if (source.Repair == RepairFetchMode.AfterInvalidRecords)
+            log.Integrity.RequestScrubAt(from.Value);
     }
 
     private void RecordMetrics(Partition? partition, FetchResponse.PartitionData response)
@@ -314,7 +315,7 @@ internal sealed class FetchReader(
             ReadHostedPartition(ref updated, entry, partition, isFirstRead: !result.WasRead);
         }
 
-        MayWait |= partition is not null || updated.IsUrgent;
+        HasPartitionsToWaitFor |= partition is not null || updated.IsUrgent;
         if (updated.Response is not null)
             updated.Response.PartitionIndex = entry.Key.Partition;
         _recordBytes += updated.Bytes;
@@ -334,7 +335,7 @@ internal sealed class FetchReader(
         if (usesTopicIds)
             entry.ResolvedTopicName = partition.Topic.Name;
         // Capture the state before reading, so that a concurrent append shows as a change.
-        updated.ObservedState = FetchStateVersion.Of(partition);
+        updated.ObservedState = ObservedPartitionState.Of(partition);
         // Only the first read of a request can be skipped. A later read follows a change, or reloads released
         // records.
         if (!isFirstRead || !TrySkipUnchanged(entry, partition))
@@ -360,7 +361,10 @@ internal sealed class FetchReader(
         // check began proves that. An older fetch returns at once, so that the follower sends a new one.
         var hasNoError = updated.Response is null or { ErrorCode: ErrorCode.None };
         if (source.IsFollower && hasNoError && partition.Leader.LeadershipCheckCount > 0)
-            updated.IsUrgent |= partition.Leader.Checks.RecordFetchForCheck(source.Replica.Value, isFirstRead);
+            updated.IsUrgent |= partition.Leader.LeadershipChecks.RecordFetchForCheck(
+                source.Replica.Value,
+                isFirstRead
+            );
     }
 
     private bool IsDenied(FetchEntry entry, Partition? partition)
@@ -412,7 +416,11 @@ internal sealed class FetchReader(
     /// </summary>
     private bool TrySkipUnchanged(FetchEntry entry, Partition partition)
     {
-        if (!plan.IsIncremental || !WasUpToDate(entry) || entry.UpToDateVersion != FetchStateVersion.Of(partition))
+        if (
+            !plan.IsIncremental
+            || !WasUpToDate(entry)
+            || entry.StateWhenUpToDate != ObservedPartitionState.Of(partition)
+        )
             return false;
 
         // A replica that gets no new records (its broker is isolated, or it cannot replicate) never changes. Its
@@ -422,7 +430,7 @@ internal sealed class FetchReader(
 
         // Recording the fetch can advance the high watermark, so compare again.
         return RecordFollowerFetch(entry, partition) == ErrorCode.None
-            && entry.UpToDateVersion == FetchStateVersion.Of(partition);
+            && entry.StateWhenUpToDate == ObservedPartitionState.Of(partition);
     }
 
     private ErrorCode RecordFollowerFetch(FetchEntry entry, Partition partition) =>
@@ -432,7 +440,7 @@ internal sealed class FetchReader(
                 source.ReplicaEpoch,
                 entry.FetchOffset,
                 entry.FollowerLogStartOffset,
-                plan.Clock
+                plan.SessionFetchTime
             )
         );
 
@@ -443,7 +451,7 @@ internal sealed class FetchReader(
     private FetchResponse.PartitionData BuildPartitionResponse(
         FetchEntry entry,
         Partition partition,
-        in FetchStateVersion stateBeforeRead,
+        in ObservedPartitionState stateBeforeRead,
         bool isFirstRead,
         FetchResponse.PartitionData? reusable
     )
@@ -484,7 +492,7 @@ internal sealed class FetchReader(
         // The follower must not remove tombstones below this high watermark if a replica has left the ISR. The notice
         // reports that.
         if (source.IsFollower)
-            response.UnknownTags = partition.Removals.NoticeForHighWatermark().Write();
+            response.UnknownTags = partition.TombstoneGuard.NoticeForHighWatermark().Write();
         if (
             source.Rack.Length > 0
             && finder.PreferredReplica(partition, source.Rack, source.Listener, entry.FetchOffset)
@@ -498,7 +506,7 @@ internal sealed class FetchReader(
         // Track the read position for the page cache. A follower at or above the high watermark does not count: those
         // records stay cached anyway, and it does not read them twice.
         if (!source.IsFollower || entry.FetchOffset < highWatermark.Value)
-            partition.Cache.NoteRead(entry.FetchOffset);
+            partition.PageCache.NoteRead(entry.FetchOffset);
         var readableEnd = source.Isolation switch
         {
             FetchIsolation.LogEnd => log.LogEndOffset,
@@ -511,7 +519,7 @@ internal sealed class FetchReader(
             // partition. A consumer with a rack is never skipped: its preferred replica can change when a follower
             // catches up, which wakes no fetch.
             if (source.Rack.Length == 0)
-                entry.UpToDateVersion = stateBeforeRead with { HighWatermark = response.HighWatermark };
+                entry.StateWhenUpToDate = stateBeforeRead with { HighWatermark = response.HighWatermark };
             return response;
         }
 
@@ -570,7 +578,7 @@ internal sealed class FetchReader(
             {
                 IReadOnlyList<AbortedTransaction> transactions = [];
                 // Captured before the read, to detect below whether compaction removed tombstones or markers during it.
-                var removalVersion = RemovalGuard.RemovalVersionOf(log);
+                var removalVersion = TombstoneRemovalGuard.RemovalVersionOf(log);
                 var slice = source.Isolation switch
                 {
                     FetchIsolation.LogEnd => log.ReadToEnd(from, maxBytes, atLeastOneBatch),
@@ -606,7 +614,10 @@ internal sealed class FetchReader(
                     return response;
                 if (
                     (source.IsFollower || source.IsRepair)
-                    && !TryAddRemovalNotice(response, partition.Removals.NoticeForRecords(log, from, removalVersion))
+                    && !TryAddRemovalNotice(
+                        response,
+                        partition.TombstoneGuard.NoticeForRecords(log, from, removalVersion)
+                    )
                 )
                 {
                     // Compaction removed tombstones or markers during the read, so the records must not be sent.
@@ -695,7 +706,7 @@ internal sealed class FetchReader(
         return request.From;
     }
 
-    private static bool TryAddRemovalNotice(FetchResponse.PartitionData response, RemovalNotice? notice)
+    private static bool TryAddRemovalNotice(FetchResponse.PartitionData response, TombstoneRemovalNotice? notice)
     {
         if (notice is not { } known)
             return false;
@@ -757,7 +768,7 @@ internal sealed class FetchReader(
     {
         public bool WasRead;
         public Partition? Partition;
-        public FetchStateVersion ObservedState;
+        public ObservedPartitionState ObservedState;
         public FetchResponse.PartitionData? Response;
         public int Bytes;
         public bool IsUrgent;

@@ -43,7 +43,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     public FetchWatch Watch { get; } = new();
 
     /// <summary>The time of the client's last fetch.</summary>
-    public FetchClock Clock { get; } = new();
+    public SessionFetchTime FetchTime { get; } = new();
 
     public void AdvanceEpoch(long timestamp)
     {
@@ -60,7 +60,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
             {
                 if (!_entriesByKey.Remove(new(topic.TopicId, topic.Topic, partition), out var entry))
                     continue;
-                Deactivate(entry);
+                MarkIdle(entry);
                 Watch.Remove(entry);
             }
         }
@@ -86,8 +86,8 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     public List<FetchEntry> GetActiveEntries(long now, long fullScanInterval)
     {
         // Activate the partitions that have reported a change to the watch since the last fetch.
-        foreach (var entry in Watch.TakeWoken())
-            KeepActive(entry);
+        foreach (var entry in Watch.TakeChangedPartitions())
+            ActivateUnlessRemoved(entry);
 
         if (now - _lastFullScan >= fullScanInterval)
         {
@@ -100,14 +100,14 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     }
 
     /// <summary>Marks the partition as idle, so that fetches skip it until it changes.</summary>
-    public void Deactivate(FetchEntry entry)
+    public void MarkIdle(FetchEntry entry)
     {
         if (entry.ActiveNode.List == _active)
             _active.Remove(entry.ActiveNode);
     }
 
     /// <summary>Makes the next fetch read the partition, unless it has been removed from the session.</summary>
-    public void KeepActive(FetchEntry entry)
+    public void ActivateUnlessRemoved(FetchEntry entry)
     {
         if (entry.ActiveNode.List is null && _entriesByKey.GetValueOrDefault(entry.Key) == entry)
             Activate(entry);
@@ -118,7 +118,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     {
         if (_entriesByKey.GetValueOrDefault(entry.Key) != entry)
             return;
-        Deactivate(entry);
+        MarkIdle(entry);
         Activate(entry);
     }
 

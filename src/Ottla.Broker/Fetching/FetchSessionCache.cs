@@ -124,7 +124,7 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     /// </summary>
     private List<FetchEntry> RecordFetchAndGetActiveEntries(FetchSession session)
     {
-        session.Clock.LastMs = time.MonotonicMs();
+        session.FetchTime.LastMs = time.MonotonicMs();
         return session.GetActiveEntries(
             time.GetTimestamp(),
             (long)(FullScanInterval.TotalSeconds * time.TimestampFrequency)

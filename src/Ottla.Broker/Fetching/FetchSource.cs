@@ -40,14 +40,14 @@ internal sealed record FetchSource(
     private const short FirstVersionWithRack = 11;
 
     /// <summary>Set if another broker fetches records to replace damaged ones in its own replica.</summary>
-    public RepairRead Repair { get; init; }
+    public RepairFetchMode Repair { get; init; }
 
-    public bool IsRepair => Repair != RepairRead.None;
+    public bool IsRepair => Repair != RepairFetchMode.None;
 
     public bool IsFollower => Isolation == FetchIsolation.LogEnd && !IsRepair;
 
     /// <summary>The partition events that wake this fetch.</summary>
-    public FetchSignal Signals => IsFollower ? FetchSignal.Both : FetchSignal.HighWatermark;
+    public FetchSignal WakingEvents => IsFollower ? FetchSignal.Both : FetchSignal.HighWatermark;
 
     /// <summary>
     /// Returns the follower's broker ID, or a negative number for a consumer. From version 15 on, the ID is in a tagged
@@ -70,8 +70,8 @@ internal sealed record FetchSource(
             );
         var isolation =
             request.IsolationLevel == ReadCommitted ? FetchIsolation.Committed : FetchIsolation.HighWatermark;
-        var repair = RepairTags.ReadRepairRead(request);
-        if (repair == RepairRead.ToLogEnd)
+        var repair = RepairTags.ReadFetchMode(request);
+        if (repair == RepairFetchMode.ToLogEnd)
             isolation = FetchIsolation.LogEnd;
         return new(
             BrokerId.None,

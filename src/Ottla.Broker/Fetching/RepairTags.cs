@@ -10,7 +10,7 @@ namespace Ottla.Broker.Fetching;
 /// Marks a consumer-style Fetch as a repair: another broker reads records to replace damaged ones in its own replica.
 /// It needs ClusterAction, and Apache Kafka ignores it.
 /// </summary>
-internal enum RepairRead : byte
+internal enum RepairFetchMode : byte
 {
     None,
     BelowHighWatermark,
@@ -31,11 +31,11 @@ internal enum RepairRead : byte
 /// <param name="HasDamagedSegments">
 /// Whether it has known damage anywhere. Null from an older version, which does not report this.
 /// </param>
-internal sealed record DonorNotice(LeaderEpoch LastEpoch, long DamagedUpTo, bool? HasDamagedSegments);
+internal sealed record DonorLogStatus(LeaderEpoch LastEpoch, long DamagedUpTo, bool? HasDamagedSegments);
 
 /// <summary>
-/// Encodes <see cref="RepairRead"/> as a tagged field of the request, and <see cref="DonorNotice"/> as one of the
-/// partition's response.
+/// Encodes <see cref="RepairFetchMode"/> as a tagged field of the request, and <see cref="DonorLogStatus"/> as one of
+/// the partition's response.
 /// </summary>
 internal static class RepairTags
 {
@@ -46,12 +46,12 @@ internal static class RepairTags
     /// </summary>
     private const int NoticeBytes = sizeof(int) + sizeof(long);
 
-    public static UnknownTag WriteRepairRead(RepairRead read) => new(Tag, new[] { (byte)read });
+    public static UnknownTag WriteFetchMode(RepairFetchMode read) => new(Tag, new[] { (byte)read });
 
-    public static RepairRead ReadRepairRead(FetchRequest request) =>
-        FindTagData(request.UnknownTags) is [var read, ..] ? (RepairRead)read : RepairRead.None;
+    public static RepairFetchMode ReadFetchMode(FetchRequest request) =>
+        FindTagData(request.UnknownTags) is [var read, ..] ? (RepairFetchMode)read : RepairFetchMode.None;
 
-    public static UnknownTag WriteDonorNotice(PartitionLog log, Offset fetchOffset)
+    public static UnknownTag WriteDonorLogStatus(PartitionLog log, Offset fetchOffset)
     {
         var bytes = new byte[NoticeBytes + 1];
         bytes[NoticeBytes] = log.Integrity.HasDamagedSegments ? (byte)1 : (byte)0;
@@ -62,7 +62,7 @@ internal static class RepairTags
     }
 
     /// <summary>Returns null if the donor is Apache Kafka or an older version of Ottla, which send no notice.</summary>
-    public static DonorNotice? ReadDonorNotice(FetchResponse.PartitionData response)
+    public static DonorLogStatus? ReadDonorLogStatus(FetchResponse.PartitionData response)
     {
         var bytes = FindTagData(response.UnknownTags);
         if (bytes.Length < NoticeBytes)

@@ -68,7 +68,7 @@ internal sealed class Produce(
         {
             DropReferencesToFrame(request);
             context.ReleaseFrame();
-            return backPressure.DropWhenThereIsRoom<HandlerResult>(context);
+            return backPressure.CloseConnectionWhenQueuesHaveRoom<HandlerResult>(context);
         }
 
         return AppendAndCommit(call);
@@ -132,13 +132,16 @@ internal sealed class Produce(
     private async ValueTask AppendInTransaction(ProduceCall call, string transactionalId)
     {
         var batches = AdmitTransactional(call);
-        var verifications = batches.Select(static batch => batch.Entry).OfType<TransactionGate.Entry>().ToList();
+        var verifications = batches
+            .Select(static batch => batch.Entry)
+            .OfType<TransactionGate.BatchVerification>()
+            .ToList();
         try
         {
             await SwitchToDiskThreadIfAnyIsSlow(batches).ConfigureAwait(false);
             if (verifications.Count > 0)
                 await transactionGate
-                    .Admit(transactionalId, verifications, call.Context.ApiVersion, call.Context.Ending)
+                    .Admit(transactionalId, verifications, call.Context.ApiVersion, call.Context.RequestAborted)
                     .ConfigureAwait(false);
             foreach (var (batch, entry) in batches)
             {
@@ -166,8 +169,10 @@ internal sealed class Produce(
             {
                 if (admission.Admit(data, time) is not { } batch)
                     continue;
-                var header = batch.Prepared.Pending.Header;
-                var entry = header.IsTransactional ? new TransactionGate.Entry(batch.Partition, header) : null;
+                var header = batch.Prepared.BatchToAppend.Header;
+                var entry = header.IsTransactional
+                    ? new TransactionGate.BatchVerification(batch.Partition, header)
+                    : null;
                 batches.Add(new BatchToVerify(batch, entry));
             }
         }
@@ -183,8 +188,8 @@ internal sealed class Produce(
     {
         foreach (var (batch, _) in batches)
         {
-            if (batch.Partition.Stalls.IsSlow)
-                return batch.Partition.Stalls.SwitchToDiskThreadIfSlow();
+            if (batch.Partition.WriteMonitor.IsSlow)
+                return batch.Partition.WriteMonitor.SwitchToDiskThreadIfSlow();
         }
 
         return Task.CompletedTask;
@@ -193,12 +198,12 @@ internal sealed class Produce(
     /// <summary>Appends a batch now, or queues it if it shares a write or if its partition is busy or slow.</summary>
     private void Append(ProduceCall call, in AdmittedBatch batch, TransactionVerification? verification, Turn? turn)
     {
-        var appends = batch.Partition.Appends;
-        var pending = batch.Prepared.Pending with
+        var appends = batch.Partition.AppendQueue;
+        var pending = batch.Prepared.BatchToAppend with
         {
             // The log needs to know whether this client would treat OUT_OF_ORDER_SEQUENCE_NUMBER as fatal, as
             // librdkafka does.
-            KeepsSequence = ProducerSoftware.KeepsSequence(call.Context.Software.Name),
+            IsSequenceErrorFatal = ProducerSoftware.TreatsSequenceErrorAsFatal(call.Context.Software.Name),
             Verification = verification,
         };
         if (turn is null && appends.TryAppendNow(ref pending, call.WantsAllReplicas, out var outcome))
@@ -253,8 +258,8 @@ internal sealed class Produce(
         ProduceResults.SetAppendOutcome(result, partition, outcome.Error, appended);
         if (appended.IsOfNewProducer)
             RecordNewProducer(result, call.Context.Creator);
-        call.MayPipeline = call.MayPipeline && appended.Header.HasProducerId && Pipelining.Covers(partition);
-        var bytes = prepared.Pending.Bytes.Length;
+        call.MayPipeline = call.MayPipeline && appended.Header.HasProducerId && Pipelining.IsSupportedByIsr(partition);
+        var bytes = prepared.BatchToAppend.Bytes.Length;
         call.Context.TopicUsage?.Record(
             partition.Name.Topic,
             writes: true,
@@ -272,11 +277,11 @@ internal sealed class Produce(
 
     private void RecordNewProducer(ProduceResponse.PartitionProduceResponse result, Creator creator)
     {
-        var bytes = StateKind.ProducerIds.ItemBytes;
+        var bytes = StateKind.ProducerIds.TypicalItemBytes;
         if (result.ErrorCode == ErrorCode.PolicyViolation)
             result.ErrorMessage = ProducerLimit?.RecordRefusal(creator, bytes);
         else
-            ProducerLimit?.RecordCreated(creator, bytes);
+            ProducerLimit?.AttributeToClient(creator, bytes);
     }
 
     /// <summary>
@@ -290,7 +295,7 @@ internal sealed class Produce(
         var hints = new LeaderHints(
             finder,
             context.ApiVersion,
-            BatchAdmission.HasTopicIds(context),
+            BatchAdmission.UsesTopicIds(context),
             context.ListenerName
         );
         if (call.Uncommitted is null)
@@ -304,7 +309,7 @@ internal sealed class Produce(
         {
             TimeoutMs = call.Request.TimeoutMs,
             Time = time,
-            Ending = context.Ending,
+            RequestAborted = context.RequestAborted,
         };
     }
 
@@ -323,7 +328,7 @@ internal sealed class Produce(
             return null;
 
         var results = call.Response.Responses.SelectMany(topic => topic.PartitionResponses);
-        if (results.FirstOrDefault(result => ResponseErrors.IsNoteworthy(result.ErrorCode)) is { } failed)
+        if (results.FirstOrDefault(result => ResponseErrorFinder.IsNoteworthy(result.ErrorCode)) is { } failed)
             call.Context.RecordErrors(ApiKey.Produce, call.Request, call.Response, failed.ErrorCode);
         throw new MalformedMessageException(
             "records with acks=0 that cannot be appended; closing the connection is the only way to notify the client"
@@ -332,8 +337,8 @@ internal sealed class Produce(
 
     private bool HasStuckPartition(ProduceRequest request, RequestContext context) =>
         request.TopicData.Exists(topic =>
-            finder.FindTopic(topic.Name, topic.TopicId, BatchAdmission.HasTopicIds(context)) is { } hosted
-            && topic.PartitionData.Exists(data => hosted.Find(data.Index)?.Stalls.IsStuck == true)
+            finder.FindTopic(topic.Name, topic.TopicId, BatchAdmission.UsesTopicIds(context)) is { } hosted
+            && topic.PartitionData.Exists(data => hosted.Find(data.Index)?.WriteMonitor.IsHung == true)
         );
 
     /// <summary>
@@ -383,5 +388,5 @@ internal sealed class Produce(
     /// A batch of a request with a transactional ID. The entry tracks the coordinator's check that the partition is
     /// part of the transaction, and is null if the batch itself is not transactional.
     /// </summary>
-    private readonly record struct BatchToVerify(AdmittedBatch Batch, TransactionGate.Entry? Entry);
+    private readonly record struct BatchToVerify(AdmittedBatch Batch, TransactionGate.BatchVerification? Entry);
 }

@@ -91,13 +91,15 @@ internal sealed class ProduceValidated(
                 // checks below may parse schemas.
                 await registry()
                     .CatchUp()
-                    .WaitAsync(context.Ending)
+                    .WaitAsync(context.RequestAborted)
                     .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
                 // A producer does not retry INVALID_RECORD, and the catch-up may have read from a replaced leader of
                 // `_schemas`. So before a batch is rejected, confirm that this node's copy of the registry is current.
                 if (FindInvalidBatches(request, context, mayParseSchemas: true) is not null)
-                    await registry().Confirm(context.Ending).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                    await registry()
+                        .Confirm(context.RequestAborted)
+                        .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             }
             catch (StoreException unavailable)
             {

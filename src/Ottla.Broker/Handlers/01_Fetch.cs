@@ -86,7 +86,7 @@ internal sealed class Fetch(
         var source = FetchSource.Of(request, context);
         context.IsInterBroker = source.IsFollower;
         if (source.IsFollower)
-            Pipelining?.NoteFetch(source.Replica, request);
+            Pipelining?.RecordFollowerSupport(source.Replica, request);
         var bytesMax = Math.Min(request.MaxBytes, fetchBytesMax());
         if (HasFetchQuota(context))
             bytesMax = Math.Min(bytesMax, context.Quotas!.FetchBytesMax(context.Principal.Name, context.ClientId));
@@ -103,7 +103,7 @@ internal sealed class Fetch(
         using (BeginLeaderDelayMeasurement(source))
             reader.ReadAll();
         var waitMs = Math.Max(request.MaxWaitMs, reader.RemoteWaitMs);
-        if (!reader.CanComplete && waitMs > 0 && reader.MayWait)
+        if (!reader.IsReadyToRespond && waitMs > 0 && reader.HasPartitionsToWaitFor)
             return WaitAndRespond(plan, reader, waitMs, context);
         using (reader)
             return new(BuildResponse(plan, reader, context));
@@ -121,7 +121,11 @@ internal sealed class Fetch(
         // count, and rereads all released records when the response is built.
         context.ReleaseFrame();
         reader.ReleaseRecords();
-        var waiter = plan.Watch.BeginWait(time, TimeSpan.FromMilliseconds(Math.Min(waitMs, WaitMsMax)), context.Ending);
+        var waiter = plan.Watch.BeginWait(
+            time,
+            TimeSpan.FromMilliseconds(Math.Min(waitMs, WaitMsMax)),
+            context.RequestAborted
+        );
         DiskActivity.Operation? leaderDelay = null;
         try
         {
@@ -132,15 +136,15 @@ internal sealed class Fetch(
                 // again.
                 var isExpired = waiter.IsExpired;
                 waiter.Reset();
-                reader.ReadWoken(plan.Watch.TakeWoken());
+                reader.ReadChangedPartitions(plan.Watch.TakeChangedPartitions());
                 // A wait that was shortened to deliver a new high watermark does not count as expired in the metrics.
-                if (isExpired && !reader.CanComplete && !reader.HasNewHighWatermark)
+                if (isExpired && !reader.IsReadyToRespond && !reader.HasNewHighWatermark)
                     Expirations.RecordFetch(context.IsInterBroker);
-                if (reader.CanComplete || isExpired)
+                if (reader.IsReadyToRespond || isExpired)
                     return BuildResponse(plan, reader, context);
                 // Shorten the wait, so that the follower gets the new high watermark soon even if no records arrive.
                 if (reader.HasNewHighWatermark)
-                    waiter.EndWithin(_highWatermarkLinger);
+                    waiter.ShortenTimeoutTo(_highWatermarkLinger);
                 // Records are available but below MinBytes, so the further wait is this leader's delay, not the
                 // follower's.
                 if (reader.HasRecords)
@@ -180,7 +184,7 @@ internal sealed class Fetch(
         {
             // An incremental response omits partitions with nothing new. The call also records in the session what was
             // sent.
-            if (!plan.IncludeInResponse(entry, partitionResponse))
+            if (!plan.RecordAndCheckIfIncluded(entry, partitionResponse))
             {
                 partitionResponse.Records.Source?.Dispose();
                 continue;

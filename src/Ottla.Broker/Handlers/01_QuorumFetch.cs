@@ -19,7 +19,7 @@ internal sealed class QuorumFetch(QuorumRequests quorum) : IHandler<FetchRequest
         context.ReleaseFrame();
         try
         {
-            return await quorum.Fetch(request, context.ApiVersion, context.Ending).ConfigureAwait(false);
+            return await quorum.Fetch(request, context.ApiVersion, context.RequestAborted).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

@@ -138,7 +138,7 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         // A null timestamp makes the lookup find the record with the largest timestamp.
         long? timestamp = requested.Timestamp == MaxTimestamp ? null : requested.Timestamp;
         // Only a lookup in remote storage can take long enough to need cancellation.
-        var cancellation = log.Settings.IsTiered ? context.Ending : CancellationToken.None;
+        var cancellation = log.Settings.IsTiered ? context.RequestAborted : CancellationToken.None;
         var (error, found) = await TimeLookups
             .Find(partition, log, timestamp, request.TimeoutMs, cancellation)
             .ConfigureAwait(false);

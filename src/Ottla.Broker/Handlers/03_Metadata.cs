@@ -65,7 +65,7 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         }
 
         if (request.IncludeClusterAuthorizedOperations)
-            response.ClusterAuthorizedOperations = DescribeCluster.OperationsOf(context);
+            response.ClusterAuthorizedOperations = DescribeCluster.AuthorizedClusterOperationsOf(context);
         return new(response);
     }
 
@@ -100,17 +100,17 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         var clientAllowsCreation = context.ApiVersion < 4 || request.AllowAutoTopicCreation;
         // If the broker would create this topic automatically, the client needs the Create permission, and the broker's
         // limits must admit it.
-        if (clientAllowsCreation && creation.IsAutomatic(requested.Name))
+        if (clientAllowsCreation && creation.MayAutoCreate(requested.Name))
         {
             if (!CreateTopics.IsAuthorized(requested.Name, context))
                 return Denied(requested.Name);
 
-            if (!creation.Admits(requested.Name, context))
+            if (!creation.IsWithinLimits(requested.Name, context))
                 return new() { ErrorCode = ErrorCode.PolicyViolation, Name = requested.Name };
         }
         // This starts the creation only if the broker allows it, and does not wait for it.
         if (clientAllowsCreation)
-            creation.Request(requested.Name, context);
+            creation.StartAutoCreation(requested.Name, context);
         return new()
         {
             ErrorCode = ErrorCode.UnknownTopicOrPartition,

@@ -34,7 +34,7 @@ internal sealed class DeleteRecords(PartitionFinder finder, LogDirectories logs,
         return CheckpointAndWaitForFollowers(
             response,
             pending,
-            CommitDeadline.Of(request.TimeoutMs, time, context.Ending)
+            CommitDeadline.Of(request.TimeoutMs, time, context.RequestAborted)
         );
     }
 
@@ -52,12 +52,12 @@ internal sealed class DeleteRecords(PartitionFinder finder, LogDirectories logs,
                 .Select(deletion => deletion.Partition.Directory)
                 .OfType<LogDirectory>()
                 .Distinct();
-            await deadline.Within(logs.StoreLogStarts(directories)).ConfigureAwait(false);
+            await deadline.AwaitOrTimeOut(logs.StoreLogStarts(directories)).ConfigureAwait(false);
             foreach (var (partition, replicated, result) in pending)
             {
                 if (replicated is null)
                     continue;
-                result.ErrorCode = await deadline.Within(replicated).ConfigureAwait(false);
+                result.ErrorCode = await deadline.AwaitOrTimeOut(replicated).ConfigureAwait(false);
                 result.LowWatermark = result.ErrorCode == ErrorCode.None ? partition.Leader.LowWatermark.Value : -1;
             }
         }

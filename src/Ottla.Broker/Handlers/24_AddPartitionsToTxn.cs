@@ -78,7 +78,7 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
             new(transaction.ProducerId),
             transaction.ProducerEpoch,
             ToPartitionSet(transaction.Topics),
-            Transaction.EpochBumpVersion
+            Transaction.FirstVersionWithEpochBumps
         );
         return AddOrVerifyPartitions(brokerRequest, transaction.Topics, transaction.VerifyOnly, caller);
     }

@@ -20,7 +20,7 @@ internal sealed class EndTxn(TransactionCoordinator transactions) : IHandler<End
     public async ValueTask<EndTxnResponse?> Handle(EndTxnRequest request, RequestContext context)
     {
         var bumpsEpoch = context.ApiVersion >= FirstVersionWithEpochBump;
-        var transactionVersion = bumpsEpoch ? Transaction.EpochBumpVersion : (short)0;
+        var transactionVersion = bumpsEpoch ? Transaction.FirstVersionWithEpochBumps : (short)0;
         var result = await transactions
             .EndTransaction(
                 new(

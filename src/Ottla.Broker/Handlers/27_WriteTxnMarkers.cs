@@ -30,7 +30,7 @@ internal sealed class WriteTxnMarkers(MarkerWriter writer, TimeProvider time)
         // Start all writes before awaiting any, so that they replicate concurrently.
         var markers = request.Markers.ConvertAll(StartWrites);
         var response = new WriteTxnMarkersResponse();
-        using var deadline = CommitDeadline.Of(TimeoutMs, time, context.Ending);
+        using var deadline = CommitDeadline.Of(TimeoutMs, time, context.RequestAborted);
         foreach (var (producer, partitions, writes) in markers)
         {
             var result = new WriteTxnMarkersResponse.WritableTxnMarkerResult { ProducerId = producer };
@@ -44,7 +44,7 @@ internal sealed class WriteTxnMarkers(MarkerWriter writer, TimeProvider time)
                 result.Topics.Add(topicResult);
                 foreach (var (partition, write) in topic)
                 {
-                    var error = await deadline.Within(write).ConfigureAwait(false);
+                    var error = await deadline.AwaitOrTimeOut(write).ConfigureAwait(false);
                     topicResult.Partitions.Add(new() { PartitionIndex = partition.Partition, ErrorCode = error });
                 }
             }

@@ -27,6 +27,8 @@ internal sealed class TxnOffsetCommit(TransactionalOffsets offsets, PublishedMet
         // For a topic that is mirrored from another cluster, a leader epoch marks an offset as committed by a local
         // client. The mirror commits without an epoch.
         LocalCommits.AddLeaderEpochs(request, cluster.Image);
-        return await offsets.Commit(request, context.ToCoordinatorCaller(), context.Ending).ConfigureAwait(false);
+        return await offsets
+            .Commit(request, context.ToCoordinatorCaller(), context.RequestAborted)
+            .ConfigureAwait(false);
     }
 }

@@ -117,7 +117,7 @@ internal sealed class DescribeConfigs(
         IReadOnlyCollection<string>? configNames
     )
     {
-        var blockedTombstoneRemovals = RemovalWaits.Describe(image, effectiveConfig, configNames);
+        var blockedTombstoneRemovals = BlockedTombstoneRemovals.Describe(image, effectiveConfig, configNames);
         var healthAlerts = StatusEntry.Describe(HealthSettings.AlertsName, health.Alerts, configNames);
         var damagedSegments = Scrub?.Describe(configNames) ?? [];
 

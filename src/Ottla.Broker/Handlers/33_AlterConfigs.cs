@@ -61,7 +61,7 @@ internal sealed class AlterConfigsAtBroker(ControllerLink controller, BrokerConf
     public async ValueTask<AlterConfigsResponse?> Handle(AlterConfigsRequest request, RequestContext context)
     {
         // Validation may read key stores, so this first moves off the thread that polls sockets if necessary.
-        await validator.Ready;
+        await validator.SwitchToWorkerThread;
         var refused = new List<AlterConfigsResponse.AlterConfigsResourceResponse>();
         var toForward = new List<AlterConfigsRequest.AlterConfigsResource>();
         foreach (var resource in request.Resources)
@@ -96,7 +96,7 @@ internal sealed class AlterConfigsAtBroker(ControllerLink controller, BrokerConf
                 context.ApiVersion,
                 requester,
                 ForwardedClient.Of(context),
-                context.Ending
+                context.RequestAborted
             )
             .ConfigureAwait(false);
         response.Responses.AddRange(refused);

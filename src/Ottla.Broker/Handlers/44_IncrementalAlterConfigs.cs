@@ -81,7 +81,7 @@ internal sealed class IncrementalAlterConfigsAtNode(
     {
         // Validation may read key stores, so this first moves off the thread that polls sockets if necessary.
         if (validator is not null)
-            await validator.Ready;
+            await validator.SwitchToWorkerThread;
         List<IncrementalAlterConfigsRequest.AlterConfigsResource> resourcesToForward = [],
             loggerResources = [];
         var localResults = new List<IncrementalAlterConfigsResponse.AlterConfigsResourceResponse>();
@@ -122,7 +122,7 @@ internal sealed class IncrementalAlterConfigsAtNode(
                     context.ApiVersion,
                     requester,
                     ForwardedClient.Of(context),
-                    context.Ending
+                    context.RequestAborted
                 )
                 .ConfigureAwait(false);
         }

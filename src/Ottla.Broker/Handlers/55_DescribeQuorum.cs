@@ -30,7 +30,7 @@ internal sealed class DescribeQuorum(ControllerService controller, Forwarder? fo
                     request,
                     context.ApiVersion,
                     ForwardedClient.Of(context),
-                    context.Ending
+                    context.RequestAborted
                 )
                 .ConfigureAwait(false);
             return reply.Response

@@ -68,7 +68,7 @@ internal sealed class UpdateFeaturesAtNode(
                     request,
                     context.ApiVersion,
                     ForwardedClient.Of(context),
-                    context.Ending
+                    context.RequestAborted
                 )
                 .ConfigureAwait(false);
             return reply.Response
@@ -110,7 +110,7 @@ internal sealed class UpdateFeaturesAtNode(
                 context.ApiVersion,
                 requester,
                 ForwardedClient.Of(context),
-                context.Ending
+                context.RequestAborted
             )
             .ConfigureAwait(false);
         return response;

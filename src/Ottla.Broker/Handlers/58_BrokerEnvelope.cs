@@ -54,7 +54,9 @@ internal sealed class BrokerEnvelope(
         context.IsInterBroker = true;
         return new()
         {
-            ResponseData = await registry().ServePeer(request.RequestData, context.Ending).ConfigureAwait(false),
+            ResponseData = await registry()
+                .ServePeer(request.RequestData, context.RequestAborted)
+                .ConfigureAwait(false),
         };
     }
 

@@ -48,7 +48,7 @@ internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? author
         {
             ListenerName = context.ListenerName,
             ClientHost = new IPAddress(request.ClientHostAddress.Span).ToString(),
-            Stopping = context.Ending,
+            Stopping = context.RequestAborted,
             Authorizer = authorizer,
             IsForwarded = true,
         };

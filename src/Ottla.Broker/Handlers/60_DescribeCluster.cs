@@ -48,7 +48,7 @@ internal sealed class DescribeCluster(
         else
             AddBrokers(response, request, context.ListenerName);
         if (request.IncludeClusterAuthorizedOperations)
-            response.ClusterAuthorizedOperations = OperationsOf(context);
+            response.ClusterAuthorizedOperations = AuthorizedClusterOperationsOf(context);
         return new(response);
     }
 
@@ -56,7 +56,7 @@ internal sealed class DescribeCluster(
     /// Returns the bit field of the client's authorized operations on the cluster (KIP-430), or 0 if it may not
     /// describe the cluster.
     /// </summary>
-    public static int OperationsOf(RequestContext context) =>
+    public static int AuthorizedClusterOperationsOf(RequestContext context) =>
         context.Allows(Operation.Describe, ResourceType.Cluster)
             ? context.AuthorizedOperationsOn(ResourceType.Cluster)
             : 0;

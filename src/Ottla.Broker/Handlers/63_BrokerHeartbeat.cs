@@ -52,7 +52,7 @@ internal sealed class BrokerHeartbeatAtController(ControllerLink controller, Nod
                 context.ApiVersion,
                 requester,
                 ForwardedClient.Of(context),
-                context.Ending
+                context.RequestAborted
             )
             .ConfigureAwait(false);
         context.ControllerError = refusal;

@@ -63,7 +63,7 @@ internal sealed class ShareFetch(
         }
         else
         {
-            var fetch = new FetchOperation(
+            var fetch = new ShareFetchOperation(
                 session,
                 request,
                 ResponseBytesMax(request, context),
@@ -78,7 +78,7 @@ internal sealed class ShareFetch(
             {
                 // Free the request's buffer before the wait.
                 context.ReleaseFrame();
-                await fetch.Wait(time, context.Ending).ConfigureAwait(false);
+                await fetch.Wait(time, context.RequestAborted).ConfigureAwait(false);
             }
 
             fetch.AddTo(builder);
@@ -187,7 +187,7 @@ internal sealed class ShareFetch(
             await Task.Delay(
                     TimeSpan.FromMilliseconds(Math.Clamp(maxWaitMs, 0, SessionLimitWaitMsMax)),
                     time,
-                    context.Ending
+                    context.RequestAborted
                 )
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -34,7 +34,7 @@ internal sealed class WriteShareGroupState(ShareCoordinator coordinator)
                     StateEpoch = partition.StateEpoch,
                     LeaderEpoch = partition.LeaderEpoch,
                     StartOffset = partition.StartOffset,
-                    CompleteCount = partition.DeliveryCompleteCount,
+                    DeliveryCompleteCount = partition.DeliveryCompleteCount,
                     Ranges =
                     [
                         .. partition.StateBatches.Select(static batch => new StateRange(

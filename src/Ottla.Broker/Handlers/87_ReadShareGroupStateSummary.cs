@@ -66,7 +66,7 @@ internal sealed class ReadShareGroupStateSummary(ShareCoordinator coordinator)
                             StateEpoch = result.StateEpoch,
                             LeaderEpoch = result.LeaderEpoch,
                             StartOffset = result.StartOffset,
-                            DeliveryCompleteCount = result.CompleteCount,
+                            DeliveryCompleteCount = result.DeliveryCompleteCount,
                         }
                     );
             }

@@ -49,7 +49,7 @@ internal sealed class StreamsGroupHeartbeat(
         var status = response.Status!.Find(static status =>
             status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics
         )!;
-        var earlierFailures = creation.Request([.. authorized], context);
+        var earlierFailures = creation.StartCreating([.. authorized], context);
         status.StatusDetail += earlierFailures;
         if (unauthorized.Any())
         {

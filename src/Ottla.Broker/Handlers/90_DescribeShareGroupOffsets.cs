@@ -103,7 +103,7 @@ internal sealed class DescribeShareGroupOffsets(
         var topics = cluster.Image.Topics;
 
         var existingTopics = new List<(string Name, List<int> Partitions)>();
-        foreach (var (topicId, partitionIndexes) in partitions!.ByTopic(static (id, numbers) => (id, numbers)))
+        foreach (var (topicId, partitionIndexes) in partitions!.GroupByTopic(static (id, numbers) => (id, numbers)))
         {
             // The group can still have state for a deleted topic, which is left out.
             if (topics.Find(topicId) is { } topic)

@@ -46,12 +46,12 @@ internal sealed class ActivityService(
         var activities = await DescribeGroups(ParseLaggingGroups(message.Span), context).ConfigureAwait(false);
         var incidents = clients
             .Incidents.Snapshot()
-            .Concat(clients.FindConnectionHoarders())
+            .Concat(clients.FindClientsWithExcessiveConnections())
             .Where(incident => MayDescribe(incident.Cause, context));
         var uncleanable =
             from partition in cleaner.Uncleanable
             where context.Allows(Operation.Describe, ResourceType.Topic, partition.Topic)
-            select new UncleanableLog(partition.Topic, partition.Partition, cleaner.WhyUncleanable(partition));
+            select new UncleanableLog(partition.Topic, partition.Partition, cleaner.GetUncleanableReason(partition));
 
         var report = new ActivityReport(
             [.. incidents],
@@ -60,7 +60,7 @@ internal sealed class ActivityService(
             traffic?.Snapshot() ?? []
         )
         {
-            RestartWait = restartWait.Reason,
+            RestartWait = restartWait.WaitReason,
         };
         return JsonSerializer.SerializeToUtf8Bytes(report, ActivityJson.Default.ActivityReport);
     }
@@ -130,7 +130,7 @@ internal sealed class ActivityService(
         RequestContext context,
         long nowMs
     ) =>
-        from entry in shard.Offsets.Store.OfGroup(groupId)
+        from entry in shard.Offsets.Store.CommittedOffsetsOf(groupId)
         where context.Allows(Operation.Describe, ResourceType.Topic, entry.Key.Topic)
         let change = entry.Value.LastChange
         select new OffsetProgress(

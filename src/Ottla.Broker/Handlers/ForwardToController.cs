@@ -34,7 +34,7 @@ internal sealed class ForwardToController<TRequest, TResponse, TApi>(ControllerL
                 context.ApiVersion,
                 requester,
                 ForwardedClient.Of(context),
-                context.Ending
+                context.RequestAborted
             )
             .ConfigureAwait(false);
         context.ControllerError = refusal;

@@ -42,7 +42,12 @@ internal sealed class ForwardToQuorumLeader<TRequest, TResponse, TApi>(
         if (forwarder is null)
             return await TApi.Execute(quorum, request).ConfigureAwait(false);
         var (reply, _) = await forwarder
-            .Forward<TRequest, TResponse>(request, context.ApiVersion, ForwardedClient.Of(context), context.Ending)
+            .Forward<TRequest, TResponse>(
+                request,
+                context.ApiVersion,
+                ForwardedClient.Of(context),
+                context.RequestAborted
+            )
             .ConfigureAwait(false);
         return reply.Response ?? TApi.Refuse(reply.Error, reply.ErrorMessage);
     }

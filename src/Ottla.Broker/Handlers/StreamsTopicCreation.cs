@@ -35,7 +35,7 @@ internal sealed class StreamsTopicCreation(
 
     /// <summary>Starts the creation of topics.</summary>
     /// <returns>Why earlier attempts failed, as an addition to the heartbeat's status; null if none did.</returns>
-    public string? Request(IReadOnlyList<CreateTopicsRequest.CreatableTopic> topics, RequestContext client)
+    public string? StartCreating(IReadOnlyList<CreateTopicsRequest.CreatableTopic> topics, RequestContext client)
     {
         List<string> failures = [];
         List<(CreateTopicsRequest.CreatableTopic Topic, Attempt Attempt)> toStart = [];

@@ -22,11 +22,11 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         // Checksums and writes of several megabytes would delay the other sockets of the polling thread.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var request = ImportRequest.Read(message);
-        using var deadline = CommitDeadline.Of(request.TimeoutMs, time, context.Ending);
+        using var deadline = CommitDeadline.Of(request.TimeoutMs, time, context.RequestAborted);
         // This step writes the broker's log start offsets to disk. It has no chunks, and a single result.
         if (request.Step == ImportStep.StoreStarts)
         {
-            var error = await deadline.Within(storeLogStarts()).ConfigureAwait(false);
+            var error = await deadline.AwaitOrTimeOut(storeLogStarts()).ConfigureAwait(false);
             return ImportResult.Write([new(error)]);
         }
 
@@ -53,29 +53,31 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
             return new(partition.CheckLeader(LeaderEpoch.None));
         }
 
-        await partition.Stalls.SwitchToDiskThreadIfSlow().ConfigureAwait(false);
+        await partition.WriteMonitor.SwitchToDiskThreadIfSlow().ConfigureAwait(false);
         var import = new PartitionImport(partition, request.Owner, time);
         var result =
             request.Step == ImportStep.Append
                 ? import.Append(chunk, LeaderEpoch.None, out var committed)
-                : import.Close(abortsOpenTransactions: request.Step == ImportStep.Abort, out committed);
+                : import.FinishSealedImport(abortsOpenTransactions: request.Step == ImportStep.Abort, out committed);
         if (result.Error != ErrorCode.None)
             return result;
-        var error = await deadline.Within(committed).ConfigureAwait(false);
+        var error = await deadline.AwaitOrTimeOut(committed).ConfigureAwait(false);
 
         // A retried request appends nothing, but the batches of the first attempt may not be replicated yet.
         if (error == ErrorCode.None)
-            error = await deadline.Within(partition.Leader.WhenCommitted(import.Epoch)).ConfigureAwait(false);
+            error = await deadline.AwaitOrTimeOut(partition.Leader.WhenCommitted(import.Epoch)).ConfigureAwait(false);
 
         // Before an import is closed, wait for the followers to fetch again, which a leadership confirmation does. A
         // follower may still have batches of an earlier leader beyond this log's end, and truncates them before it
         // fetches.
         if (error == ErrorCode.None && request.Step != ImportStep.Append)
-            error = await deadline.Within(partition.Leader.Checks.Confirm(import.Epoch)).ConfigureAwait(false);
+            error = await deadline
+                .AwaitOrTimeOut(partition.Leader.LeadershipChecks.Confirm(import.Epoch))
+                .ConfigureAwait(false);
         // Adopt the source's log start offset. This comes after the commit, because the start cannot pass the high
         // watermark.
         if (error == ErrorCode.None && chunk.Start > Offset.Zero)
-            error = await deadline.Within(import.AdvanceLogStartOffset(chunk.Start)).ConfigureAwait(false);
+            error = await deadline.AwaitOrTimeOut(import.AdvanceLogStartOffset(chunk.Start)).ConfigureAwait(false);
         if (error != ErrorCode.None)
             return new(error);
         return result with

@@ -97,7 +97,7 @@ internal sealed class MirrorReplica(Partition partition, string owner, TimeProvi
     /// Advances the log start offset without waiting for the followers. It does nothing once the topic has stopped
     /// accepting mirrored records.
     /// </summary>
-    public void MoveStart(Offset start)
+    public void AdvanceLogStart(Offset start)
     {
         // The start can move at most to the high watermark, so there is nothing to do if it is already there.
         if (partition.Topic.Policy.Import.IsOpen && HighWatermark > LogStart)

@@ -74,13 +74,13 @@ internal sealed class MirrorService(Func<MirrorManager> manager, AuditLog? audit
     private async Task<MirrorResponse> ServeAndAudit(MirrorRequest request, RequestContext context)
     {
         if (audit is null || request.IsReadOnly)
-            return await manager().Serve(request, context.Ending).ConfigureAwait(false);
+            return await manager().Serve(request, context.RequestAborted).ConfigureAwait(false);
         var source = context.ToAuditSource();
         // The outcome stays unknown if the call throws, or if the command is still pending.
         var outcome = AuditEvent.Unknown;
         try
         {
-            var response = await manager().Serve(request, context.Ending).ConfigureAwait(false);
+            var response = await manager().Serve(request, context.RequestAborted).ConfigureAwait(false);
             if (!response.IsPending)
                 outcome = response.Error == 0 ? AuditEvent.Success : ((ErrorCode)response.Error).ProtocolName();
             return response;

@@ -58,7 +58,7 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
         var firstToCopy = ImportBatches.FirstOffsetToCopy(chunk.Batches.Span, chunk.Start);
         var firstAvailable = Offset.Max(firstToCopy, chunk.LostUpTo);
         if (firstAvailable > logEndOffset)
-            plan.SkipTo(firstAvailable, OpenTransactions(), NowMs);
+            plan.SkipLostRecordsTo(firstAvailable, OpenTransactions(), NowMs);
         plan.Add(MemoryMarshal.AsMemory(chunk.Batches));
         plan.PadTo(chunk.End, sourceEpoch);
         return AppendPlan(plan, logEndOffset, AppendOrigin.Import, out committed);
@@ -68,7 +68,7 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
     /// Checks that this leader's metadata shows the import as sealed, and optionally aborts the open transactions.
     /// Until it does, the result is a retriable error.
     /// </summary>
-    public ImportResult Close(bool abortsOpenTransactions, out Task<ErrorCode> committed)
+    public ImportResult FinishSealedImport(bool abortsOpenTransactions, out Task<ErrorCode> committed)
     {
         committed = OffsetWaits.Completed;
         if (partition.Topic.Policy.Import.IsOpen)
@@ -147,12 +147,12 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
                 return new(error);
             if (batches[^1].Error != ErrorCode.None)
                 return new(batches[^1].Error);
-            Invariant.That(batches[^1].BaseOffset + batches[^1].Header.LastOffsetDelta + 1 == plan.End);
+            Invariant.That(batches[^1].BaseOffset + batches[^1].Header.LastOffsetDelta + 1 == plan.EndOffset);
         }
 
         return new ImportResult(
             ErrorCode.None,
-            Position: new(partition.Log?.LogStartOffset ?? Offset.Zero, plan.End, AbortedTransactions: 0)
+            Position: new(partition.Log?.LogStartOffset ?? Offset.Zero, plan.EndOffset, AbortedTransactions: 0)
         );
     }
 }

@@ -14,7 +14,7 @@ namespace Ottla.Broker.Incidents;
 /// <remarks>Thread-safe. Successful Produce and Fetch requests never reach this class.</remarks>
 internal sealed class ClientIncidents(TimeProvider time, Func<Uuid, string?> topicNameOf)
 {
-    private readonly ResponseErrors _responseErrors = new(topicNameOf);
+    private readonly ResponseErrorFinder _responseErrors = new(topicNameOf);
     private readonly IncidentTable _failures = new(time);
 
     /// <summary>

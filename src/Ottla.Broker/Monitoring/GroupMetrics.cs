@@ -20,10 +20,10 @@ internal sealed class GroupMetrics : IMetricSource
     /// Reads the coordinator's metrics. If that takes too long, it is overdue and the scrape uses the previous values.
     /// </summary>
     private readonly TimeLimitedCollector<GroupFigures> _collector;
-    private readonly EndOffsets _endOffsets;
+    private readonly EndOffsetCollector _endOffsets;
 
     /// <summary>Estimates how long each group's oldest unconsumed record has been waiting.</summary>
-    private readonly WaitingRecords _unconsumedRecords;
+    private readonly TimeLagEstimator _unconsumedRecords;
     private readonly int _offsetsMax;
 
     /// <summary>The coordinator's metrics from the last refresh. Empty before the first.</summary>
@@ -38,7 +38,7 @@ internal sealed class GroupMetrics : IMetricSource
         TimeProvider time
     )
     {
-        _endOffsets = new EndOffsets(lookups, cluster, time);
+        _endOffsets = new EndOffsetCollector(lookups, cluster, time);
         _offsetsMax = offsetsMax;
         _unconsumedRecords = new(_endOffsets, lookups, time);
         _collector = new(_snapshot, () => groups.Figures(_offsetsMax), time);
@@ -149,7 +149,7 @@ internal sealed class GroupMetrics : IMetricSource
                 "Committed offsets whose lag is missing or outdated in this scrape.",
                 () =>
                     _committed.Count(committed =>
-                        _collector.IsOverdue || _endOffsets.HasFailed(new(committed.Topic, committed.Partition))
+                        _collector.IsOverdue || _endOffsets.MissedLastRefresh(new(committed.Topic, committed.Partition))
                     )
             ),
             Metric.Gauge(
@@ -228,7 +228,7 @@ internal sealed class GroupMetrics : IMetricSource
     }
 
     private double? LagOf(CommittedOffset committed) =>
-        _endOffsets.Find(new(committed.Topic, committed.Partition)) is { } end
+        _endOffsets.FindHistory(new(committed.Topic, committed.Partition)) is { } end
             ? Math.Max(0, end.LatestOffset - committed.Offset)
             : null;
 

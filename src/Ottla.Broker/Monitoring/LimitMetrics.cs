@@ -30,7 +30,7 @@ internal sealed class LimitMetrics(StateLimits limits) : IMetricSource
             Metric.Counter(
                 "ottla_limit_refused_total",
                 "Attempts to create state that a limit refused, by kind.",
-                ByKind(limit => limit.Refusals)
+                ByKind(limit => limit.RefusalCount)
             ),
             Metric.Gauge(
                 "ottla_limit_creator_ratio",

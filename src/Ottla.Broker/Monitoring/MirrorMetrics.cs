@@ -83,15 +83,19 @@ internal sealed class MirrorMetrics : IMetricSource
 
     private static double? GroupOffsetsAgeSeconds(MirrorSession session, MirrorHost host)
     {
-        var hasCopiedOffsets = session.Sync.Progress.PublishedMs > 0;
+        var hasCopiedOffsets = session.Sync.GroupOffsets.AppliedCheckpointTimeMs > 0;
         if (!hasCopiedOffsets)
             return null;
-        return (host.NowMs - session.Sync.Progress.PublishedMs) / 1_000.0;
+        return (host.NowMs - session.Sync.GroupOffsets.AppliedCheckpointTimeMs) / 1_000.0;
     }
 
     private static double? CountUncopiedOffsets(MirrorSession session, MirrorHost host)
     {
-        var counts = MirrorDescription.UncopiedOffsetCounts(session.InitialMirror.Name, host.View(), session.Sync);
+        var counts = MirrorDescription.UncopiedOffsetCounts(
+            session.InitialMirror.Name,
+            host.CurrentView(),
+            session.Sync
+        );
         return counts.Values.Sum();
     }
 
@@ -107,7 +111,7 @@ internal sealed class MirrorMetrics : IMetricSource
     private Action<ISamples> OnCoordinatorOnly(Func<MirrorSession, MirrorHost, double?> read) =>
         samples =>
         {
-            if (_manager()?.Host is not { } host || host.View().Coordinator != host.Self)
+            if (_manager()?.Host is not { } host || host.CurrentView().Coordinator != host.BrokerId)
                 return;
             foreach (var (session, _) in _mirrors)
             {

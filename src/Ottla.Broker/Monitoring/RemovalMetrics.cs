@@ -10,10 +10,10 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class RemovalMetrics : IMetricSource
 {
-    private readonly Func<IEnumerable<RemovalWait>> _find;
-    private List<RemovalWait> _waits = [];
+    private readonly Func<IEnumerable<BlockedTombstoneRemoval>> _find;
+    private List<BlockedTombstoneRemoval> _waits = [];
 
-    public RemovalMetrics(Func<IEnumerable<RemovalWait>> find, int seriesMax)
+    public RemovalMetrics(Func<IEnumerable<BlockedTombstoneRemoval>> find, int seriesMax)
     {
         _find = find;
         Metrics =

@@ -166,7 +166,7 @@ internal sealed class ReplicaMetrics : IMetricSource
     private bool HasLateTransaction(Partition partition)
     {
         var lateBeforeMs = _time.GetUtcNow().ToUnixTimeMilliseconds() - _transactionMsMax - LateTransactionPaddingMs;
-        if (partition.Hosted is not { } hosted || !partition.Stalls.TryEnterWriterLock(hosted))
+        if (partition.Hosted is not { } hosted || !partition.WriteMonitor.TryEnterWriterLock(hosted))
             return false;
         try
         {

@@ -24,7 +24,7 @@ internal sealed class RequestMetrics : IMetricSource
     /// <summary>
     /// The APIs of the current scrape. Each CPU records its own statistics, so an API has several to merge.
     /// </summary>
-    private List<(string Name, ApiTimes[] StatisticsByProcessor)> _apis = [];
+    private List<(string Name, ApiStatistics[] StatisticsByProcessor)> _apis = [];
 
     public RequestMetrics(RequestMeter meter, TimeProvider time)
     {
@@ -40,12 +40,12 @@ internal sealed class RequestMetrics : IMetricSource
             SummaryPerApi(
                 "totaltimems",
                 "Time from receiving the last byte of a request until its response is ready, in ms.",
-                static statistics => (statistics.Immediate, statistics.Waits?.Total)
+                static statistics => (statistics.TimesWithoutWait, statistics.Waits?.Total)
             ),
             SummaryPerApi(
                 "localtimems",
                 "Time that this broker spent processing a request, in ms.",
-                static statistics => (statistics.Immediate, statistics.Waits?.Local)
+                static statistics => (statistics.TimesWithoutWait, statistics.Waits?.Local)
             ),
             SummaryPerApi(
                 "remotetimems",
@@ -55,12 +55,12 @@ internal sealed class RequestMetrics : IMetricSource
             SummaryPerApi(
                 "throttletimems",
                 "Time that clients were throttled for exceeding a quota, in ms.",
-                static statistics => (null, statistics.Throttles)
+                static statistics => (null, statistics.ThrottleTimes)
             ),
             SummaryPerApi(
                 "responsesendtimems",
                 "Time spent sending a response to the client, in ms.",
-                static statistics => (null, statistics.Sends)
+                static statistics => (null, statistics.SendTimes)
             ),
             Metric.Gauge(
                 "kafka_server_delayedoperationpurgatory_numdelayedoperations",
@@ -75,7 +75,7 @@ internal sealed class RequestMetrics : IMetricSource
             SummaryPerApi(
                 "requestbytes",
                 "Request size, in bytes.",
-                static statistics => (statistics.Bytes, null),
+                static statistics => (statistics.RequestSizes, null),
                 unit: 1
             ),
         ];
@@ -90,9 +90,9 @@ internal sealed class RequestMetrics : IMetricSource
     }
 
     /// <summary>Returns each request name, as Kafka spells it, with the statistics to sum for it.</summary>
-    private IEnumerable<(string Name, ApiTimes[] StatisticsByProcessor)> Apis()
+    private IEnumerable<(string Name, ApiStatistics[] StatisticsByProcessor)> Apis()
     {
-        ApiTimes[] consumers = [.. _meter.All(RequestKind.FetchConsumer)],
+        ApiStatistics[] consumers = [.. _meter.All(RequestKind.FetchConsumer)],
             followers = [.. _meter.All(RequestKind.FetchFollower)];
         yield return ("Fetch", [.. consumers, .. followers]);
         yield return (nameof(RequestKind.FetchConsumer), consumers);
@@ -100,7 +100,7 @@ internal sealed class RequestMetrics : IMetricSource
         // The request kinds below FetchConsumer have the same numbers as their API keys.
         for (var key = 0; key < (int)RequestKind.FetchConsumer; key++)
         {
-            ApiTimes[] statistics = [.. _meter.All((RequestKind)key)];
+            ApiStatistics[] statistics = [.. _meter.All((RequestKind)key)];
             if (statistics.Length > 0 || (ApiKey)key == ApiKey.Produce)
                 yield return (((ApiKey)key).ToString(), statistics);
         }
@@ -110,11 +110,11 @@ internal sealed class RequestMetrics : IMetricSource
     {
         foreach (var (name, statistics) in _apis)
         {
-            for (var version = 0; version < ApiTimes.VersionsMax; version++)
+            for (var version = 0; version < ApiStatistics.VersionsMax; version++)
             {
                 var count = 0L;
                 foreach (var api in statistics)
-                    count += Volatile.Read(ref api.Versions[version]);
+                    count += Volatile.Read(ref api.RequestCountsByVersion[version]);
                 if (count > 0)
                     samples.Add(count, new("request", name), new("version", version));
             }
@@ -159,7 +159,7 @@ internal sealed class RequestMetrics : IMetricSource
     private Metric SummaryPerApi(
         string name,
         string help,
-        Func<ApiTimes, (Histogram? One, Histogram? Other)> histograms,
+        Func<ApiStatistics, (Histogram? One, Histogram? Other)> histograms,
         double unit = 1000
     ) => Metric.Summary(Prefix + name, help, samples =>
         {
@@ -174,8 +174,8 @@ internal sealed class RequestMetrics : IMetricSource
 
     /// <summary>Fills <see cref="_merged"/> with the selected histograms of all processors.</summary>
     private void MergeHistograms(
-        ApiTimes[] statisticsByProcessor,
-        Func<ApiTimes, (Histogram? One, Histogram? Other)> histograms
+        ApiStatistics[] statisticsByProcessor,
+        Func<ApiStatistics, (Histogram? One, Histogram? Other)> histograms
     )
     {
         _merged.Clear();
@@ -188,7 +188,7 @@ internal sealed class RequestMetrics : IMetricSource
 
         // Some histograms omit requests. For example, a request that was not throttled records no throttle time, and
         // must count as 0.
-        var requests = statisticsByProcessor.Sum(static statistics => statistics.Versions.Sum());
+        var requests = statisticsByProcessor.Sum(static statistics => statistics.RequestCountsByVersion.Sum());
         if (_merged.Count < requests)
             _merged.AddZeros(requests - _merged.Count);
     }

@@ -44,7 +44,7 @@ internal sealed class TransactionMetrics : IMetricSource
                 samples =>
                 {
                     var now = new Distribution();
-                    verifier.Times.AddTo(now);
+                    verifier.Durations.AddTo(now);
                     samples.Add(_times.Read(now, time));
                 }
             ),

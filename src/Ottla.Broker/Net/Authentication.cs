@@ -109,7 +109,7 @@ internal sealed class Authentication(
 
         _deadlineTimer!.Dispose();
         AssignToUser("TLS");
-        security.Count(LoginOutcome.Succeeded);
+        security.RecordLogin(LoginOutcome.Succeeded);
         return true;
     }
 
@@ -163,7 +163,7 @@ internal sealed class Authentication(
         {
             var bare = await AdvanceExchange(frame.ToArray(), responses).ConfigureAwait(false);
             if (bare.ErrorCode == ErrorCode.None)
-                responses.AddBare(bare.AuthBytes);
+                responses.AddWithoutHeader(bare.AuthBytes);
             return bare.ErrorCode == ErrorCode.None;
         }
 
@@ -245,7 +245,7 @@ internal sealed class Authentication(
                 $"the mechanism {request.Mechanism} is not enabled; enabled are {string.Join(", ", response.Mechanisms)}"
             );
 
-        _saslServer = _mechanism.Begin();
+        _saslServer = _mechanism.CreateServer();
         _stage = header.ApiVersion == 0 ? Stage.HeaderlessExchange : Stage.Exchange;
         if (!_isLoggedIn)
             return true;
@@ -308,7 +308,7 @@ internal sealed class Authentication(
         context.Principal = principal;
         if (!_isLoggedIn)
             AssignToUser(MechanismName);
-        security.Count(_isLoggedIn ? LoginOutcome.Reauthenticated : LoginOutcome.Succeeded);
+        security.RecordLogin(_isLoggedIn ? LoginOutcome.Reauthenticated : LoginOutcome.Succeeded);
         _loggedInAt = _time.GetTimestamp();
         _isLoggedIn = true;
         _stage = Stage.Done;
@@ -326,7 +326,7 @@ internal sealed class Authentication(
     {
         const string reason =
             "the user has reached its share of the node's connections. Close some, or raise ulimit -n";
-        context.Frames?.User = context.Principal.Name;
+        context.FrameReader?.User = context.Principal.Name;
         if (Slot is null || Slot.TryAssign(context))
             return;
         Fail(method, reason, context.Principal.Name);
@@ -334,14 +334,19 @@ internal sealed class Authentication(
     }
 
     private void StartDeadline() =>
-        _deadlineTimer = _time.CreateTimer(_ => stream.Close(), null, security.Timeout, Timeout.InfiniteTimeSpan);
+        _deadlineTimer = _time.CreateTimer(
+            _ => stream.Close(),
+            null,
+            security.AuthenticationTimeout,
+            Timeout.InfiniteTimeSpan
+        );
 
     /// <summary>
     /// Counts and logs a failed login. Always returns false, which tells the caller to close the connection.
     /// </summary>
     private bool Fail(string method, string reason, string? user = null)
     {
-        security.Count(_isLoggedIn ? LoginOutcome.ReauthenticationFailed : LoginOutcome.Failed);
+        security.RecordLogin(_isLoggedIn ? LoginOutcome.ReauthenticationFailed : LoginOutcome.Failed);
         security.Log.ReportFailedLogin(user, context.ToAuditSource(), method, reason);
         var source = context.ToIncidentSource();
         if (user is not null)

@@ -99,7 +99,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     }
 
     /// <summary>Returns the clients that hold very many connections open.</summary>
-    public IEnumerable<ClientIncident> FindConnectionHoarders()
+    public IEnumerable<ClientIncident> FindClientsWithExcessiveConnections()
     {
         RequestContext[] open;
         lock (_lock)

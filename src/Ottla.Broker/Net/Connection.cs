@@ -104,7 +104,7 @@ internal sealed class Connection
     {
         get
         {
-            var awaitsCommit = _pipeline.Pending is [{ Ready.IsCompleted: false }, ..];
+            var awaitsCommit = _pipeline.Pending is [{ CommitCompleted.IsCompleted: false }, ..];
             if (awaitsCommit)
                 return ApiKey.Produce;
             return _state == State.Handling && _pipeline.IsIdle ? _context.ApiKey : null;
@@ -163,7 +163,7 @@ internal sealed class Connection
         using var login = Security is null
             ? null
             : new Authentication(Security, _stream, _context, _endpoints) { Slot = Slot };
-        _context.Frames = frames;
+        _context.FrameReader = frames;
         try
         {
             await AwaitAndHandleErrors(ReadAndRespond(frames, login)).ConfigureAwait(false);
@@ -243,7 +243,7 @@ internal sealed class Connection
 
             // If no bytes are buffered, receive them here. ReadNextFrame can then usually complete synchronously,
             // without an allocation.
-            if (frames.IsDrained)
+            if (frames.HasNoBufferedBytes)
             {
                 var received = await frames.Receive().ConfigureAwait(false);
                 if (!frames.Advance(received))

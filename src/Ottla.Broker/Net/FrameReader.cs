@@ -99,7 +99,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     public ReadOnlyMemory<byte> Frame { get; private set; }
 
     /// <summary>Whether no byte of the next frame has arrived.</summary>
-    public bool IsDrained => _unreadStart == _unreadEnd;
+    public bool HasNoBufferedBytes => _unreadStart == _unreadEnd;
 
     private int UnreadBytes => _unreadEnd - _unreadStart;
 
@@ -293,7 +293,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// full size at once, which saves copying.
     /// </summary>
     private int NextLargeBufferSize(int length, int filled) =>
-        length <= Math.Min(2L * _largestFrameBytes, memory.ShareBytesMax)
+        length <= Math.Min(2L * _largestFrameBytes, memory.PerRequestShareBytes)
             ? length
             : (int)Math.Min(length, filled * (long)GrowthFactor);
 
@@ -338,7 +338,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             _reservedBytes = share;
         }
 
-        var needsOversizeSlot = newSize > memory.ShareBytesMax && !_holdsOversizeSlot;
+        var needsOversizeSlot = newSize > memory.PerRequestShareBytes && !_holdsOversizeSlot;
         if (needsOversizeSlot)
         {
             await memory.AcquireOversizeSlot(this).ConfigureAwait(false);
@@ -358,13 +358,13 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// </summary>
     private long BytesToReserve(int length)
     {
-        if (length <= memory.ShareBytesMax)
-            return Math.Min(BitOperations.RoundUpToPowerOf2((uint)length), memory.ShareBytesMax);
+        if (length <= memory.PerRequestShareBytes)
+            return Math.Min(BitOperations.RoundUpToPowerOf2((uint)length), memory.PerRequestShareBytes);
 
         // A larger frame needs the oversize slot to grow beyond a share, so reserve only its last growth step within
         // the share.
         long bytes = InitialLargeBufferBytes;
-        while (bytes * GrowthFactor <= memory.ShareBytesMax)
+        while (bytes * GrowthFactor <= memory.PerRequestShareBytes)
             bytes *= GrowthFactor;
         return bytes;
     }
@@ -380,7 +380,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// allowance.
     /// </summary>
     private long AccountedBytes(byte[] buffer) =>
-        _overflowLease is null ? Math.Min(buffer.Length, memory.ShareBytesMax) : 0;
+        _overflowLease is null ? Math.Min(buffer.Length, memory.PerRequestShareBytes) : 0;
 
     private void KeepForNextFrame(ReadOnlySpan<byte> received)
     {

@@ -255,7 +255,7 @@ internal sealed partial class Listener : IDisposable
         // of the connections.
         var slot = Security is null
             ? null
-            : new ConnectionSlot(_pendingLogins.Acquire(stream)!, _admission.LoggedInShares);
+            : new ConnectionSlot(_pendingLogins.Acquire(stream)!, _admission.ConnectionSharesByUser);
         // A test's transport can intercept requests and responses. It needs the decrypted bytes, so its filter is
         // applied after TLS.
         var filter = stream as IPlaintextFilter;

@@ -43,7 +43,7 @@ internal sealed class RequestContext : IDisposable
     public IByteStream? Stream { get; init; }
 
     /// <summary>Owns the frame of the current request.</summary>
-    public FrameReader? Frames { get; set; }
+    public FrameReader? FrameReader { get; set; }
 
     /// <summary>Times the requests. Null if the node exposes no metrics.</summary>
     public RequestTimer? Timer { get; init; }
@@ -131,8 +131,10 @@ internal sealed class RequestContext : IDisposable
     /// Canceled when the node stops or the client disconnects. A waiting handler then responds with what it has. Every
     /// wait for something slower than the disk must observe it.
     /// </summary>
-    /// <remarks>A half-closed socket does not count as a disconnect (<see cref="ResponseBuffer.ProbePeer"/>).</remarks>
-    public CancellationToken Ending =>
+    /// <remarks>
+    /// A half-closed socket does not count as a disconnect (<see cref="ResponseBuffer.ProbeHalfClosedPeer"/>).
+    /// </remarks>
+    public CancellationToken RequestAborted =>
         (_abortSource ??= CancellationTokenSource.CreateLinkedTokenSource(Stopping, Stream?.PeerGone ?? default)).Token;
 
     /// <summary>
@@ -156,7 +158,7 @@ internal sealed class RequestContext : IDisposable
     {
         // Handlers call this just before they wait, so the request's wait time in the metrics starts here.
         Timer?.BeginWait();
-        Frames?.Release();
+        FrameReader?.Release();
     }
 
     /// <summary>Returns whether the operation is allowed, and records a denial.</summary>
@@ -230,9 +232,9 @@ internal sealed class RequestContext : IDisposable
             return await task.ConfigureAwait(false);
         try
         {
-            return await task.WaitAsync(Ending).ConfigureAwait(false);
+            return await task.WaitAsync(RequestAborted).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (Ending.IsCancellationRequested)
+        catch (OperationCanceledException) when (RequestAborted.IsCancellationRequested)
         {
             return fallback();
         }

@@ -32,7 +32,7 @@ internal sealed partial class RequestDispatcher(
 )
 {
     /// <summary>Ensures that either the handler or an interrupting thread responds, but never both.</summary>
-    private readonly EarlyResponse _earlyResponseGate = new();
+    private readonly EarlyResponseGate _earlyResponseGate = new();
     private RequestHeader _currentHeader;
 
     /// <summary>
@@ -116,7 +116,7 @@ internal sealed partial class RequestDispatcher(
     private async ValueTask PrepareToWait()
     {
         // No early response may write to the buffer during the flush. If one has already begun, it owns the buffer.
-        _startedEarlyResponse = _earlyResponseGate.Forbid();
+        _startedEarlyResponse = _earlyResponseGate.ForbidAndGetStartedResponse();
         if (_startedEarlyResponse is not null)
             return;
 
@@ -131,7 +131,7 @@ internal sealed partial class RequestDispatcher(
     private Task ReclaimResponseBuffer()
     {
         _probeRegistration.Dispose();
-        _startedEarlyResponse ??= _earlyResponseGate.Forbid();
+        _startedEarlyResponse ??= _earlyResponseGate.ForbidAndGetStartedResponse();
         return _startedEarlyResponse ?? Task.CompletedTask;
     }
 
@@ -212,7 +212,7 @@ internal sealed partial class RequestDispatcher(
     private void ProbeHalfClosedPeer()
     {
         if (pipeline.IsIdle)
-            responses.ProbePeer();
+            responses.ProbeHalfClosedPeer();
     }
 
     /// <summary>

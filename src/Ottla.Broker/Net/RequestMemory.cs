@@ -30,10 +30,10 @@ internal interface IIncomingRequest
 /// buffers for received bytes, not declared lengths.
 /// </para>
 /// <para>
-/// A share (<see cref="ShareBytesMax"/>) is the most that one request may hold within the limit, for example 9 MiB of
-/// 36 MiB. Only one request at a time may grow beyond a share: it holds the oversize slot, and its extra bytes do not
-/// count as usage. Memory therefore stays below the limit, plus one share per request that began just below the limit,
-/// plus one `socket.request.max.bytes`.
+/// A share (<see cref="PerRequestShareBytes"/>) is the most that one request may hold within the limit, for example 9
+/// MiB of 36 MiB. Only one request at a time may grow beyond a share: it holds the oversize slot, and its extra bytes
+/// do not count as usage. Memory therefore stays below the limit, plus one share per request that began just below the
+/// limit, plus one `socket.request.max.bytes`.
 /// </para>
 /// <para>
 /// Many requests can begin below the limit and then grow. So once a request has filled its first buffer, it reserves
@@ -134,7 +134,7 @@ internal sealed partial class RequestMemory : IDisposable
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
     /// <summary>The most that one request can hold without the oversize slot.</summary>
-    public int ShareBytesMax => (int)Math.Clamp(_bytesMax / 4, 64 << 10, 16 << 20);
+    public int PerRequestShareBytes => (int)Math.Clamp(_bytesMax / 4, 64 << 10, 16 << 20);
 
     /// <summary>Waits until a large request may begin; to be followed by <see cref="EndReceiving"/>.</summary>
     public ValueTask BeginReceiving(IIncomingRequest request)

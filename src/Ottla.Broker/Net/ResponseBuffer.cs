@@ -35,7 +35,8 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     private ErrorCode _firstError;
 
     /// <summary>
-    /// The send of the next response's first byte that ProbePeer has started, or null. Flush must then skip that byte.
+    /// The send of the next response's first byte that ProbeHalfClosedPeer has started, or null. Flush must then skip
+    /// that byte.
     /// </summary>
     private Task? _firstByteSend;
 
@@ -82,7 +83,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     }
 
     /// <summary>Writes a frame without a response header, as SASL messages are sent after SaslHandshake v0.</summary>
-    public void AddBare(ReadOnlyMemory<byte> bytes) => Writer.WriteBytes(bytes, flexible: false);
+    public void AddWithoutHeader(ReadOnlyMemory<byte> bytes) => Writer.WriteBytes(bytes, flexible: false);
 
     /// <summary>
     /// Finds out whether a peer that has shut down its sending direction still reads responses. The caller must add a
@@ -94,7 +95,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// first byte of the next response in advance. That byte is known: it is the top byte of the length, which is 0
     /// below 16 MiB.
     /// </remarks>
-    public void ProbePeer()
+    public void ProbeHalfClosedPeer()
     {
         if (!stream.PeerGone.IsCancellationRequested)
             _firstByteSend ??= SendFirstByte();
@@ -144,7 +145,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     private void OnErrorEncoded(ErrorCode error)
     {
         onError?.Invoke(error);
-        if (_firstError == ErrorCode.None && ResponseErrors.IsNoteworthy(error))
+        if (_firstError == ErrorCode.None && ResponseErrorFinder.IsNoteworthy(error))
             _firstError = error;
     }
 

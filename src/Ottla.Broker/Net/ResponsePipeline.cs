@@ -43,7 +43,7 @@ internal sealed class PendingResponse(
 
     public IPendingCommit Commit { get; } = commit;
 
-    public Task Ready { get; } = commit.Wait();
+    public Task CommitCompleted { get; } = commit.Wait();
 
     public void WriteTo(ResponseBuffer buffer)
     {
@@ -70,9 +70,9 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
     /// The limit on pending responses. It is five because a log recognizes the retries of only a producer's last five
     /// batches.
     /// </summary>
-    public const int Depth = 5;
+    public const int PendingResponsesMax = 5;
 
-    private readonly Queue<PendingResponse> _pending = new(Depth);
+    private readonly Queue<PendingResponse> _pending = new(PendingResponsesMax);
     private TaskCompletionSource? _capacityAvailable;
     private volatile bool _isBusy;
     private bool _hasFailed;
@@ -99,7 +99,7 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
         {
             if (_hasFailed)
                 return Drained;
-            if (_pending.Count < Depth)
+            if (_pending.Count < PendingResponsesMax)
                 return Task.CompletedTask;
 
             // The reader may block in a disk write, so it must not resume on the thread that sends the responses.
@@ -115,7 +115,7 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
     {
         lock (_pending)
         {
-            Invariant.That(_pending.Count < Depth);
+            Invariant.That(_pending.Count < PendingResponsesMax);
             _pending.Enqueue(response);
             if (_isBusy)
                 return;
@@ -143,16 +143,16 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
         {
             for (var next = first; next is not null; next = PeekOrBecomeIdle())
             {
-                if (!next.Ready.IsCompletedSuccessfully)
+                if (!next.CommitCompleted.IsCompletedSuccessfully)
                 {
                     // Send the earlier responses before waiting. If the peer closes its side meanwhile, check whether
                     // it still reads.
                     await buffer.Flush().ConfigureAwait(false);
                     using var probing = stream.PeerClosed.UnsafeRegister(
-                        static state => ((ResponseBuffer)state!).ProbePeer(),
+                        static state => ((ResponseBuffer)state!).ProbeHalfClosedPeer(),
                         buffer
                     );
-                    await next.Ready.ConfigureAwait(false);
+                    await next.CommitCompleted.ConfigureAwait(false);
                 }
 
                 next.WriteTo(buffer);

@@ -36,11 +36,11 @@ internal readonly struct BatchAdmission
         _finder = finder;
         _context = context;
         _request = request;
-        _hostedTopic = finder.FindTopic(topic.Name, topic.TopicId, HasTopicIds(context));
+        _hostedTopic = finder.FindTopic(topic.Name, topic.TopicId, UsesTopicIds(context));
         _topicResponse = topic;
     }
 
-    public static bool HasTopicIds(RequestContext context) => context.ApiVersion >= FirstVersionWithTopicIds;
+    public static bool UsesTopicIds(RequestContext context) => context.ApiVersion >= FirstVersionWithTopicIds;
 
     /// <summary>
     /// Authorizes and validates one partition's batch, and adds the partition's entry to the response. Returns null if
@@ -89,7 +89,7 @@ internal readonly struct BatchAdmission
             );
         if (partition is null)
             return ProduceResults.Error(
-                _finder.GetNotHostedError(_topicResponse.Name, _topicResponse.TopicId, HasTopicIds(_context), index)
+                _finder.GetNotHostedError(_topicResponse.Name, _topicResponse.TopicId, UsesTopicIds(_context), index)
             );
         var name = _hostedTopic!.Name;
         if (TopicNames.IsInternal(name))
@@ -109,7 +109,7 @@ internal readonly struct BatchAdmission
     private PartitionResponse? CheckWritePermission()
     {
         var name = _hostedTopic?.Name
-            ?? _finder.TopicNameOf(_topicResponse.Name, _topicResponse.TopicId, HasTopicIds(_context));
+            ?? _finder.TopicNameOf(_topicResponse.Name, _topicResponse.TopicId, UsesTopicIds(_context));
         if (name is null)
             return ProduceResults.Error(ErrorCode.UnknownTopicId);
         var isAllowed = _context.Authorize(Operation.Write, ResourceType.Topic, name);
@@ -128,7 +128,7 @@ internal readonly struct BatchAdmission
             return ProduceResults.OfInvalidBatch(partition, prepared.Validation);
         }
 
-        var lacksTransactionalId = prepared.Pending.Header.IsTransactional && _request.TransactionalId is null;
+        var lacksTransactionalId = prepared.BatchToAppend.Header.IsTransactional && _request.TransactionalId is null;
         return lacksTransactionalId ? ProduceResults.Error(ErrorCode.TransactionalIdAuthorizationFailed) : null;
     }
 }

@@ -29,15 +29,15 @@ internal sealed class ProduceCommit(
 
     public required TimeProvider Time { get; init; }
 
-    public required CancellationToken Ending { get; init; }
+    public required CancellationToken RequestAborted { get; init; }
 
     public async Task Wait()
     {
-        using var deadline = _deadline = CommitDeadline.Of(TimeoutMs, Time, Ending);
+        using var deadline = _deadline = CommitDeadline.Of(TimeoutMs, Time, RequestAborted);
         await deadline.WhenEnded(AllCommitted()).ConfigureAwait(false);
         foreach (var (partition, result, committed) in batches)
         {
-            result.ErrorCode = await deadline.Within(committed).ConfigureAwait(false);
+            result.ErrorCode = await deadline.AwaitOrTimeOut(committed).ConfigureAwait(false);
             if (result.ErrorCode != ErrorCode.None)
                 result.ErrorMessage = ProduceErrorMessages.OfCommit(partition, result.ErrorCode, TimeoutMs);
             if (result.ErrorCode == ErrorCode.RequestTimedOut)

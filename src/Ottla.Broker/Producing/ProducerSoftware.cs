@@ -13,5 +13,5 @@ internal static class ProducerSoftware
     /// librdkafka and KafkaJS fail on that error. Applications can change the software name that librdkafka sends, so
     /// every name except the Java client's counts as such a producer.
     /// </remarks>
-    public static bool KeepsSequence(string name) => name != "apache-kafka-java";
+    public static bool TreatsSequenceErrorAsFatal(string name) => name != "apache-kafka-java";
 }

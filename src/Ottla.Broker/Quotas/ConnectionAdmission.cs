@@ -61,7 +61,7 @@ internal sealed class ConnectionAdmission(
     /// Divides the connections that the open file limit allows among the logged-in users, so that one user cannot take
     /// them all.
     /// </summary>
-    public FairShare LoggedInShares { get; } = new(connectionsByFileLimit);
+    public FairShare ConnectionSharesByUser { get; } = new(connectionsByFileLimit);
 
     /// <summary>
     /// How many connections of a listener may be in their handshake or login. Each holds up to 60 KiB.
@@ -83,7 +83,7 @@ internal sealed class ConnectionAdmission(
         lock (_gate)
         {
             var hostConnections = _connectionsByHost.GetValueOrDefault(host);
-            if (!isInterNode && hostConnections >= hosts.MaxOf(host, settings))
+            if (!isInterNode && hostConnections >= hosts.ConnectionsMaxOf(host, settings))
                 return new Admission(
                     Refusal: $"{hostConnections} connections from this host are open (max.connections.per.ip)",
                     DelayMs: 0

@@ -30,7 +30,7 @@ internal sealed partial class HostLimits(ITransport transport, TimeProvider time
     /// </summary>
     private volatile IReadOnlyList<string> _unresolved = [];
 
-    public int MaxOf(string address, NetworkSettings settings)
+    public int ConnectionsMaxOf(string address, NetworkSettings settings)
     {
         var overrides = settings.MaxConnectionsPerIpOverrides;
         if (overrides.Count == 0)

@@ -8,20 +8,20 @@ namespace Ottla.Broker.Repairing;
 /// <param name="Obstacle">
 /// Why the repair cannot continue now, and what the operator can do. Null if nothing blocks it.
 /// </param>
-/// <param name="HasMore">Whether the repair has only paused, so that other partitions get their turn.</param>
-internal sealed record RepairResult(string? Obstacle = null, bool HasMore = false)
+/// <param name="CanContinueAtOnce">Whether the repair has only paused, so that other partitions get their turn.</param>
+internal sealed record RepairResult(string? Obstacle = null, bool CanContinueAtOnce = false)
 {
     /// <summary>The repair is complete, or is attempted again in a second if the partition still needs it.</summary>
-    public static RepairResult Ended { get; } = new();
+    public static RepairResult AttemptFinished { get; } = new();
 
     /// <summary>Work remains, and the next attempt follows without a backoff.</summary>
-    public static RepairResult Paused { get; } = new(HasMore: true);
+    public static RepairResult ContinueAtOnce { get; } = new(CanContinueAtOnce: true);
 }
 
 /// <summary>
 /// One way to repair a local replica with the help of the other replicas, such as replacing corrupt batches or fetching
-/// a lost log end. A <see cref="RepairLane"/> finds the partitions that need this repair, and calls <see cref="Run"/>
-/// for each until it is no longer needed.
+/// a lost log end. A <see cref="RepairScheduler"/> finds the partitions that need this repair, and calls
+/// <see cref="Run"/> for each until it is no longer needed.
 /// </summary>
 internal interface IRepair
 {

@@ -31,8 +31,12 @@ namespace Ottla.Broker.Repairing;
 /// later.
 /// </para>
 /// </remarks>
-internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, PublishedMetadata cluster, TimeProvider time)
-    : IRepair
+internal sealed class LogEndRepair(
+    DonorClient donors,
+    LeadershipWithdrawals withdrawals,
+    PublishedMetadata cluster,
+    TimeProvider time
+) : IRepair
 {
     /// <summary>
     /// How long a replica that could already lead keeps retrying an online donor that fails to supply its longer log.
@@ -83,7 +87,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         {
             var lostEnd = hosted.LostEnd;
             var donorLogs = await Task.WhenAll(
-                    donors.BrokersFor(partition).Select(id => CompareWithDonor(partition, id, position, lostEnd))
+                    donors.DonorIdsFor(partition).Select(id => CompareWithDonor(partition, id, position, lostEnd))
                 )
                 .ConfigureAwait(false);
             var mayLeadWithoutDonors = lostEnd is null || position.LogEnd >= lostEnd.To || IsLossAccepted(partition);
@@ -103,14 +107,14 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             awaitedDonors.RemoveAll(donorLog => !IsWorthRetrying(partition, donorLog, position));
             if (awaitedDonors.Count > 0 && HasRetryTimeLeft(replica))
                 return new RepairResult(
-                    Obstacle: DonorReply.ProblemsOf(awaitedDonors.Select(donorLog => donorLog.Reply))
+                    Obstacle: DonorReply.JoinUnusableReasons(awaitedDonors.Select(donorLog => donorLog.Reply))
                 );
 
             if (partition.Follower.FlushIfDue() is { } flushed)
                 await flushed.ConfigureAwait(false);
             await disk.Run(() => hosted.TryRunUnderWriterLock(() => CompleteRepair(replica, hosted, donorLogs)))
                 .ConfigureAwait(false);
-            return RepairResult.Ended;
+            return RepairResult.AttemptFinished;
         }
 
         // This replica is not the elected leader now, possibly because it has withdrawn.
@@ -119,11 +123,11 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
 
     private RepairResult ReportOfflineDonorsIfWithdrawn(Partition partition)
     {
-        var offline = donors.BrokersFor(partition).Where(broker => donors.IsOffline(partition, broker)).ToList();
+        var offline = donors.DonorIdsFor(partition).Where(broker => donors.IsOffline(partition, broker)).ToList();
         if (!HasWithdrawn(partition) || offline.Count == 0)
-            return RepairResult.Ended;
+            return RepairResult.AttemptFinished;
         var offlineReplies = offline.Select(broker => new DonorReply(broker, ErrorCode.BrokerNotAvailable));
-        return new(Obstacle: DonorReply.ProblemsOf(offlineReplies));
+        return new(Obstacle: DonorReply.JoinUnusableReasons(offlineReplies));
     }
 
     public Task Release(Partition partition)
@@ -211,7 +215,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         int[] brokers = [.. awaitedDonors.Select(reply => reply.Broker)];
         if (brokers.All(broker => donors.IsOffline(replica.Partition, broker)))
             withdrawals.Request(replica.Partition, replica.Epoch, WithdrawalReason.AwaitsReplicas, brokers);
-        return new RepairResult(Obstacle: DonorReply.ProblemsOf(awaitedDonors));
+        return new RepairResult(Obstacle: DonorReply.JoinUnusableReasons(awaitedDonors));
     }
 
     /// <summary>
@@ -239,11 +243,11 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             return new DonorLog(new DonorReply(broker, ErrorCode.None), bounds, MayHaveMore: isLonger);
 
         var reply = await donors
-            .Fetch(partition, broker, localPosition.LogEnd, RepairRead.BelowHighWatermark, localPosition.LastEpoch)
+            .Fetch(partition, broker, localPosition.LogEnd, RepairFetchMode.BelowHighWatermark, localPosition.LastEpoch)
             .ConfigureAwait(false);
         var extendsLocalLog = reply.Divergence is null && reply.Error != ErrorCode.OffsetOutOfRange;
         // An Apache Kafka donor does not report its last epoch, so the longer log counts as the newer one.
-        var isNewer = reply.Notice is { } notice ? notice.LastEpoch > localPosition.LastEpoch : isLonger;
+        var isNewer = reply.LogStatus is { } notice ? notice.LastEpoch > localPosition.LastEpoch : isLonger;
         var isNewerAndDivergent = isOlderCopy && isNewer && reply.Divergence is not null;
         return new(reply, bounds, MayHaveMore: isLonger && extendsLocalLog)
         {
@@ -289,7 +293,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         foreach (var donorLog in longerLogs.Where(donorLog => !donorLog.Reply.Records.IsEmpty))
         {
             if (
-                await CopyFromDonor(replica, localPosition, donorLog.Reply.Broker, RepairRead.BelowHighWatermark)
+                await CopyFromDonor(replica, localPosition, donorLog.Reply.Broker, RepairFetchMode.BelowHighWatermark)
                     .ConfigureAwait(false)
             )
                 return true;
@@ -298,15 +302,15 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         // Only uncommitted records remain. Copy them from the most recent log. Finding that log requires each donor's
         // last epoch, which only an Ottla donor that has responded reports in its reply. If an epoch is unknown, a
         // replica that could lead anyway copies from the best known log, and any other replica keeps waiting.
-        var isAnyLastEpochUnknown = donorLogs.Any(donorLog => donorLog.MayHaveMore && donorLog.Reply.Notice is null);
+        var isAnyLastEpochUnknown = donorLogs.Any(donorLog => donorLog.MayHaveMore && donorLog.Reply.LogStatus is null);
         if (isAnyLastEpochUnknown && !mayLeadWithoutDonors)
             return false;
 
         // The most recent log has the highest last epoch, and then the highest end offset.
         var mostRecentLog = longerLogs.MaxBy(donorLog =>
-            (donorLog.Reply.Notice?.LastEpoch.Value ?? -1, donorLog.Bounds.End.Value)
+            (donorLog.Reply.LogStatus?.LastEpoch.Value ?? -1, donorLog.Bounds.End.Value)
         )!;
-        return await CopyFromDonor(replica, localPosition, mostRecentLog.Reply.Broker, RepairRead.ToLogEnd)
+        return await CopyFromDonor(replica, localPosition, mostRecentLog.Reply.Broker, RepairFetchMode.ToLogEnd)
             .ConfigureAwait(false);
     }
 
@@ -327,7 +331,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             Key: default,
             replica.Epoch,
             FollowerAction.TruncateToEpoch,
-            At: new Offset(Math.Max(0, divergence.EndOffset)),
+            TargetOffset: new Offset(Math.Max(0, divergence.EndOffset)),
             DivergingEpoch: new LeaderEpoch(divergence.Epoch)
         );
         return await replica.Apply(command, localPosition).ConfigureAwait(false) is not null;
@@ -340,7 +344,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         LocalReplica replica,
         FollowerPosition localPosition,
         int broker,
-        RepairRead read
+        RepairFetchMode read
     )
     {
         var hasGrown = false;
@@ -355,14 +359,17 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
             // A reply reports where compaction has removed tombstones and transaction markers from the donor's log,
             // with a version that changes at each removal. Two donors can have the same version by chance, so the
             // broker ID is mixed in.
-            var removals = reply.Removals with { Version = unchecked((reply.Removals.Version << 16) + broker) };
+            var removals = reply.RemovalNotice with
+            {
+                Version = unchecked((reply.RemovalNotice.Version << 16) + broker),
+            };
             var command = new FollowerCommand(
                 Key: default,
                 replica.Epoch,
                 FollowerAction.Append,
                 Records: reply.Records,
                 HighWatermark: reply.HighWatermark,
-                Removals: removals
+                RemovalNotice: removals
             );
             var newPosition = await replica.Apply(command, localPosition).ConfigureAwait(false);
             if (newPosition is not { } advanced || advanced.LogEnd < localPosition.LogEnd)
@@ -406,7 +413,7 @@ internal sealed class LogEndRepair(Donors donors, Withdrawals withdrawals, Publi
         public Task<FollowerPosition?> Apply(FollowerCommand command, FollowerPosition before) =>
             Disk.Run<FollowerPosition?>(() =>
             {
-                var outcome = Partition.Follower.Apply(command, new PendingBatch[FetchRun.BatchesAtOnce]);
+                var outcome = Partition.Follower.Apply(command, new PendingBatch[FetchLoopRun.BatchesPerAppendMax]);
                 var isApplied = outcome.Error is not (ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError);
                 var hasChanged =
                     outcome.Position.LogEnd != before.LogEnd || outcome.Position.LastEpoch != before.LastEpoch;

@@ -26,7 +26,7 @@ namespace Ottla.Broker.Repairing;
 internal sealed class LogRepair(RepairContext context)
 {
     private readonly Dictionary<Segment, SegmentPatch> _patches = [];
-    private ReplicaRecopy? _refetch;
+    private DonorSegmentFetcher? _refetch;
     private int _refetchCount;
 
     public RepairContext Context => context;
@@ -40,17 +40,17 @@ internal sealed class LogRepair(RepairContext context)
     public async Task<RepairResult> Run()
     {
         // An attempt has a time limit, after which it pauses so that other partitions get their turn.
-        context.BeginTurn();
+        context.BeginTimeSlice();
         // Damage below the log start offset needs no repair.
         await context
-            .Disk.Call(new StartRepair(context.Hosted, context.Log.State).DropBelowStart)
+            .DiskLoop.Call(new LogStartOffsetRepair(context.Hosted, context.Log.State).DropBelowStart)
             .ConfigureAwait(false);
         var result = _refetch is null
             ? await RepairSegments().ConfigureAwait(false)
             : await ContinueRefetch().ConfigureAwait(false);
         // Rebuild the indexes of aborted transactions if they are incomplete.
         await context
-            .Disk.Call(() => AbortIndexRebuild.TryRun(context.Log.State, context.Hosted.Writer))
+            .DiskLoop.Call(() => TransactionIndexRebuilder.TryRun(context.Log.State, context.Hosted.Writer))
             .ConfigureAwait(false);
         return result;
     }
@@ -88,7 +88,7 @@ internal sealed class LogRepair(RepairContext context)
     }
 
     private static bool IsHealthy(DonorReply reply) =>
-        reply.Error == ErrorCode.None && reply.Notice?.HasDamagedSegments != true;
+        reply.Error == ErrorCode.None && reply.LogStatus?.HasDamagedSegments != true;
 
     /// <summary>
     /// Works on each damaged segment in turn. Returns at once if a repair pauses, and otherwise returns the first
@@ -97,7 +97,7 @@ internal sealed class LogRepair(RepairContext context)
     private async Task<RepairResult> RepairSegments()
     {
         await ReleasePatches(segment => segment.IsDeleted || segment.DamagedRanges.Length == 0).ConfigureAwait(false);
-        var firstBlockedResult = RepairResult.Ended;
+        var firstBlockedResult = RepairResult.AttemptFinished;
         foreach (var segment in DamagedSegments.Where(segment => !segment.IsDeleted))
         {
             if (!_patches.TryGetValue(segment, out var patch))
@@ -109,7 +109,7 @@ internal sealed class LogRepair(RepairContext context)
             var result = patch.HasFailed
                 ? await HandleFailedPatch(segment, patch).ConfigureAwait(false)
                 : await patch.Run(mayGiveUpRecords: DamagedSegments.FirstOrDefault() == segment).ConfigureAwait(false);
-            if (result.HasMore)
+            if (result.CanContinueAtOnce)
                 return result;
             if (firstBlockedResult.Obstacle is null)
                 firstBlockedResult = result;
@@ -126,7 +126,7 @@ internal sealed class LogRepair(RepairContext context)
     {
         var log = context.Log.State;
         var segmentRefetch = await context
-            .Disk.Call(() => new LogRecopy(context.Hosted, log, segment))
+            .DiskLoop.Call(() => new SegmentRefetch(context.Hosted, log, segment))
             .ConfigureAwait(false);
         var replies = await FetchFromAllDonors(new(segmentRefetch.NextOffset)).ConfigureAwait(false);
         var completeReplicas = Array.FindAll(replies, reply =>
@@ -138,7 +138,7 @@ internal sealed class LogRepair(RepairContext context)
             var donor = completeReplicas[_refetchCount % completeReplicas.Length].Broker;
             _refetchCount++;
             _refetch = new(context, segmentRefetch, donor);
-            return RepairResult.Paused;
+            return RepairResult.ContinueAtOnce;
         }
 
         if (Array.Find(replies, MayServeRefetchLater) is { } awaited)
@@ -147,7 +147,7 @@ internal sealed class LogRepair(RepairContext context)
                 ? $". To patch it from the others, which can bring deleted keys back, run {context.AcceptLossCommand}"
                 : "";
             return new RepairResult(
-                Obstacle: $"it must be copied again from a healthy replica, but {awaited.Problem}{remedy}"
+                Obstacle: $"it must be copied again from a healthy replica, but {awaited.UnusableReason}{remedy}"
             );
         }
 
@@ -156,7 +156,7 @@ internal sealed class LogRepair(RepairContext context)
         var wasProofRequired = patch.NeedsProof;
         patch.WaiveProof();
         return wasProofRequired
-            ? RepairResult.Paused
+            ? RepairResult.ContinueAtOnce
             : new RepairResult(Obstacle: "the surviving batches do not form a valid segment");
     }
 
@@ -165,7 +165,7 @@ internal sealed class LogRepair(RepairContext context)
     {
         if (context.Donors.IsOffline(context.Partition, reply.Broker))
             return !context.IsLossAccepted;
-        if (reply.Notice?.HasDamagedSegments == true || reply.Error == ErrorCode.OffsetOutOfRange)
+        if (reply.LogStatus?.HasDamagedSegments == true || reply.Error == ErrorCode.OffsetOutOfRange)
             return false;
         // Any other error may be temporary. Without an error, only the donor's high watermark is too low, and in the
         // ISR it will catch up.
@@ -174,8 +174,8 @@ internal sealed class LogRepair(RepairContext context)
 
     private Task<DonorReply[]> FetchFromAllDonors(Offset offset) =>
         Task.WhenAll(
-            from broker in context.Donors.BrokersFor(context.Partition)
-            select context.Donors.Fetch(context.Partition, broker, offset, RepairRead.BelowHighWatermark)
+            from broker in context.Donors.DonorIdsFor(context.Partition)
+            select context.Donors.Fetch(context.Partition, broker, offset, RepairFetchMode.BelowHighWatermark)
         );
 
     private async Task<RepairResult> ContinueRefetch()

@@ -15,7 +15,7 @@ namespace Ottla.Broker.Repairing;
 /// </remarks>
 internal sealed class RepairContext(Partition partition, HostedLog hosted, EventLoop disk)
 {
-    public const string NoSpace =
+    public const string NoSpaceMessage =
         "the disk has too little free space for a copy. Delete topics or records, never files";
 
     /// <summary>
@@ -32,9 +32,9 @@ internal sealed class RepairContext(Partition partition, HostedLog hosted, Event
 
     public PartitionLog Log { get; } = hosted.Log;
 
-    public EventLoop Disk => disk;
+    public EventLoop DiskLoop => disk;
 
-    public required Donors Donors { get; init; }
+    public required DonorClient Donors { get; init; }
 
     public required LogCleaner Cleaner { get; init; }
 
@@ -42,7 +42,7 @@ internal sealed class RepairContext(Partition partition, HostedLog hosted, Event
 
     public required TimeProvider Time { get; init; }
 
-    public bool IsTurnOver => Time.MonotonicMs() >= _timeSliceEndMs;
+    public bool IsTimeSliceOver => Time.MonotonicMs() >= _timeSliceEndMs;
 
     public bool IsLossAccepted => AcceptedLosses.Covers(partition);
 
@@ -51,7 +51,7 @@ internal sealed class RepairContext(Partition partition, HostedLog hosted, Event
 
     public string HowToAcceptLoss => $"To give up these records, run {AcceptLossCommand}";
 
-    public void BeginTurn() => _timeSliceEndMs = Time.MonotonicMs() + TimeSliceMs;
+    public void BeginTimeSlice() => _timeSliceEndMs = Time.MonotonicMs() + TimeSliceMs;
 
     public bool IsInSync(int broker) => partition.Registration?.Isr.Contains(broker) == true;
 

@@ -25,7 +25,7 @@ namespace Ottla.Broker.Repairing;
 /// <param name="monitor">Keeps the recent damage events, such as completed repairs and losses.</param>
 internal sealed class ScrubService(
     Scrubbers scrubbers,
-    RepairLane[] repairSchedulers,
+    RepairScheduler[] repairSchedulers,
     AcceptedLosses acceptedLosses,
     DamageMonitor monitor,
     TimeProvider time,
@@ -42,7 +42,7 @@ internal sealed class ScrubService(
     private readonly Lock _lock = new();
     private DateTimeOffset? _lastScrubStartedAt;
 
-    public IEnumerable<OpenDamage> UnrepairedDamage =>
+    public IEnumerable<UnrepairedDamageReport> UnrepairedDamage =>
         repairSchedulers.SelectMany(scheduler => scheduler.UnrepairedDamage);
 
     /// <summary>
@@ -56,7 +56,7 @@ internal sealed class ScrubService(
             throw new MalformedMessageException("a request for a scrub names too many topics");
         var request = ScrubRequest.Parse(message.Span);
         using var locked = _lock.EnterScope();
-        if (request.Starts)
+        if (request.StartsPass)
             Start(request, context);
 
         return GetStatus(request).Format();
@@ -75,7 +75,7 @@ internal sealed class ScrubService(
         var finishingCount = repairSchedulers.Sum(scheduler => scheduler.CountFinishing(request.Includes));
 
         // Read the events last. If the status shows no running repair, it then includes the results of all repairs.
-        var events = monitor.Recent.Where(damageEvent =>
+        var events = monitor.RecentEvents.Where(damageEvent =>
             damageEvent.At >= _lastScrubStartedAt && request.Includes(damageEvent.Partition.Topic)
         );
         var blocked = unrepaired.Where(damage => damage.IsBlocked).Select(damage => damage.Summary).ToList();
@@ -96,7 +96,7 @@ internal sealed class ScrubService(
     public IEnumerable<ConfigEntry> Describe(IReadOnlyCollection<string>? names)
     {
         var history = monitor
-            .Recent.TakeLast(ScrubSettings.LinesMax)
+            .RecentEvents.TakeLast(ScrubSettings.LinesMax)
             .Select(damageEvent => $"{damageEvent.Summary} (at {damageEvent.At:u}).");
         return
         [

@@ -19,10 +19,10 @@ namespace Ottla.Broker.Repairing;
 internal sealed class SegmentPatch(RepairContext context, Segment segment)
 {
     /// <summary>Decides whether records that no donor has supplied may be given up.</summary>
-    private readonly LossCheck _lossCheck = new(context);
+    private readonly RecordLossVerifier _lossCheck = new(context);
 
     /// <summary>Moves the log start offset past damaged records.</summary>
-    private readonly StartRepair _logStartRepair = new(context.Hosted, context.Log.State);
+    private readonly LogStartOffsetRepair _logStartRepair = new(context.Hosted, context.Log.State);
     private readonly SortedSet<int> _usedDonors = [];
 
     /// <summary>
@@ -43,7 +43,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// Whether every attempt at a proven patch has failed. The replicas of a compacted log differ, so there is one
     /// attempt per donor, each starting with a different donor.
     /// </summary>
-    public bool HasFailed => _unprovenPatchCount >= Math.Max(1, context.Donors.BrokersFor(context.Partition).Length);
+    public bool HasFailed => _unprovenPatchCount >= Math.Max(1, context.Donors.DonorIdsFor(context.Partition).Length);
 
     /// <summary>
     /// Starts over and accepts a patch without proof. This is the last resort if no replica is healthy.
@@ -64,7 +64,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     {
         if (_segmentWriter?.IsStale == true)
             await Release().ConfigureAwait(false);
-        _segmentWriter ??= await context.Disk.Call(CreateSegmentWriter).ConfigureAwait(false);
+        _segmentWriter ??= await context.DiskLoop.Call(CreateSegmentWriter).ConfigureAwait(false);
         var result = await FetchRanges(_segmentWriter, mayGiveUpRecords).ConfigureAwait(false);
         result ??= await InstallPatch(_segmentWriter).ConfigureAwait(false);
         // A repair that has copied nothing has no progress to keep for the next attempt.
@@ -80,7 +80,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
 
         _segmentWriter = null;
         _usedDonors.Clear();
-        await context.Disk.Call(repair.Dispose).ConfigureAwait(false);
+        await context.DiskLoop.Call(repair.Dispose).ConfigureAwait(false);
     }
 
     private SegmentRepair CreateSegmentWriter() => new(context.Hosted, context.Log.State, segment, NeedsProof);
@@ -91,7 +91,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </summary>
     private int[] GetDonorsInFetchOrder()
     {
-        var brokers = context.Donors.BrokersFor(context.Partition);
+        var brokers = context.Donors.DonorIdsFor(context.Partition);
         var first = Math.Min(_unprovenPatchCount, brokers.Length);
         return [.. brokers[first..], .. brokers[..first]];
     }
@@ -121,15 +121,15 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             var broker = brokers[unusableReplies.Count];
             var offset = new Offset(copy.NextOffset);
             var reply = await context
-                .Donors.Fetch(context.Partition, broker, offset, RepairRead.ToLogEnd)
+                .Donors.Fetch(context.Partition, broker, offset, RepairFetchMode.ToLogEnd)
                 .ConfigureAwait(false);
             if (
                 !reply.Records.IsEmpty && !await CheckSpaceOrRelease(repair, reply.Records.Length).ConfigureAwait(false)
             )
-                return new RepairResult(Obstacle: RepairContext.NoSpace);
+                return new RepairResult(Obstacle: RepairContext.NoSpaceMessage);
 
             var records = reply.AsRecords(context.SharesHistory(broker, copy.Range.To));
-            var isAppended = await context.Disk.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false);
+            var isAppended = await context.DiskLoop.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false);
             if (!isAppended)
             {
                 unusableReplies.Add(reply);
@@ -140,8 +140,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             brokers = [broker, .. brokers.Except([broker])];
             _usedDonors.Add(broker);
             unusableReplies.Clear();
-            if (context.IsTurnOver && repair.PendingCopy is not null)
-                return RepairResult.Paused;
+            if (context.IsTimeSliceOver && repair.PendingCopy is not null)
+                return RepairResult.ContinueAtOnce;
         }
 
         return null;
@@ -153,16 +153,16 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     private async Task<RepairResult> InstallPatch(SegmentRepair repair)
     {
         if (!await CheckSpaceOrRelease(repair, furtherBytes: 0).ConfigureAwait(false))
-            return new RepairResult(Obstacle: RepairContext.NoSpace);
+            return new RepairResult(Obstacle: RepairContext.NoSpaceMessage);
 
         var sources = string.Join(" and ", _usedDonors.Select(broker => $"broker {broker}"));
-        var outcome = await context.Disk.Call(() => repair.Finish(sources, context.Cleaner)).ConfigureAwait(false);
+        var outcome = await context.DiskLoop.Call(() => repair.Finish(sources, context.Cleaner)).ConfigureAwait(false);
         await Release().ConfigureAwait(false);
         if (outcome != RepairOutcome.Unproven)
-            return RepairResult.Ended;
+            return RepairResult.AttemptFinished;
 
         _unprovenPatchCount++;
-        return RepairResult.Paused;
+        return RepairResult.ContinueAtOnce;
     }
 
     /// <summary>
@@ -171,7 +171,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </summary>
     private async Task<bool> CheckSpaceOrRelease(SegmentRepair repair, int furtherBytes)
     {
-        if (await context.Disk.Call(() => repair.HasSpace(furtherBytes)).ConfigureAwait(false))
+        if (await context.DiskLoop.Call(() => repair.HasSpace(furtherBytes)).ConfigureAwait(false))
             return true;
 
         await Release().ConfigureAwait(false);
@@ -193,8 +193,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         var copy = repair.PendingCopy!;
         var isRemoteContentKnown = !log.Settings.IsTiered || log.State.RemoteCopies?.IsLoaded(log) == true;
         // If remote storage has the damaged records, nothing is lost: only the local log start moves past them.
-        if (await context.Disk.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment)).ConfigureAwait(false))
-            return RepairResult.Paused;
+        if (await context.DiskLoop.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment)).ConfigureAwait(false))
+            return RepairResult.ContinueAtOnce;
 
         var decision = await _lossCheck.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
         if (decision.Obstacle is not null)
@@ -213,21 +213,21 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             copy.NextOffset == log.LogStartOffset.Value && decision.MissingUpTo <= context.Hosted.HighWatermark.Value;
         if (isAtStart && isRemoteContentKnown)
         {
-            var loss = new SettledLoss(copy.NextOffset, decision.MissingUpTo)
+            var loss = new LostOffsetRange(copy.NextOffset, decision.MissingUpTo)
             {
                 OfflineBrokers = decision.OfflineBrokers,
             };
             await context
-                .Disk.Call(() => _logStartRepair.SkipMissingPrefix(loss, reportAsLoss: !decision.WasDeleted))
+                .DiskLoop.Call(() => _logStartRepair.SkipMissingPrefix(loss, reportAsLoss: !decision.WasDeleted))
                 .ConfigureAwait(false);
 
             // Wake the waiting fetches of consumers and followers, because the log start offset has changed.
             context.Partition.WaitingFetches.Wake(FetchSignal.Both);
-            return segment.IsDeleted ? RepairResult.Ended : RepairResult.Paused;
+            return segment.IsDeleted ? RepairResult.AttemptFinished : RepairResult.ContinueAtOnce;
         }
 
         await context
-            .Disk.Call(() => repair.FillWithGap(decision.MissingUpTo, decision.OfflineBrokers))
+            .DiskLoop.Call(() => repair.FillLostOffsets(decision.MissingUpTo, decision.OfflineBrokers))
             .ConfigureAwait(false);
         return null;
     }
@@ -240,11 +240,11 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     {
         if (_recheckOutcome != RecheckOutcome.Confirmed)
             _recheckOutcome = await context
-                .Disk.Call(() => DamageRecheck.Run(context.Hosted, context.Log.State, segment))
+                .DiskLoop.Call(() => DamageRecheck.Run(context.Hosted, context.Log.State, segment))
                 .ConfigureAwait(false);
         // Less is damaged than was recorded, or the segment has changed, so its repair starts over.
         if (_recheckOutcome == RecheckOutcome.Narrowed)
-            return RepairResult.Paused;
+            return RepairResult.ContinueAtOnce;
 
         // An unreadable file may still be intact, so its records are given up only with the operator's consent.
         if (_recheckOutcome != RecheckOutcome.Unreadable || context.IsLossAccepted)

@@ -17,7 +17,7 @@ namespace Ottla.Broker.Repairing;
 /// lost.
 /// The partition is served during the check, so a replica that never returns blocks nothing.
 /// </remarks>
-internal sealed class StartConfirmation(Donors donors) : IRepair
+internal sealed class StartConfirmation(DonorClient donors) : IRepair
 {
     public bool IsNeeded(Partition partition) =>
         partition.Log?.State is { IsStartUnconfirmed: true } or { SuspectedLaterStart: > 0 };
@@ -29,7 +29,7 @@ internal sealed class StartConfirmation(Donors donors) : IRepair
     {
         var log = hosted.Log;
         var others = await Task.WhenAll(
-                donors.BrokersFor(partition).Select(broker => donors.GetLogBounds(partition, broker))
+                donors.DonorIdsFor(partition).Select(broker => donors.GetLogBounds(partition, broker))
             )
             .ConfigureAwait(false);
         var responses = Array.FindAll(others, other => other.Error == ErrorCode.None);
@@ -53,12 +53,12 @@ internal sealed class StartConfirmation(Donors donors) : IRepair
 
         try
         {
-            var repair = new StartRepair(hosted, log.State);
+            var repair = new LogStartOffsetRepair(hosted, log.State);
             Action settle = mayHaveLostFirstSegments
                 ? () => repair.ResolveUnconfirmedStart(lowestStart)
                 : () => repair.ResolveSuspectedLaterStart(starts);
             await disk.Call(settle).ConfigureAwait(false);
-            return RepairResult.Ended;
+            return RepairResult.AttemptFinished;
         }
         catch (IOException fault)
         {

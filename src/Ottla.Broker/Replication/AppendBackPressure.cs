@@ -43,11 +43,11 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
     /// producer does not retry at once, and then throws to close the connection. The caller has released the request's
     /// memory.
     /// </summary>
-    public async ValueTask<T> DropWhenThereIsRoom<T>(RequestContext context)
+    public async ValueTask<T> CloseConnectionWhenQueuesHaveRoom<T>(RequestContext context)
     {
         do
         {
-            await Task.Delay(_checkInterval, time, context.Ending).ConfigureAwait(false);
+            await Task.Delay(_checkInterval, time, context.RequestAborted).ConfigureAwait(false);
         } while (Volatile.Read(ref _queuedBytes) >= queuedBytesMax);
         throw CreateDropException();
     }
@@ -67,13 +67,13 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
         {
             await done.WaitAsync(_checkInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-            if (!mayDrop || !partition.Stalls.IsStuck)
+            if (!mayDrop || !partition.WriteMonitor.IsHung)
                 continue;
 
             // Also drop the request if its producer has disconnected. A producer reconnects and resends after each
             // timeout, so its abandoned requests would otherwise use up the connection limit.
-            if (IsOverBudget(context) || context.Ending.IsCancellationRequested)
-                partition.Appends.Withdraw(append, CreateDropException());
+            if (IsOverBudget(context) || context.RequestAborted.IsCancellationRequested)
+                partition.AppendQueue.FailIfNotStarted(append, CreateDropException());
         }
 
         Interlocked.Add(ref _queuedBytes, -context.FrameBytes);

@@ -44,7 +44,7 @@ internal sealed class AppendQueue
     public bool TryAppendNow(ref PendingBatch batch, bool wantsAllReplicas, out PartitionAppend outcome)
     {
         outcome = default;
-        if (_partition.Stalls.IsSlow)
+        if (_partition.WriteMonitor.IsSlow)
             return false;
         lock (_gate)
         {
@@ -87,15 +87,15 @@ internal sealed class AppendQueue
             _hasAppender = true;
         }
 
-        if (turn is null || _partition.Stalls.IsSlow)
-            _partition.Stalls.PostToDiskThread(_drain);
+        if (turn is null || _partition.WriteMonitor.IsSlow)
+            _partition.WriteMonitor.PostToDiskThread(_drain);
         else
             turn.AtEnd(_drain);
         return append;
     }
 
     /// <summary>Fails a batch with the fault, unless its write has begun.</summary>
-    public void Withdraw(QueuedAppend append, Exception fault)
+    public void FailIfNotStarted(QueuedAppend append, Exception fault)
     {
         lock (_gate)
         {
@@ -149,7 +149,7 @@ internal sealed class AppendQueue
                 return;
         }
 
-        _partition.Stalls.PostToDiskThread(_drain);
+        _partition.WriteMonitor.PostToDiskThread(_drain);
     }
 
     /// <summary>

@@ -32,7 +32,7 @@ internal sealed class CommitDeadline : IDisposable
         new(TimeSpan.FromMilliseconds(Math.Max(0, timeoutMs)), time, ending);
 
     /// <summary>Returns the task's result, or REQUEST_TIMED_OUT if the deadline expires first.</summary>
-    public async ValueTask<ErrorCode> Within(Task<ErrorCode> task)
+    public async ValueTask<ErrorCode> AwaitOrTimeOut(Task<ErrorCode> task)
     {
         if (task.IsCompleted)
             return await task.ConfigureAwait(false);

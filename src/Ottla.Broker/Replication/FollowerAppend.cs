@@ -42,8 +42,8 @@ internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, P
         if (hasBatch && RestOfGapBatch(firstBatch) is { } rest)
             return rest;
 
-        var leaderMayHaveGaps = command.Removals.HasGaps || log.Integrity.MayHaveOffsetGaps;
-        var bytesBeforeGap = OffsetGaps.TrustedBytes(records.Span, log.LogEndOffset, leaderMayHaveGaps);
+        var leaderMayHaveGaps = command.RemovalNotice.HasGaps || log.Integrity.MayHaveOffsetGaps;
+        var bytesBeforeGap = OffsetGaps.CountAppendableBytes(records.Span, log.LogEndOffset, leaderMayHaveGaps);
 
         // A gap later in the response needs no repair yet, because the next response will begin with it.
         var beginsWithGap = hasBatch && bytesBeforeGap == 0;

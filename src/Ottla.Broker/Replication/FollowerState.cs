@@ -7,7 +7,7 @@ namespace Ottla.Broker.Replication;
 /// <param name="Epoch">Its broker epoch (KIP-903), or None before Fetch v15.</param>
 /// <param name="LogEnd">Its fetch offset: it has all records below.</param>
 /// <param name="LogStart">Its log start offset.</param>
-/// <param name="Clock">
+/// <param name="SessionFetchTime">
 /// The last fetch time of its session, which omits caught-up partitions. Null without a session.
 /// </param>
 internal readonly record struct FollowerFetch(
@@ -15,7 +15,7 @@ internal readonly record struct FollowerFetch(
     BrokerEpoch Epoch,
     Offset LogEnd,
     Offset LogStart,
-    FetchClock? Clock = null
+    SessionFetchTime? SessionFetchTime = null
 );
 
 /// <summary>What the leader knows of one follower, from its fetches alone.</summary>
@@ -34,7 +34,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
 
     private Offset _leaderEndAtLastFetch = Offset.None;
     private long _lastFetchMs = NeverMs;
-    private FetchClock? _sessionLastFetchTime;
+    private SessionFetchTime? _sessionLastFetchTime;
 
     /// <summary>The number of the latest leadership check when the previous fetch arrived.</summary>
     private long _checkNumberAtLastFetch;
@@ -42,7 +42,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     public int Broker => broker;
 
     /// <summary>Measures how quickly the follower fetches new records, so that a slow broker can be detected.</summary>
-    public FetchPace Pace { get; } = new();
+    public FollowerLatencyMeter LatencyMeter { get; } = new();
 
     /// <summary>None until its first fetch in this leader epoch.</summary>
     public Offset LogEnd { get; private set; } = Offset.None;
@@ -59,7 +59,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     /// The number of the latest leadership check that this follower has confirmed, by sending a fetch after the check
     /// began.
     /// </summary>
-    public long ConfirmedCheck { get; private set; }
+    public long ConfirmedCheckNumber { get; private set; }
 
     /// <summary>The time since which a leadership check has been waiting for this follower's next fetch.</summary>
     public long SilentSinceMs { get; private set; } = lastCaughtUpMs;
@@ -77,11 +77,11 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
         else if (_leaderEndAtLastFetch >= Offset.Zero && fetch.LogEnd >= _leaderEndAtLastFetch)
             LastCaughtUpMs = Math.Max(LastCaughtUpMs, _lastFetchMs);
         if (fetch.LogEnd != LogEnd)
-            Pace.Progressed(isStillBehind: fetch.LogEnd < leaderEnd, nowMs);
+            LatencyMeter.OnProgress(isStillBehind: fetch.LogEnd < leaderEnd, nowMs);
         LogEnd = fetch.LogEnd;
         LogStart = fetch.LogStart;
         Epoch = fetch.Epoch;
-        _sessionLastFetchTime = fetch.Clock;
+        _sessionLastFetchTime = fetch.SessionFetchTime;
         _leaderEndAtLastFetch = leaderEnd;
         _lastFetchMs = nowMs;
     }
@@ -92,7 +92,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     /// </summary>
     public void OnLeaderAppended(long nowMs)
     {
-        Pace.FellBehind(nowMs);
+        LatencyMeter.OnFellBehind(nowMs);
         if (_sessionLastFetchTime is { } clock)
             LastCaughtUpMs = Math.Max(LastCaughtUpMs, clock.LastMs);
     }
@@ -118,7 +118,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     /// </summary>
     public void OnLeadershipCheckStarted(long check, long nowMs)
     {
-        var hasConfirmedEarlierChecks = ConfirmedCheck == check - 1;
+        var hasConfirmedEarlierChecks = ConfirmedCheckNumber == check - 1;
         if (hasConfirmedEarlierChecks)
             SilentSinceMs = nowMs;
     }
@@ -132,7 +132,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     /// <param name="check">The number of the latest check.</param>
     public void RecordFetchDuringCheck(long check, long nowMs)
     {
-        ConfirmedCheck = _checkNumberAtLastFetch;
+        ConfirmedCheckNumber = _checkNumberAtLastFetch;
         _checkNumberAtLastFetch = check;
         SilentSinceMs = nowMs;
     }

@@ -129,10 +129,10 @@ internal sealed class InSyncReplicas
         HasFetchActivity = Array.Exists(_followers, follower =>
             follower.LogEnd >= Offset.Zero && follower.LogEnd < _leaderEndOffset
         );
-        return Array.ConvertAll(_followers, follower => (follower.Broker, follower.Pace.TakeSample(nowMs)));
+        return Array.ConvertAll(_followers, follower => (follower.Broker, follower.LatencyMeter.TakeSample(nowMs)));
     }
 
-    public void RecordSent(int broker, int bytes) => FindFollower(broker)?.Pace.Sent(bytes);
+    public void RecordSent(int broker, int bytes) => FindFollower(broker)?.LatencyMeter.RecordBytesSent(bytes);
 
     /// <summary>
     /// Whether the follower is in the ISR and fully caught up, with no proposal or check pending, so that its next
@@ -143,7 +143,7 @@ internal sealed class InSyncReplicas
         var isIsrSettled = PendingProposal is null && _recoveryState == Recovered;
         if (!isIsrSettled || !IsInIsr(broker) || FindFollower(broker) is not { } follower)
             return false;
-        return follower.LogEnd == _leaderEndOffset && follower.ConfirmedCheck == LeadershipCheckCount;
+        return follower.LogEnd == _leaderEndOffset && follower.ConfirmedCheckNumber == LeadershipCheckCount;
     }
 
     /// <summary>
@@ -170,7 +170,7 @@ internal sealed class InSyncReplicas
             return false;
         if (isFirstRead)
             follower.RecordFetchDuringCheck(LeadershipCheckCount, nowMs);
-        return follower.ConfirmedCheck < LeadershipCheckCount;
+        return follower.ConfirmedCheckNumber < LeadershipCheckCount;
     }
 
     /// <summary>
@@ -186,7 +186,7 @@ internal sealed class InSyncReplicas
         foreach (var follower in _followers)
         {
             if (IsInMaximalIsr(follower.Broker))
-                lowest = Math.Min(lowest, follower.ConfirmedCheck);
+                lowest = Math.Min(lowest, follower.ConfirmedCheckNumber);
         }
 
         return lowest;
@@ -333,7 +333,7 @@ internal sealed class InSyncReplicas
             return true;
         if (!follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs))
             return false;
-        var hasConfirmedAllChecks = follower.ConfirmedCheck == LeadershipCheckCount;
+        var hasConfirmedAllChecks = follower.ConfirmedCheckNumber == LeadershipCheckCount;
         return hasConfirmedAllChecks || nowMs - follower.SilentSinceMs <= lagMaxMs;
     }
 

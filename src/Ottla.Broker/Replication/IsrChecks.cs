@@ -34,13 +34,13 @@ internal sealed partial class IsrChecks : IDisposable
         (_partitions, _log) = (partitions, log);
         _loop = new EventLoop("isr-checks", fault, loops);
         var interval = TimeSpan.FromMilliseconds(Math.Clamp(lagTimeMaxMs / 2, 1, IntervalMax.TotalMilliseconds));
-        _timer = time.CreateTimer(static checks => ((IsrChecks)checks!).Wake(), this, interval, interval);
+        _timer = time.CreateTimer(static checks => ((IsrChecks)checks!).ScheduleCheck(), this, interval, interval);
     }
 
     public void Dispose() => _timer.Dispose();
 
     /// <summary>Schedules a check now, for example after brokers have joined or left. Any thread.</summary>
-    public void Wake()
+    public void ScheduleCheck()
     {
         // A check that is already queued will see the change too.
         if (_loop.Waiting == 0)

@@ -52,7 +52,7 @@ internal sealed class LeaderDelays(TimeProvider time)
     }
 
     /// <summary>Whether this leader may have caused the follower's slow progress in this tick.</summary>
-    public bool Excuses(int follower) => _excusedTicks[SlotOf(follower)] > 0;
+    public bool MayHaveDelayed(int follower) => _excusedTicks[SlotOf(follower)] > 0;
 
     private static uint SlotOf(int follower) => (uint)follower % Slots;
 }

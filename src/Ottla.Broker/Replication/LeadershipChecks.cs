@@ -37,7 +37,7 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
                 return Task.FromResult(error);
             if (partition.Leader.IsSoleReplica)
                 return OffsetWaits.Completed;
-            if (partition.Leader.InSync is not { } replicas)
+            if (partition.Leader.IsrState is not { } replicas)
                 return OffsetWaits.NotLeader;
             if (partition.Leader.IsUnderMinIsr)
                 return Task.FromResult(ErrorCode.NotEnoughReplicas);
@@ -45,7 +45,7 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
             {
                 // Each leader epoch has its own ISR state, so a different instance means that this leadership has
                 // ended.
-                if (partition.Leader.InSync != replicas)
+                if (partition.Leader.IsrState != replicas)
                     return OffsetWaits.NotLeader;
                 var checkNumber = replicas.BeginLeadershipCheck(context.NowMs);
                 confirmed = _confirmations.WaitUntil(new Offset(checkNumber));
@@ -62,11 +62,11 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
     /// <inheritdoc cref="InSyncReplicas.RecordFetchForCheck"/>
     public bool RecordFetchForCheck(int broker, bool isFirstRead)
     {
-        if (partition.Leader.InSync is not { LeadershipCheckCount: > 0 } replicas)
+        if (partition.Leader.IsrState is not { LeadershipCheckCount: > 0 } replicas)
             return false;
         lock (replicas)
         {
-            if (partition.Leader.InSync != replicas)
+            if (partition.Leader.IsrState != replicas)
                 return false;
             var isAwaited = replicas.RecordFetchForCheck(broker, isFirstRead, context.NowMs);
             CompleteConfirmed(replicas);

@@ -76,9 +76,9 @@ internal sealed class Partition : IRangeOwner
     {
         (Topic, Name, _context) = (topic, name, context);
         Leader = new(this, context);
-        Stalls = new(this, context);
-        Cache = new(this, context);
-        Removals = new(this, context.Self);
+        WriteMonitor = new(this, context);
+        PageCache = new(this, context);
+        TombstoneGuard = new(this, context.Self);
     }
 
     /// <summary>Raised without a lock whenever consumers may be able to read more.</summary>
@@ -99,16 +99,16 @@ internal sealed class Partition : IRangeOwner
     /// <summary>
     /// Tracks whether this partition's writes are slow or stuck, and moves work to its directory's threads.
     /// </summary>
-    public WriteStalls Stalls { get; }
+    public PartitionWriteMonitor WriteMonitor { get; }
 
-    public PartitionCache Cache { get; }
+    public PartitionCache PageCache { get; }
 
     /// <summary>
     /// Keeps compaction from removing tombstones and transaction markers that another replica still needs.
     /// </summary>
-    public RemovalGuard Removals { get; }
+    public TombstoneRemovalGuard TombstoneGuard { get; }
 
-    public FetchWaiters WaitingFetches { get; } = new();
+    public PartitionFetchSubscriptions WaitingFetches { get; } = new();
 
     /// <summary>
     /// The log with its writer lock. Null before it is opened, and after the partition has left this broker.
@@ -116,7 +116,8 @@ internal sealed class Partition : IRangeOwner
     public HostedLog? Hosted => _hostedLog;
 
     /// <summary>Created on first use. If two threads race, both get the same instance.</summary>
-    public AppendQueue Appends => _appends ?? Interlocked.CompareExchange(ref _appends, new(this), null) ?? _appends;
+    public AppendQueue AppendQueue =>
+        _appends ?? Interlocked.CompareExchange(ref _appends, new(this), null) ?? _appends;
 
     /// <summary>Null before the log is opened, and after the partition has left this broker.</summary>
     public LogDirectory? Directory => _hostedLog?.Directory;
@@ -141,7 +142,7 @@ internal sealed class Partition : IRangeOwner
     }
 
     /// <inheritdoc cref="RemoteReplica.Arrivals"/>
-    public long RemoteArrivals => _remote?.Arrivals ?? 0;
+    public long CompletedRemoteReads => _remote?.Arrivals ?? 0;
 
     public LeaderEpoch LeaderEpoch => _registration?.LeaderEpoch ?? LeaderEpoch.None;
 
@@ -150,7 +151,7 @@ internal sealed class Partition : IRangeOwner
     /// <summary>
     /// Whether the controller has begun a newer leader epoch than that of <see cref="Registration"/>.
     /// </summary>
-    public bool IsSuperseded => LeaderEpoch.Value < _minEpochToLead;
+    public bool HasStaleLeaderEpoch => LeaderEpoch.Value < _minEpochToLead;
 
     /// <summary>
     /// Whether this replica gets no new records, so that its consumers should look for the leader. That is so on an
@@ -158,7 +159,7 @@ internal sealed class Partition : IRangeOwner
     /// </summary>
     public bool IsCutOffFromNewRecords => _isLeadershipSuspended || _awaitsLogEndRepair || IsStalledFollower;
 
-    private bool IsStalledFollower => !IsLeader && (IsSuperseded || Stalls.IsStuck);
+    private bool IsStalledFollower => !IsLeader && (HasStaleLeaderEpoch || WriteMonitor.IsHung);
 
     /// <summary>
     /// This broker was elected, but does not lead until it has fetched what the other replicas have beyond its log end.
@@ -261,7 +262,7 @@ internal sealed class Partition : IRangeOwner
     )
     {
         proposal = null;
-        var hasWriterLock = Stalls.TryEnterWriterLock(hosted);
+        var hasWriterLock = WriteMonitor.TryEnterWriterLock(hosted);
         if (!hasWriterLock)
         {
             if (!_awaitsLogEndRepair && TryApplyWithoutWriterLock(registration, hosted, out proposal))
@@ -539,7 +540,7 @@ internal sealed class Partition : IRangeOwner
         bool highWatermarkAdvanced,
             needsFlush;
         var bytes = BytesOf(batches);
-        using (Stalls.BeginWrite(hosted, bytes))
+        using (WriteMonitor.EnterWriterLockAndTimeWrite(hosted, bytes))
         {
             // Read before the check, so that the records never get the epoch of the next leader.
             var epoch = LeaderEpoch;
@@ -682,8 +683,8 @@ internal sealed class Partition : IRangeOwner
         if (_hostedLog is not { } hosted)
             return;
         // A stalled write may still hold the writer lock of a former leader, and the caller should not wait for it.
-        if (!IsLeader && Stalls.IsSlow)
-            Stalls.PostToDiskThread(End);
+        if (!IsLeader && WriteMonitor.IsSlow)
+            WriteMonitor.PostToDiskThread(End);
         else
             End();
 

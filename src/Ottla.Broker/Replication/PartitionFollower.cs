@@ -26,7 +26,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         position = null;
         if (partition.Hosted is not { } hosted)
             return true;
-        if (!partition.Stalls.TryEnterWriterLock(hosted))
+        if (!partition.WriteMonitor.TryEnterWriterLock(hosted))
             return false;
         try
         {
@@ -44,10 +44,10 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     /// Whether applying the command may block, so that it must not run on a network thread. Only a plain append to a
     /// log whose writer lock is free does not block.
     /// </summary>
-    public bool MayWait(in FollowerCommand command)
+    public bool MayBlock(in FollowerCommand command)
     {
         // If the leader has removed tombstones that this replica needs, the log is emptied and copied again.
-        var leaderHasRemovedTombstones = command.Removals.UpTo > Offset.Zero;
+        var leaderHasRemovedTombstones = command.RemovalNotice.RemovedBelowOffset > Offset.Zero;
         var mayTruncate = command.Action != FollowerAction.Append || leaderHasRemovedTombstones;
         if (mayTruncate || partition.Hosted is not { } hosted)
             return true;
@@ -72,7 +72,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             return new FollowerOutcome(ErrorCode.NotLeaderOrFollower, Position: default);
         FollowerOutcome outcome;
         HighWatermark highWatermarkBefore;
-        using (partition.Stalls.BeginWrite(hosted, command.Records.Length))
+        using (partition.WriteMonitor.EnterWriterLockAndTimeWrite(hosted, command.Records.Length))
         {
             if (partition.Log is not { } log)
                 return new FollowerOutcome(ErrorCode.KafkaStorageError, Position: default);
@@ -150,21 +150,25 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         switch (command.Action)
         {
             case FollowerAction.TruncateToEpoch:
-                Truncate(hosted, log, DivergenceOffset(log, command.DivergingEpoch, leaderEpochEnd: command.At));
+                Truncate(
+                    hosted,
+                    log,
+                    DivergenceOffset(log, command.DivergingEpoch, leaderEpochEnd: command.TargetOffset)
+                );
                 return ErrorCode.None;
             case FollowerAction.TruncateTo:
-                Truncate(hosted, log, command.At);
+                Truncate(hosted, log, command.TargetOffset);
                 return ErrorCode.None;
             case FollowerAction.TruncateFullyAndStartAt:
-                log.TruncateFullyAndStartAt(command.At);
-                hosted.HighWatermark = command.At;
+                log.TruncateFullyAndStartAt(command.TargetOffset);
+                hosted.HighWatermark = command.TargetOffset;
                 return ErrorCode.None;
             case FollowerAction.StartAfterRemote:
                 // The local log restarts after the segments in remote storage. The leader knows that the topic is
                 // tiered, but this broker's metadata may not show it yet.
                 if (!log.Settings.IsTiered)
                     return ErrorCode.ReplicaNotAvailable;
-                log.RestartAfter(command.Prefix!);
+                log.RestartAfter(command.RemotePrefix!);
                 hosted.HighWatermark = log.LogEndOffset;
                 hosted.Directory.HasNewLogStarts = true;
                 return ErrorCode.None;
@@ -195,11 +199,11 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         // then survive here, so the log must be copied again from its start. An ISR member must not discard its log, so
         // it waits until it has left the ISR.
         var hasRecords = command.Records.Length > 0;
-        switch (partition.Removals.DecideAsFollower(log, command.Epoch, command.Removals, hasRecords))
+        switch (partition.TombstoneGuard.DecideAsFollower(log, command.Epoch, command.RemovalNotice, hasRecords))
         {
-            case CopyDecision.Wait:
+            case FollowerAppendDecision.Wait:
                 return ErrorCode.ReplicaNotAvailable;
-            case CopyDecision.Restart:
+            case FollowerAppendDecision.Restart:
                 Truncate(hosted, log, log.LogStartOffset);
                 return ErrorCode.None;
             default:

@@ -49,7 +49,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// The ISR and follower progress of the current leader epoch. Null unless this broker leads a replicated partition.
     /// A new epoch replaces the instance, so lock it and then check that this property still returns it.
     /// </summary>
-    public InSyncReplicas? InSync => _isrState;
+    public InSyncReplicas? IsrState => _isrState;
 
     /// <summary>This broker leads the only replica. It changes only under the writer lock.</summary>
     public bool IsSoleReplica { get; private set; }
@@ -63,7 +63,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// Confirms that this broker is still the leader, by waiting for a new fetch from each ISR member. Created on first
     /// use, because few partitions need it.
     /// </summary>
-    public LeadershipChecks Checks =>
+    public LeadershipChecks LeadershipChecks =>
         _leadershipChecks
         ?? Interlocked.CompareExchange(ref _leadershipChecks, new(partition, context), null)
         ?? _leadershipChecks;
@@ -104,7 +104,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         if (_isrState is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
-        var registeredEpoch = context.RegisteredEpoch(fetch.Broker);
+        var registeredEpoch = context.ActiveBrokerEpochOf(fetch.Broker);
         bool highWatermarkAdvanced;
         IsrProposal? proposal;
         lock (replicas)
@@ -118,7 +118,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, replicas);
             proposal = replicas.MaybeExpandIsr(
                 fetch.Broker,
-                context.RegisteredEpoch(context.Self.Value),
+                context.ActiveBrokerEpochOf(context.Self.Value),
                 registeredEpoch,
                 hosted.HighWatermark
             );
@@ -149,7 +149,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         _repeatedFetches ??= new();
         if (_repeatedFetches.NoteResponse(partition.Registration?.Replicas ?? [], broker, from))
-            partition.Log?.Integrity.RequestCheckAt(from.Value);
+            partition.Log?.Integrity.RequestScrubAt(from.Value);
     }
 
     FollowerHealthState IFollowerHealth.Of(int broker) =>
@@ -180,7 +180,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         {
             if (_isrState != replicas)
                 return;
-            var ownEpoch = context.RegisteredEpoch(context.Self.Value);
+            var ownEpoch = context.ActiveBrokerEpochOf(context.Self.Value);
             highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, replicas);
             // After an unclean election, the first proposal reports that the leader has recovered (KIP-704).
             proposal = replicas.MaybeProposeRecovered(ownEpoch)
@@ -289,7 +289,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 return log.LogStartOffset;
             lock (replicas)
                 return replicas.LowWatermark(log.LogStartOffset, broker =>
-                    context.RegisteredEpoch(broker) != BrokerEpoch.None
+                    context.ActiveBrokerEpochOf(broker) != BrokerEpoch.None
                 );
         }
     }
@@ -322,7 +322,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         {
             FollowerHealth = this,
         };
-        var recoveryProposal = replicas.MaybeProposeRecovered(context.RegisteredEpoch(context.Self.Value));
+        var recoveryProposal = replicas.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
         _commitWaits ??= new();
         _deleteRecordsWaits ??= new();
         _isrState = replicas;
@@ -340,7 +340,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         lock (replicas)
         {
             replicas.ApplyRegistration(registration, context.NowMs);
-            proposal = replicas.MaybeProposeRecovered(context.RegisteredEpoch(context.Self.Value));
+            proposal = replicas.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
             return true;
         }
     }
@@ -428,7 +428,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         partition.Registration is { } registration
         && context.IsDirectoryOffline(broker, registration.DirectoryOf(broker))
             ? BrokerEpoch.None
-            : context.RegisteredEpoch(broker);
+            : context.ActiveBrokerEpochOf(broker);
 
     private void OnHighWatermarkAdvanced(HostedLog hosted)
     {

@@ -38,7 +38,7 @@ internal sealed class PipeliningSupport(PublishedMetadata cluster)
     /// Called on a leader, to record whether a follower's full fetch has the tagged field. Unregistered broker IDs are
     /// ignored, which bounds the table.
     /// </summary>
-    public void NoteFetch(BrokerId follower, FetchRequest request)
+    public void RecordFollowerSupport(BrokerId follower, FetchRequest request)
     {
         if (request.SessionEpoch > 0 || cluster.Image.Cluster.Broker(follower) is null)
             return;
@@ -47,7 +47,7 @@ internal sealed class PipeliningSupport(PublishedMetadata cluster)
     }
 
     /// <summary>Whether every follower in the partition's ISR supports pipelining.</summary>
-    public bool Covers(Partition partition)
+    public bool IsSupportedByIsr(Partition partition)
     {
         foreach (var broker in partition.Registration?.Isr ?? [])
         {

@@ -19,12 +19,12 @@ internal readonly struct PreparedBatch : IDisposable
     private readonly IDisposable? _recompressedBuffer;
 
     private PreparedBatch(BatchVerdict validation, PendingBatch pending, IDisposable? recompressedBuffer) =>
-        (Validation, Pending, _recompressedBuffer) = (validation, pending, recompressedBuffer);
+        (Validation, BatchToAppend, _recompressedBuffer) = (validation, pending, recompressedBuffer);
 
     public BatchVerdict Validation { get; }
 
     /// <summary>The batch to append, if it is valid.</summary>
-    public PendingBatch Pending { get; }
+    public PendingBatch BatchToAppend { get; }
 
     public static PreparedBatch From(ReadOnlyMemory<byte> records, TopicPolicy policy, long nowMs)
     {
@@ -35,7 +35,7 @@ internal readonly struct PreparedBatch : IDisposable
         var batch = MemoryMarshal.AsMemory(records);
         var header = validation.Header;
         IDisposable? recompressedBuffer = null;
-        if (policy.Recompress is { } codec && codec != header.Compression)
+        if (policy.TargetCompression is { } codec && codec != header.Compression)
         {
             var rebuilt = new PooledBytes(batch.Length);
             recompressedBuffer = rebuilt;

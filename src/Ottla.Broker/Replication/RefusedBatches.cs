@@ -95,7 +95,7 @@ internal sealed class RefusedBatches
                 // accepts such a client's batch only as the retry of a refusal in this table. If these producers
                 // evicted each other's entries before their retries arrived, none would ever succeed. So the existing
                 // entries stay.
-                if (batch.KeepsSequence && batch.MayLackPredecessor && HasNoExpiredEntry(nowMs))
+                if (batch.IsSequenceErrorFatal && batch.MayLackPredecessor && HasNoExpiredEntry(nowMs))
                     continue;
                 _firstRefusalByProducer.RemoveAt(0);
             }

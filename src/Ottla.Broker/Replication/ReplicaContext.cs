@@ -31,7 +31,7 @@ internal sealed class ReplicaContext
     /// <summary>
     /// Returns a broker's epoch if it is eligible for an ISR, or None if it is unknown, fenced or shutting down.
     /// </summary>
-    public required Func<int, BrokerEpoch> RegisteredEpoch { get; init; }
+    public required Func<int, BrokerEpoch> ActiveBrokerEpochOf { get; init; }
 
     /// <summary>Whether the metadata say that a broker has lost the log directory with this ID.</summary>
     public Func<int, Uuid, bool> IsDirectoryOffline { get; init; } = static (_, _) => false;

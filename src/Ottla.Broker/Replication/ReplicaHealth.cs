@@ -29,7 +29,7 @@ internal sealed class ReplicaHealth(
     /// </summary>
     private const int FailedAfterMs = 30_000;
 
-    private readonly Dictionary<(ReplicaGroup Group, bool IsInSync), LatencySample> _samplesByGroup = [];
+    private readonly Dictionary<(FollowerDirectory Group, bool IsInSync), LatencySample> _samplesByGroup = [];
 
     public IEnumerable<LogDirectory> Directories => logs.All.Where(directory => directory.IsOnline);
 
@@ -56,7 +56,7 @@ internal sealed class ReplicaHealth(
         var nowMs = context.NowMs;
         foreach (var partition in partitions.All)
         {
-            if (partition.Leader.InSync is not { HasFetchActivity: true } replicas)
+            if (partition.Leader.IsrState is not { HasFetchActivity: true } replicas)
                 continue;
             lock (replicas)
                 AddFollowerSamples(partition, replicas, nowMs);
@@ -68,24 +68,24 @@ internal sealed class ReplicaHealth(
         ];
     }
 
-    public void OnReplicaHealthChanged() => isrChecks.Wake();
+    public void OnReplicaHealthChanged() => isrChecks.ScheduleCheck();
 
     /// <summary>
     /// Ends the leaderships for which the controller has reported a later epoch, before this broker's metadata shows
     /// it.
     /// </summary>
-    public void Supersede(LeaderUpdate update)
+    public void StopLeading(LeaderUpdate update)
     {
         foreach (var record in update.Partitions)
             partitions.Find(record.TopicId)?.Find(record.PartitionId)?.EndLeadershipBefore(new(record.LeaderEpoch));
     }
 
     /// <summary>Ends the current leadership of every replicated partition.</summary>
-    public void SupersedeAll()
+    public void StopLeadingReplicatedPartitions()
     {
         foreach (var partition in partitions.All)
         {
-            if (partition.Leader.InSync is { } replicas)
+            if (partition.Leader.IsrState is { } replicas)
                 partition.EndLeadershipBefore(new(replicas.LeaderEpoch.Value + 1));
         }
     }
@@ -117,11 +117,11 @@ internal sealed class ReplicaHealth(
             var isInSync = replicas.Isr.Contains(broker);
             var isDelayedByLeader =
                 IsThrottled(partition, broker)
-                || leaderDelays.Excuses(broker)
+                || leaderDelays.MayHaveDelayed(broker)
                 || partition.Log?.Integrity.IsDamaged == true;
             var hasFailedOnItsOwn = !isInSync && sample.LongestMs >= FailedAfterMs;
             var countsLatency = canShrink && !isDelayedByLeader && !hasFailedOnItsOwn;
-            var key = (new ReplicaGroup(broker, registration.DirectoryOf(broker)), isInSync);
+            var key = (new FollowerDirectory(broker, registration.DirectoryOf(broker)), isInSync);
             ref var merged = ref CollectionsMarshal.GetValueRefOrAddDefault(_samplesByGroup, key, out _);
             merged = merged.Merge(
                 countsLatency ? sample : new LatencySample(CompletedMs: null, PendingMs: 0, sample.Bytes)

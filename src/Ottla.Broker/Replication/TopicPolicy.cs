@@ -19,7 +19,7 @@ internal sealed class TopicPolicy
         bool isInternal = false
     )
     {
-        Recompress = settings.CompressionType switch
+        TargetCompression = settings.CompressionType switch
         {
             "uncompressed" => CompressionType.None,
             "gzip" => CompressionType.Gzip,
@@ -40,9 +40,9 @@ internal sealed class TopicPolicy
             TimestampBeforeMaxMs = settings.TimestampBeforeMaxMs,
             TimestampAfterMaxMs = settings.TimestampAfterMaxMs,
             TrustsCompressedBatches = settings.TrustsCompressedBatches && !readsRecords,
-            StoredCompression = Recompress,
+            StoredCompression = TargetCompression,
         };
-        CompressionLevel = Recompress switch
+        CompressionLevel = TargetCompression switch
         {
             CompressionType.Gzip => settings.GzipLevel,
             CompressionType.Lz4 => settings.Lz4Level,
@@ -123,9 +123,9 @@ internal sealed class TopicPolicy
     public BatchRules Rules { get; }
 
     /// <summary>The codec of `compression.type`, or null to keep the producer's.</summary>
-    public CompressionType? Recompress { get; }
+    public CompressionType? TargetCompression { get; }
 
-    /// <summary>The level for <see cref="Recompress"/>; -1 is the codec's default.</summary>
+    /// <summary>The level for <see cref="TargetCompression"/>; -1 is the codec's default.</summary>
     public int CompressionLevel { get; }
 
     public int MinInsyncReplicas { get; }

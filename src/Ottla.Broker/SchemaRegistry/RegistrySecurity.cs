@@ -212,7 +212,7 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
 
     private static async Task<SaslStep> VerifyBearerToken(EnabledMechanism oauth, string token)
     {
-        using var server = oauth.Begin();
+        using var server = oauth.CreateServer();
 
         // Wrap the token in OAUTHBEARER's initial client message.
         var step = await server
@@ -237,7 +237,7 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
     {
         // Continue on a worker thread for cryptography.
         await listener.Environment.Workers;
-        using var server = mechanism.Begin();
+        using var server = mechanism.CreateServer();
         SaslStep step = default;
         var client = SaslMechanisms.CreatePasswordClient(mechanism.Name, user, password, listener.Environment);
         await client

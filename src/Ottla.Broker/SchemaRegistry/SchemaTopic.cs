@@ -122,7 +122,7 @@ internal sealed class SchemaTopic(
         try
         {
             var error = await LedPartitionOrThrow
-                .Leader.Checks.Confirm(LeaderEpoch.None)
+                .Leader.LeadershipChecks.Confirm(LeaderEpoch.None)
                 .WaitAsync(TimeSpan.FromMilliseconds(TimeoutMs), time, cancellation)
                 .ConfigureAwait(false);
             if (error != ErrorCode.None)

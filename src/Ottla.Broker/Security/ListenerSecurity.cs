@@ -12,9 +12,9 @@ namespace Ottla.Broker.Security;
 
 /// <summary>A SASL mechanism that a listener enables.</summary>
 /// <param name="Name">Its name.</param>
-/// <param name="Begin">Starts an exchange.</param>
+/// <param name="CreateServer">Starts an exchange.</param>
 /// <param name="SessionMsMax">`connections.max.reauth.ms`; 0 for no limit.</param>
-internal sealed record EnabledMechanism(string Name, Func<ISaslServer> Begin, long SessionMsMax);
+internal sealed record EnabledMechanism(string Name, Func<ISaslServer> CreateServer, long SessionMsMax);
 
 internal enum LoginOutcome
 {
@@ -48,7 +48,7 @@ internal sealed class ListenerSecurity
     )
     {
         (Name, Protocol, Log, Environment) = (name, protocol, log, properties.Environment);
-        Timeout = properties.Duration(OwnConfig.AuthenticationTimeoutName, 30_000);
+        AuthenticationTimeout = properties.Duration(OwnConfig.AuthenticationTimeoutName, 30_000);
         FailureDelay = TimeSpan.FromMilliseconds(properties.Number("connection.failed.authentication.delay.ms", 100));
         LoginBytesMax = (int)Math.Clamp(properties.Number("sasl.server.max.receive.size", 512 << 10), 1, int.MaxValue);
         LoginMemory = new(Math.Max(LoginMemoryBytes, LoginBytesMax));
@@ -86,7 +86,7 @@ internal sealed class ListenerSecurity
     public SecurityEnvironment Environment { get; }
 
     /// <summary>The time within which a connection must complete both its TLS handshake and its SASL login.</summary>
-    public TimeSpan Timeout { get; }
+    public TimeSpan AuthenticationTimeout { get; }
 
     public TimeSpan FailureDelay { get; }
 
@@ -115,7 +115,7 @@ internal sealed class ListenerSecurity
     public static bool UsesSasl(SecurityProtocol protocol) =>
         protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
-    public void Count(LoginOutcome outcome) => Interlocked.Increment(ref _loginCountsByOutcome[(int)outcome]);
+    public void RecordLogin(LoginOutcome outcome) => Interlocked.Increment(ref _loginCountsByOutcome[(int)outcome]);
 
     public long CountOf(LoginOutcome outcome) => Volatile.Read(ref _loginCountsByOutcome[(int)outcome]);
 

@@ -35,7 +35,7 @@ internal sealed class NodeAuthorizer(StaticConfig config, SecurityLog log) : IMe
     /// Decides whether an image has all records that were committed before this node started, which completes
     /// <see cref="Loaded"/>. It must be set before the first image arrives.
     /// </summary>
-    public Func<MetadataImage, bool> IsCurrent { get; set; } = static _ => true;
+    public Func<MetadataImage, bool> HasCaughtUpSinceStart { get; set; } = static _ => true;
 
     /// <summary>
     /// Returns a client's rights. <paramref name="client"/> is called only when a decision is logged.
@@ -45,7 +45,7 @@ internal sealed class NodeAuthorizer(StaticConfig config, SecurityLog log) : IMe
 
     public long DenialsOf(ResourceType type) => Volatile.Read(ref _denials[(int)type]);
 
-    public void Audit(
+    public void RecordDecision(
         Func<AuditSource> client,
         Operation operation,
         ResourceType type,
@@ -68,7 +68,7 @@ internal sealed class NodeAuthorizer(StaticConfig config, SecurityLog log) : IMe
         }
 
         _image = image;
-        if (!Loaded.IsCompleted && IsCurrent(image))
+        if (!Loaded.IsCompleted && HasCaughtUpSinceStart(image))
             _loaded.SetResult();
     }
 }
@@ -94,7 +94,7 @@ internal sealed class ClientAccess(NodeAuthorizer authorizer, Requester requeste
     public bool Authorize(Operation operation, ResourceType type, string name, ApiKey api)
     {
         var decision = authorizer.Acls.Authorize(requester, operation, type, name);
-        authorizer.Audit(client, operation, type, name, api, decision);
+        authorizer.RecordDecision(client, operation, type, name, api, decision);
         return decision.IsAllowed;
     }
 

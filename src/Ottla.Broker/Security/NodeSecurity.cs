@@ -76,7 +76,7 @@ internal sealed partial class NodeSecurity : IDisposable
     /// <summary>Null if the audit log is disabled.</summary>
     public AuditLog? Audit { get; }
 
-    public CertificateWatch Certificates { get; }
+    public CertificateWatcher Certificates { get; }
 
     public SecurityLog Log => _log;
 
@@ -170,7 +170,7 @@ internal sealed partial class NodeSecurity : IDisposable
     {
         try
         {
-            foreach (var (listener, tls) in Certificates.Listeners)
+            foreach (var (listener, tls) in Certificates.TlsByListener)
             {
                 if (changed.Any(name => IsTlsSetting(name, listener)))
                     tls.Validate(PropertiesOf(listener, after));
@@ -196,7 +196,7 @@ internal sealed partial class NodeSecurity : IDisposable
             before = _config;
             _config = settings.Config;
         }
-        foreach (var (listener, tls) in Certificates.Listeners)
+        foreach (var (listener, tls) in Certificates.TlsByListener)
         {
             var dynamicNames = before.Broker.Keys.Concat(settings.Config.Broker.Keys);
             if (!dynamicNames.Any(name => IsTlsSetting(name, listener)))
@@ -226,7 +226,7 @@ internal sealed partial class NodeSecurity : IDisposable
             status.AuditSink = audit.Write;
 
         status.HasScramUser = (hash, user) => CommittedImage().Security.Scram.ContainsKey(new(hash.Code, user));
-        status.SetTlsContexts(name => Certificates.Listeners.Find(listener => listener.Key == name).Value.Current);
+        status.SetTlsContexts(name => Certificates.TlsByListener.Find(listener => listener.Key == name).Value.Current);
     }
 
     private void Configure(NodeSettings node)
@@ -290,7 +290,7 @@ internal sealed partial class NodeSecurity : IDisposable
 
     private void WarnOfUnusedSettings(NodeSettings node)
     {
-        if (_environment.Revoked is not null && Certificates.Listeners.Count == 0)
+        if (_environment.Revoked is not null && Certificates.TlsByListener.Count == 0)
             LogOnlyOutgoing(_log.Authentication);
         string[] oauthConfigNames =
         [
@@ -311,7 +311,7 @@ internal sealed partial class NodeSecurity : IDisposable
     /// </summary>
     private void CheckClientAuthKeyUsage(bool hasPeers)
     {
-        foreach (var (listener, tls) in Certificates.Listeners)
+        foreach (var (listener, tls) in Certificates.TlsByListener)
         {
             // Only a listener that nodes use between them, and that requests client certificates, is affected.
             if (tls.ClientAuthBetweenNodes is null or ClientAuth.None || tls.Current.IsValidForClients)

@@ -105,7 +105,7 @@ internal sealed class MarkerSender(
         foreach (var command in _completedTransactions)
             MarkersWritten?.Invoke(command);
         _completedTransactions.Clear();
-        foreach (var batch in _queues.TakeReady())
+        foreach (var batch in _queues.TakeReadyBatches())
             _ = SendBatch(batch);
         Volatile.Write(ref _parkedCount, _queues.ParkedCount);
         if (!_queues.HasParked || _isRetryScheduled)
@@ -166,7 +166,7 @@ internal sealed class MarkerSender(
             return null;
         using var response = await link.Send(
                 NodeApis.WriteTxnMarkers,
-                MarkerQueues.RequestOf(batch),
+                MarkerQueues.BuildRequest(batch),
                 RequestTimeoutMs,
                 _stopping.Token
             )

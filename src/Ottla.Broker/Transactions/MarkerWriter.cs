@@ -55,7 +55,7 @@ internal sealed class MarkerWriter(PartitionFinder finder, GroupCoordinator grou
         // Such a topic has also rejected the transaction's records, so it needs no marker. Before reporting success,
         // confirm that this broker is still the leader: a stale leader may have missed that the topic became writable.
         if (appended.Error == ErrorCode.PolicyViolation)
-            return partition.Leader.Checks.Confirm(LeaderEpoch.None);
+            return partition.Leader.LeadershipChecks.Confirm(LeaderEpoch.None);
         if (appended.Error != ErrorCode.None)
             return Task.FromResult(appended.Error);
         return pending.Error == ErrorCode.None ? appended.Committed : Task.FromResult(pending.Error);

@@ -28,7 +28,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
     private const short AbortableErrorMinVersion = 11;
 
     /// <summary>A batch to verify. Call <see cref="EndVerification"/> after it has been appended or rejected.</summary>
-    public sealed class Entry(Partition partition, in BatchHeader header)
+    public sealed class BatchVerification(Partition partition, in BatchHeader header)
     {
         private readonly (ProducerId Id, short Epoch, int Sequence) _producer = (
             header.ProducerId,
@@ -81,7 +81,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
     /// <param name="cancellation">Canceled when the client disconnects or the node stops.</param>
     public ValueTask Admit(
         string transactionalId,
-        IReadOnlyList<Entry> entries,
+        IReadOnlyList<BatchVerification> entries,
         short version,
         CancellationToken cancellation
     )
@@ -97,7 +97,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
 
         var addsPartitions = version >= ImplicitAddMinVersion;
         var needsVerification = addsPartitions || isVerificationEnabled();
-        List<Entry>? unverified = null;
+        List<BatchVerification>? unverified = null;
         foreach (var entry in entries)
         {
             if (needsVerification)
@@ -116,7 +116,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
 
     private async Task VerifyWithCoordinator(
         string transactionalId,
-        List<Entry> unverified,
+        List<BatchVerification> unverified,
         bool addsPartitions,
         bool supportsAbortable,
         CancellationToken cancellation
@@ -124,7 +124,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
     {
         var (producer, epoch) = unverified[0].Producer;
         var partitions = unverified.Select(static entry => entry.PartitionName).ToHashSet();
-        var transactionVersion = addsPartitions ? Transaction.EpochBumpVersion : (short)0;
+        var transactionVersion = addsPartitions ? Transaction.FirstVersionWithEpochBumps : (short)0;
         var request = new AddPartitionsOperations.Request(
             transactionalId,
             producer,

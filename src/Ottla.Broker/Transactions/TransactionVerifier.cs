@@ -43,7 +43,7 @@ internal sealed class TransactionVerifier(
     public long Failures => Volatile.Read(ref _failures);
 
     /// <summary>The duration of verifications, including retries, in microseconds.</summary>
-    public Histogram Times { get; } = new();
+    public Histogram Durations { get; } = new();
 
     public async Task<AddPartitionsOperations.Response> VerifyOrAdd(
         AddPartitionsOperations.Request request,
@@ -54,7 +54,7 @@ internal sealed class TransactionVerifier(
         var startTimestamp = time.GetTimestamp();
         var response = await SendWithRetries(request, addsPartitions, startTimestamp, cancellation)
             .ConfigureAwait(false);
-        Times.Record((long)time.GetElapsedTime(startTimestamp).TotalMicroseconds);
+        Durations.Record((long)time.GetElapsedTime(startTimestamp).TotalMicroseconds);
         if (request.Partitions.Any(partition => response.ErrorOf(partition) != ErrorCode.None))
             Interlocked.Increment(ref _failures);
         return response;

@@ -53,7 +53,7 @@ internal sealed class TransactionalOffsets(
             if (verification is not null)
             {
                 var offsetsPartition = new TopicPartition(GroupCoordinator.OffsetsTopic, partition);
-                var transactionVersion = addsPartition ? Transaction.EpochBumpVersion : (short)0;
+                var transactionVersion = addsPartition ? Transaction.FirstVersionWithEpochBumps : (short)0;
                 var verifyRequest = new AddPartitionsOperations.Request(
                     request.TransactionalId,
                     producer,

@@ -35,10 +35,10 @@ internal abstract class BrokerFeature
     /// First step of shutdown, while the listeners are open: completes waiting requests, which would otherwise delay
     /// closing the listeners.
     /// </summary>
-    public virtual Task ReleaseRequests() => Task.CompletedTask;
+    public virtual Task CompleteWaitingRequests() => Task.CompletedTask;
 
     /// <summary>Second step, after the listeners have closed: stops background work.</summary>
-    public virtual Task StopWork() => Task.CompletedTask;
+    public virtual Task StopBackgroundWork() => Task.CompletedTask;
 
     /// <summary>Last step, when no more metadata arrive: flushes and releases everything.</summary>
     public virtual Task Close() => Task.CompletedTask;

@@ -24,9 +24,13 @@ internal sealed class BrokerRole
         Applier = new MetadataApplier(node, _features);
 
         // The link sends requests to the active controller, and waits until this broker has applied their changes.
-        var controllerLink = new ControllerLink(node.Controller, Applier.CaughtUp, node.Member.Remote)
+        var controllerLink = new ControllerLink(
+            node.Controller,
+            Applier.WhenQueuedImagesApplied,
+            node.ClusterMember.RemoteController
+        )
         {
-            Limits = new(node.Limits, node.Cluster),
+            Limits = new(node.Limits, node.PublishedMetadata),
         };
         Add(new SecurityFeature(node, controllerLink));
         var configs = Add(new ConfigFeature(node, controllerLink));
@@ -39,7 +43,9 @@ internal sealed class BrokerRole
             : null;
         // Tiering and replication refer to each other, so tiering is created first and gets the partitions afterwards.
         var tiering = node.Settings.Tiering is null ? null : new TieringFeature(node, controllerLink, Storage, Topics);
-        Replication = Add(new ReplicationFeature(node, Storage, Applier, tiering is null ? null : tiering.Attach));
+        Replication = Add(
+            new ReplicationFeature(node, Storage, Applier, tiering is null ? null : tiering.CreateRemoteReplica)
+        );
         if (tiering is not null)
             Add(tiering).Partitions = Replication.Partitions;
         var scrub = Add(new RepairFeature(node, Replication)).Service;
@@ -58,20 +64,24 @@ internal sealed class BrokerRole
         Add(new ClusterFeature(node, controllerLink));
 
         // ApiVersions and FindCoordinator span several features.
-        var versions = new ApiVersions(node.Cluster, node.Member.Forwarder.VersionsOf, telemetry?.Telemetry)
+        var versions = new ApiVersions(
+            node.PublishedMetadata,
+            node.ClusterMember.Forwarder.VersionsOf,
+            telemetry?.Telemetry
+        )
         {
-            Probes = node.Member.ReachabilityProbes,
+            Probes = node.ClusterMember.ReachabilityProbes,
         };
         var audited = AuditedEndpoint.Wrap(
             [
                 .. _features.SelectMany(feature => feature.Endpoints()),
                 Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
                 Serve.With<FindCoordinatorRequest, FindCoordinatorResponse, FindCoordinator>(
-                    new(node.Cluster, groups.Coordinator, transactions.Coordinator, Topics.Creation)
+                    new(node.PublishedMetadata, groups.Coordinator, transactions.Coordinator, Topics.Creation)
                 ),
             ],
             node.Security.Audit,
-            node.Cluster,
+            node.PublishedMetadata,
             node.Host.Time
         );
         var hasAuthorizer = node.Security.Authorizer is not null;
@@ -104,16 +114,17 @@ internal sealed class BrokerRole
     /// <summary>The metric sources of all features. Call this only once.</summary>
     public IEnumerable<IMetricSource> MetricSources() => _features.SelectMany(feature => feature.MetricSources());
 
-    /// <inheritdoc cref="BrokerFeature.ReleaseRequests"/>
-    public Task ReleaseRequests() => Task.WhenAll(_features.Select(feature => feature.ReleaseRequests()));
+    /// <inheritdoc cref="BrokerFeature.CompleteWaitingRequests"/>
+    public Task CompleteWaitingRequests() =>
+        Task.WhenAll(_features.Select(feature => feature.CompleteWaitingRequests()));
 
-    /// <inheritdoc cref="BrokerFeature.StopWork"/>
-    public Task StopWork() => InReverseOrder(feature => feature.StopWork());
+    /// <inheritdoc cref="BrokerFeature.StopBackgroundWork"/>
+    public Task StopBackgroundWork() => InReverseOrder(feature => feature.StopBackgroundWork());
 
     /// <inheritdoc cref="BrokerFeature.Close"/>
     public async Task Close()
     {
-        await Applier.CaughtUp().ConfigureAwait(false);
+        await Applier.WhenQueuedImagesApplied().ConfigureAwait(false);
         await InReverseOrder(feature => feature.Close()).ConfigureAwait(false);
     }
 

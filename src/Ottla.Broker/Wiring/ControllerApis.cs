@@ -21,11 +21,15 @@ internal static class ControllerApis
 {
     public static Endpoints Of(NodeParts node)
     {
-        var (metadata, controller, quorum) = (node.Cluster, node.Controller, new QuorumRequests(node.Controller));
+        var (metadata, controller, quorum) = (
+            node.PublishedMetadata,
+            node.Controller,
+            new QuorumRequests(node.Controller)
+        );
 
         // On a controller listener, a response need not wait until a broker has applied the change.
         var link = new ControllerLink(controller, static () => Task.CompletedTask);
-        var versions = new ApiVersions(metadata) { Probes = node.Member.ReachabilityProbes };
+        var versions = new ApiVersions(metadata) { Probes = node.ClusterMember.ReachabilityProbes };
         var envelope = new Envelope(() => controller.Image.Provenance.EndOffset, node.Security.Authorizer);
         // An endpoint is the handler of one API. Serve.With uses the given handler object. Serve.ByController and
         // Serve.ByQuorumLeader pass the request to the controller's state machine or to the Raft leader.
@@ -44,7 +48,7 @@ internal static class ControllerApis
             Serve.With<FetchRequest, FetchResponse, QuorumFetch>(new(quorum)),
             Serve.With<ApiVersionsRequest, ApiVersionsResponse, ApiVersions>(versions),
             Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(
-                new(metadata, node.Dynamic, node.Loggers, node.Limits, node.Member.Health)
+                new(metadata, node.DynamicSettings, node.Loggers, node.Limits, node.ClusterMember.Health)
             ),
             Serve.With<VoteRequest, VoteResponse, Vote>(new(quorum)),
             Serve.With<BeginQuorumEpochRequest, BeginQuorumEpochResponse, BeginQuorumEpoch>(new(quorum)),
@@ -53,7 +57,7 @@ internal static class ControllerApis
             Serve.ByController<AlterPartitionRequest, AlterPartitionResponse, AlterPartition>(link),
             Serve.ByController<BrokerRegistrationRequest, BrokerRegistrationResponse, BrokerRegistration>(link),
             Serve.With<BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerHeartbeatAtController>(
-                new(link, node.Member.Health)
+                new(link, node.ClusterMember.Health)
             ),
             Serve.ByController<ControllerRegistrationRequest, ControllerRegistrationResponse, ControllerRegistration>(
                 link
@@ -70,7 +74,7 @@ internal static class ControllerApis
             Serve.With<UpdateRaftVoterRequest, UpdateRaftVoterResponse, UpdateRaftVoter>(new(quorum)),
         ];
 
-        var audited = AuditedEndpoint.Wrap(handlers, node.Security.Audit, node.Cluster, node.Host.Time);
+        var audited = AuditedEndpoint.Wrap(handlers, node.Security.Audit, node.PublishedMetadata, node.Host.Time);
         var endpoints = AccessRules.Guard(
             audited,
             hasAuthorizer: node.Security.Authorizer is not null,

@@ -22,8 +22,8 @@ internal sealed class CoordinatorLeadership(
 )
 {
     /// <summary>
-    /// Makes the leadership check and the unload in <see cref="Abandon"/> atomic. Otherwise that method could unload a
-    /// partition that another thread has just loaded for a new leadership.
+    /// Makes the leadership check and the unload in <see cref="UnloadIfNotLeader"/> atomic. Otherwise that method could
+    /// unload a partition that another thread has just loaded for a new leadership.
     /// </summary>
     private readonly Lock _gate = new();
 
@@ -32,7 +32,7 @@ internal sealed class CoordinatorLeadership(
     /// broker from applying the leader change in the usual way, so the coordinator would otherwise keep serving. Any
     /// thread.
     /// </summary>
-    public void Abandon(Partition partition)
+    public void UnloadIfNotLeader(Partition partition)
     {
         lock (_gate)
         {
@@ -76,7 +76,7 @@ internal sealed class CoordinatorLeadership(
                 continue;
             foreach (var (number, registration) in changed.ChangedPartitions)
             {
-                if (registration.Leader == node.Cluster.Self.Value)
+                if (registration.Leader == node.PublishedMetadata.Self.Value)
                     Unawaited.Watch(loadPartition(number, registration.LeaderEpoch), node.Host.Fault);
                 else
                     unloadPartition(number);

@@ -98,7 +98,8 @@ internal sealed class CoordinatorLog(
         ?? (ErrorCode.NotLeaderOrFollower, null);
 
     public Task<ErrorCode> ConfirmLeadership(int partition, LeaderEpoch epoch) =>
-        findPartition(partition)?.Leader.Checks.Confirm(epoch) ?? Task.FromResult(ErrorCode.NotLeaderOrFollower);
+        findPartition(partition)?.Leader.LeadershipChecks.Confirm(epoch)
+        ?? Task.FromResult(ErrorCode.NotLeaderOrFollower);
 
     public void EndVerification(int partition, TransactionVerification verification) =>
         findPartition(partition)?.EndVerification(verification);
@@ -128,7 +129,7 @@ internal sealed class CoordinatorLog(
         catch (Exception damage) when (damage is MalformedMessageException or FileNotFoundException)
         {
             // Have the segment checked, so that it gets repaired.
-            log.Integrity.RequestCheckAt(next.Value);
+            log.Integrity.RequestScrubAt(next.Value);
             return LogRead.Refused(ErrorCode.KafkaStorageError);
         }
     }

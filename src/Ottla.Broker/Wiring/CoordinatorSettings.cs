@@ -40,8 +40,12 @@ internal static class CoordinatorSettings
                 _ => MigrationPolicy.Bidirectional,
             },
             Overrides = group => OverridesOf(group, dynamic.Current.Config, cluster.Image),
-            OfShareGroup = new GroupSettingsCache<ShareGroupSettings>(dynamic, cluster, ShareGroupSettings.Of).Of,
-            OfStreamsGroup = new GroupSettingsCache<StreamsGroupSettings>(dynamic, cluster, StreamsGroupSettings.Of).Of,
+            ShareSettingsOf = new GroupSettingsCache<ShareGroupSettings>(dynamic, cluster, ShareGroupSettings.Of).Of,
+            StreamsSettingsOf = new GroupSettingsCache<StreamsGroupSettings>(
+                dynamic,
+                cluster,
+                StreamsGroupSettings.Of
+            ).Of,
         };
 
     private static GroupOverrides? OverridesOf(string group, EffectiveConfig config, MetadataImage image)

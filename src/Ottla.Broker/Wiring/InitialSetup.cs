@@ -55,7 +55,7 @@ internal sealed partial class InitialSetup(
     /// </summary>
     private void WarnOfUnlistedUsers()
     {
-        var storedUsers = node.Cluster.Image.Security.Scram.Values.Select(user => user.Name);
+        var storedUsers = node.PublishedMetadata.Image.Security.Scram.Values.Select(user => user.Name);
         var unlistedUsers = storedUsers.Except(initialState.Users.Select(user => user.Name));
         var names = string.Join(", ", unlistedUsers.Take(LoggedUsersMax));
         if (names.Length > 0)
@@ -64,7 +64,7 @@ internal sealed partial class InitialSetup(
 
     private async Task SetPassword(ScramHash hash, string user, string password)
     {
-        var stored = node.Cluster.Image.Security.Scram.GetValueOrDefault(new(hash.Code, user));
+        var stored = node.PublishedMetadata.Image.Security.Scram.GetValueOrDefault(new(hash.Code, user));
         if (stored is not null)
         {
             var keys = hash.KeysOf(
@@ -115,14 +115,14 @@ internal sealed partial class InitialSetup(
     /// </summary>
     private async Task<bool> TryCreateTopic(InitialTopic topic)
     {
-        if (node.Cluster.Image.Topics.Find(topic.Name) is not null)
+        if (node.PublishedMetadata.Image.Topics.Find(topic.Name) is not null)
             return true;
-        if (topic.Replicas > node.Cluster.Image.Cluster.Brokers.Count)
+        if (topic.Replicas > node.PublishedMetadata.Image.Cluster.Brokers.Count)
             return false;
         var request = new CreateTopicsRequest.CreatableTopic
         {
             Name = topic.Name,
-            NumPartitions = topic.Partitions > 0 ? topic.Partitions : node.Dynamic.Current.Topics.NumPartitions,
+            NumPartitions = topic.Partitions > 0 ? topic.Partitions : node.DynamicSettings.Current.Topics.NumPartitions,
             ReplicationFactor = topic.Replicas,
             Configs = topic.CleanupPolicy is { } policy ? [new() { Name = "cleanup.policy", Value = policy }] : [],
         };

@@ -27,14 +27,14 @@ internal sealed class MetadataApplier(NodeParts node, IReadOnlyList<BrokerFeatur
     /// Completes when the first image is applied, so that all partitions that this broker leads can be served.
     /// </summary>
     /// <exception cref="BrokerStartException">A feature refused that image; none is applied then.</exception>
-    public Task Ready => _ready.Task;
+    public Task FirstImageApplied => _ready.Task;
 
     /// <summary>Receives a committed image from the metadata log, and queues it to be applied.</summary>
     public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta) =>
         _loop.Post(() => Apply(image, delta));
 
     /// <summary>Completes when all images received so far are applied.</summary>
-    public Task CaughtUp() => _loop.Run(static () => true);
+    public Task WhenQueuedImagesApplied() => _loop.Run(static () => true);
 
     /// <summary>Runs periodic work on the loop, unless other work is queued. Any thread.</summary>
     public void PostIfIdle(Action work)
@@ -56,14 +56,14 @@ internal sealed class MetadataApplier(NodeParts node, IReadOnlyList<BrokerFeatur
             return;
         if (ChangesBrokerConfigs(delta))
         {
-            node.Dynamic.Apply(image);
+            node.DynamicSettings.Apply(image);
             foreach (var feature in features)
-                feature.SettingsChanged(node.Dynamic.Current, image);
+                feature.SettingsChanged(node.DynamicSettings.Current, image);
         }
 
         foreach (var feature in features)
             feature.BeforePublish(image, delta);
-        node.Cluster.Publish(image);
+        node.PublishedMetadata.Publish(image);
         foreach (var feature in features)
             feature.AfterPublish(image, delta);
         _ready.TrySetResult();
@@ -71,5 +71,5 @@ internal sealed class MetadataApplier(NodeParts node, IReadOnlyList<BrokerFeatur
 
     private bool ChangesBrokerConfigs(MetadataDelta delta) =>
         delta.ChangedConfigs.Contains(ConfigResource.DefaultBroker)
-        || delta.ChangedConfigs.Contains(ConfigResource.Broker(node.Cluster.Self));
+        || delta.ChangedConfigs.Contains(ConfigResource.Broker(node.PublishedMetadata.Self));
 }

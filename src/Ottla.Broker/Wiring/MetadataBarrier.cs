@@ -45,7 +45,7 @@ internal sealed class MetadataBarrier(ControllerLink controller, PublishedMetada
         lock (_gate)
             _hasLatestAllocationBegun = true;
         // A new instance has no IDs left over, so it always requests a block from the controller.
-        var allocated = await new ProducerIdBlocks(controller, cluster).Next().ConfigureAwait(false);
+        var allocated = await new ProducerIdManager(controller, cluster).Next().ConfigureAwait(false);
         if (allocated is not { } allocatedId)
             return false;
         for (var check = 0; check < ChecksMax; check++)

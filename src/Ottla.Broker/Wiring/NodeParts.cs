@@ -15,39 +15,39 @@ namespace Ottla.Broker.Wiring;
 /// <param name="Settings">The settings at startup.</param>
 /// <param name="Host">Time, files, sockets and loops.</param>
 /// <param name="Directories">The node's directories, locked.</param>
-/// <param name="Cluster">The metadata that clients see.</param>
-/// <param name="Dynamic">The current settings.</param>
+/// <param name="PublishedMetadata">The metadata that clients see.</param>
+/// <param name="DynamicSettings">The current settings.</param>
 /// <param name="Loggers">The log levels.</param>
 /// <param name="Controller">This node's replica of the metadata log, whether it can lead or not.</param>
-/// <param name="Member">Its registration and its links to the controller.</param>
+/// <param name="ClusterMember">Its registration and its links to the controller.</param>
 /// <param name="Security">Its authorizer and its credentials.</param>
 /// <param name="Stopping">Cancelled when the node stops.</param>
 internal sealed record NodeParts(
     BrokerSettings Settings,
     BrokerHost Host,
     NodeDirectories Directories,
-    PublishedMetadata Cluster,
-    DynamicSettings Dynamic,
+    PublishedMetadata PublishedMetadata,
+    DynamicSettings DynamicSettings,
     BrokerLoggers Loggers,
     ControllerService Controller,
-    ClusterMember Member,
+    ClusterMember ClusterMember,
     NodeSecurity Security,
     CancellationToken Stopping
 )
 {
     /// <summary>The epoch of this broker's registration, fenced or not.</summary>
-    public BrokerEpoch OwnEpoch() => Member.Membership?.Epoch ?? BrokerEpoch.None;
+    public BrokerEpoch OwnBrokerEpoch() => ClusterMember.Membership?.Epoch ?? BrokerEpoch.None;
 
     public StateLimits Limits => Directories.Limits;
 
     public ILogger Logger(string name) => Host.Logs.CreateLogger(name);
 
     /// <summary>New links to the other brokers; the caller disposes them.</summary>
-    public BrokerLinks LinksFor(string purpose) =>
+    public BrokerLinks CreateBrokerLinks(string purpose) =>
         new(
             new LinkOptions { ClientId = $"broker-{Settings.NodeId}-{purpose}", PoolsAnswers = false },
             Security.ToBrokers,
             Settings.Node.InterBrokerListenerName,
-            () => Cluster.Image.Cluster
+            () => PublishedMetadata.Image.Cluster
         );
 }

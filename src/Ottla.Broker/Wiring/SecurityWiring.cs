@@ -19,10 +19,10 @@ internal sealed class SecurityWiring : IDisposable
         _node = node;
         node.Security.CommittedImage = () => node.Controller.Image;
         node.Security.ClusterId = node.Directories.ClusterId;
-        node.Dynamic.Changed += node.Security.Apply;
+        node.DynamicSettings.Changed += node.Security.Apply;
         if (node.Security.Authorizer is { } authorizer)
         {
-            authorizer.IsCurrent = HasOwnRegistration;
+            authorizer.HasCaughtUpSinceStart = HasOwnRegistration;
             node.Controller.Subscribe(authorizer);
         }
 
@@ -43,9 +43,9 @@ internal sealed class SecurityWiring : IDisposable
     private bool HasOwnRegistration(MetadataImage image)
     {
         var self = _node.Settings.NodeId;
-        if (image.Cluster.Broker(self)?.IncarnationId == _node.Member.Incarnation)
+        if (image.Cluster.Broker(self)?.IncarnationId == _node.ClusterMember.Incarnation)
             return true;
-        if (image.Cluster.Controllers.GetValueOrDefault(self.Value)?.IncarnationId == _node.Member.Incarnation)
+        if (image.Cluster.Controllers.GetValueOrDefault(self.Value)?.IncarnationId == _node.ClusterMember.Incarnation)
             return true;
         return !_node.Settings.Node.IsBroker && image.Features.MetadataVersion is { ControllersRegister: false };
     }

@@ -59,7 +59,7 @@ internal sealed partial class TopicCreation(
 
     /// <summary>The running creations by topic name, in a thread-safe dictionary.</summary>
     private readonly SharedTable<string, Task> _inProgress = new(StringComparer.Ordinal);
-    private readonly MirrorViews _mirrors = new(cluster);
+    private readonly MirrorViewCache _mirrors = new(cluster);
     private readonly SparseLog _rejectionWarningLimiter = new(time, TimeSpan.FromSeconds(30));
     private volatile TopicRules? _cachedPolicyRules;
 
@@ -70,7 +70,7 @@ internal sealed partial class TopicCreation(
     /// Whether the topic is created on first use. False if a mirror is set up to copy a topic of this name from another
     /// cluster, because the mirror creates that topic itself.
     /// </summary>
-    public bool IsAutomatic(string topic) =>
+    public bool MayAutoCreate(string topic) =>
         TopicNames.IsInternal(topic)
         || (settings.Current.Topics.AutoCreateTopicsEnable && !_mirrors.WouldMirror(topic));
 
@@ -78,7 +78,7 @@ internal sealed partial class TopicCreation(
     /// Whether the topic policy and this broker's partition limit, if it has one, allow the topic. A refusal is
     /// recorded.
     /// </summary>
-    public bool Admits(string topic, RequestContext context)
+    public bool IsWithinLimits(string topic, RequestContext context)
     {
         if (!FollowsPolicy(topic))
             return false;
@@ -87,11 +87,11 @@ internal sealed partial class TopicCreation(
         return limits is null || limits.AdmitAutoCreatedTopic(DefaultTopicSpec(topic), context.Creator);
     }
 
-    public void Request(string topic, RequestContext context)
+    public void StartAutoCreation(string topic, RequestContext context)
     {
         if (TopicNames.IsInternal(topic))
             Unawaited.Watch(EnsureInternal(topic), fault);
-        else if (IsAutomatic(topic))
+        else if (MayAutoCreate(topic))
             Unawaited.Watch(EnsureCreationStarted(topic, DefaultTopicSpec(topic), context), fault);
     }
 
@@ -238,7 +238,7 @@ internal sealed partial class TopicCreation(
         if (rules is null)
             return true;
         // An automatic topic has no configs of its own, so the policy is checked against the broker's defaults.
-        var values = TopicValues
+        var values = TopicPolicyInput
             .OfConfigs(config, EffectiveConfig.None)
             .WithNameAndSize(
                 config.ValueOf("num.partitions").AsInt(),

@@ -18,12 +18,17 @@ internal delegate void WriteRecord(JsonText json, ReadOnlyMemory<byte> bytes);
 /// <param name="ExpandedValue">
 /// Like <paramref name="Value"/>, but also decodes any messages embedded in the value.
 /// </param>
-internal sealed record CoordinatorRecord(short Type, WriteRecord Key, WriteRecord Value, WriteRecord ExpandedValue);
+internal sealed record CoordinatorRecordPrinter(
+    short Type,
+    WriteRecord Key,
+    WriteRecord Value,
+    WriteRecord ExpandedValue
+);
 
 /// <summary>Every kind of record in `__consumer_offsets`, `__transaction_state` and `__share_group_state`.</summary>
 internal static class CoordinatorRecords
 {
-    private static readonly CoordinatorRecord[] _groups =
+    private static readonly CoordinatorRecordPrinter[] _groups =
     [
         Of<LegacyOffsetCommitKey, LegacyOffsetCommitValue>(),
         Of<OffsetCommitKey, OffsetCommitValue>(),
@@ -49,16 +54,16 @@ internal static class CoordinatorRecords
         Of<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(),
     ];
 
-    private static readonly CoordinatorRecord[] _transactions = [Of<TransactionLogKey, TransactionLogValue>()];
+    private static readonly CoordinatorRecordPrinter[] _transactions = [Of<TransactionLogKey, TransactionLogValue>()];
 
-    private static readonly CoordinatorRecord[] _shareGroupState =
+    private static readonly CoordinatorRecordPrinter[] _shareGroupState =
     [
         Of<ShareSnapshotKey, ShareSnapshotValue>(),
         Of<ShareUpdateKey, ShareUpdateValue>(),
     ];
 
     /// <summary>Returns null for an unknown record type.</summary>
-    public static CoordinatorRecord? Find(CoordinatorLog log, short type)
+    public static CoordinatorRecordPrinter? Find(CoordinatorLog log, short type)
     {
         var kinds = log switch
         {
@@ -69,7 +74,7 @@ internal static class CoordinatorRecords
         return Array.Find(kinds, kind => kind.Type == type);
     }
 
-    private static CoordinatorRecord Of<TKey, TValue>(WriteRecord? expanded = null)
+    private static CoordinatorRecordPrinter Of<TKey, TValue>(WriteRecord? expanded = null)
         where TKey : IStoredRecord<TKey>, IJsonMessage
         where TValue : IStoredRecord<TValue>, IJsonMessage =>
         new(

@@ -1,11 +1,17 @@
 namespace Ottla.Cli.Dumping;
 
 /// <summary>The output options of `dump-log`.</summary>
-/// <param name="Deep">Whether to print the records of each batch.</param>
-/// <param name="Data">Whether to print keys and values.</param>
+/// <param name="PrintsRecords">Whether to print the records of each batch.</param>
+/// <param name="PrintsKeysAndValues">Whether to print keys and values.</param>
 /// <param name="SkipMetadata">Whether to omit everything but a record's key and value.</param>
 /// <param name="MaxBytes">How much of a log to read.</param>
-internal sealed record DumpSettings(bool Deep, bool Data, bool SkipMetadata, int MaxBytes, IRecordDecoder Decoder);
+internal sealed record DumpSettings(
+    bool PrintsRecords,
+    bool PrintsKeysAndValues,
+    bool SkipMetadata,
+    int MaxBytes,
+    IRecordDecoder Decoder
+);
 
 /// <summary>Converts record keys and values to text.</summary>
 internal interface IRecordDecoder

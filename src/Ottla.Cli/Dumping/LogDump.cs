@@ -23,7 +23,7 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
     public void Print(string path)
     {
         _out.WriteLine(Heading(Path.GetFileName(path)));
-        using var file = FileDumps.Open(context, path);
+        using var file = IndexFilePrinter.Open(context, path);
         var length = (int)Math.Min(file.Length, settings.MaxBytes);
         using var batches = new BatchScanner(file, 0, length);
         // On a terminal, the dump itself shows the progress.
@@ -35,7 +35,7 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
             progress?.Report(batches.Position);
             PrintBatch(batches.Header, batches.Bytes, batches.Position);
 
-            if (settings.Deep)
+            if (settings.PrintsRecords)
                 PrintRecords(batches.Header, batches.Bytes);
         }
 
@@ -148,7 +148,7 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
 
         if (batch.IsControl)
             PrintControl(record);
-        else if (settings.Data)
+        else if (settings.PrintsKeysAndValues)
             PrintData(record);
         _out.WriteLine();
     }

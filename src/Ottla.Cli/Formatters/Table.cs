@@ -81,7 +81,7 @@ internal sealed class Table(string separator, params (string Name, int MinWidth)
             context.TerminalColumns
         );
         var headings = FormatRow([.. columns.Select(column => column.Name)], widths);
-        context.Out.WriteLine(context.Paint(Colours.Heading, headings));
+        context.Out.WriteLine(context.Colorize(Colours.Heading, headings));
         foreach (var row in _rows)
             context.Out.WriteLine(FormatRow(row, widths));
     }

@@ -67,8 +67,8 @@ internal sealed class CommandHelp(string program, string description, CommandOpt
     private static void WriteOption(CommandOption option, TextWriter output)
     {
         var value = option.TakesValue ? $" {ValueName(option)}" : "";
-        var hasShortName = option.Short != '\0';
-        var names = hasShortName ? $"--{option.Name}{value}, -{option.Short}{value}" : $"--{option.Name}{value}";
+        var hasShortName = option.ShortName != '\0';
+        var names = hasShortName ? $"--{option.Name}{value}, -{option.ShortName}{value}" : $"--{option.Name}{value}";
         var defaultNote = option.Default is { } defaultValue ? $" (default: {defaultValue})" : "";
         TextWrapper.WriteColumns(output, $"  {names}", OptionNameWidth, $"{option.Description}{defaultNote}");
     }

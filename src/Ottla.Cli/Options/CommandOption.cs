@@ -1,10 +1,10 @@
 namespace Ottla.Cli.Options;
 
 /// <summary>An option of a command: `--config FILE`, short `-c`.</summary>
-/// <param name="Short">The one-letter name, or '\0' if the option has none.</param>
+/// <param name="ShortName">The one-letter name, or '\0' if the option has none.</param>
 internal sealed record CommandOption(
     string Name,
-    char Short,
+    char ShortName,
     string Description,
     bool TakesValue = true,
     bool Required = false,
@@ -12,24 +12,24 @@ internal sealed record CommandOption(
 )
 {
     /// <summary>Options of the same group exclude each other.</summary>
-    public string? Group { get; init; }
+    public string? ExclusiveGroup { get; init; }
 
     /// <summary>Whether one option of its group is required.</summary>
-    public bool NeedsOneOfGroup { get; init; }
+    public bool IsGroupRequired { get; init; }
 
     /// <summary>
     /// Whether a second, different value is an error. If false, the last value applies, as in Apache Kafka's tools.
     /// </summary>
-    public bool HasOneValue { get; init; }
+    public bool RejectsConflictingValues { get; init; }
 
     public bool IsInteger { get; init; }
 
     public bool IsLong { get; init; }
 
-    public bool IsNumber { get; init; }
+    public bool IsDouble { get; init; }
 
     /// <summary>Takes every word up to the next option: `--command-property acks=1 linger.ms=5`.</summary>
-    public bool TakesMany { get; init; }
+    public bool TakesMultipleWords { get; init; }
 
     /// <summary>The allowed values. Empty allows any value.</summary>
     public string[] Choices { get; init; } = [];
@@ -37,7 +37,7 @@ internal sealed record CommandOption(
     /// <summary>The value where the option is not given.</summary>
     public string? Default { get; init; }
 
-    public override string ToString() => Short == '\0' ? $"--{Name}" : $"--{Name}/-{Short}";
+    public override string ToString() => ShortName == '\0' ? $"--{Name}" : $"--{Name}/-{ShortName}";
 
     /// <summary>
     /// Returns the error for an invalid value, worded as in Apache Kafka's tools, or null if it is valid.
@@ -62,7 +62,7 @@ internal sealed record CommandOption(
             return "Integer";
         if (IsLong && JavaSyntax.Long(value) is null)
             return "Long";
-        return IsNumber && JavaSyntax.Double(value) is null ? "Double" : null;
+        return IsDouble && JavaSyntax.Double(value) is null ? "Double" : null;
     }
 }
 
@@ -80,15 +80,15 @@ internal sealed record Command(string Name, string Description, params CommandOp
 /// <param name="Positionals">The positional arguments after the options.</param>
 internal sealed record ParsedCommand(
     Command Command,
-    Dictionary<CommandOption, List<string>> Given,
+    Dictionary<CommandOption, List<string>> ValuesByOption,
     IReadOnlyList<string> Positionals
 )
 {
-    public bool Has(CommandOption option) => Given.ContainsKey(option);
+    public bool Has(CommandOption option) => ValuesByOption.ContainsKey(option);
 
     /// <summary>The last value given, or the default; null without one.</summary>
     public string? Text(CommandOption option) =>
-        Given.TryGetValue(option, out var values) && values.Count > 0 ? values[^1] : option.Default;
+        ValuesByOption.TryGetValue(option, out var values) && values.Count > 0 ? values[^1] : option.Default;
 
     /// <summary>The value of an integer option. The parser has validated it.</summary>
     public int Int(CommandOption option) => JavaSyntax.Int(Text(option)!)!.Value;
@@ -99,5 +99,6 @@ internal sealed record ParsedCommand(
     /// <summary>The value of a floating-point option. The parser has validated it.</summary>
     public double Number(CommandOption option) => JavaSyntax.Double(Text(option)!)!.Value;
 
-    public IReadOnlyList<string> All(CommandOption option) => Given.TryGetValue(option, out var values) ? values : [];
+    public IReadOnlyList<string> All(CommandOption option) =>
+        ValuesByOption.TryGetValue(option, out var values) ? values : [];
 }

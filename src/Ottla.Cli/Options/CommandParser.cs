@@ -13,19 +13,19 @@ namespace Ottla.Cli.Options;
 internal sealed class CommandParser(string program, string description, params Command[] commands)
 {
     /// <summary>The options that precede the subcommand.</summary>
-    public CommandOption[] Globals { get; init; } = [];
+    public CommandOption[] GlobalOptions { get; init; } = [];
 
     /// <summary>Whether errors are a single line without the usage text, as in the `features` tool.</summary>
     public bool ErrorsInOneLine { get; init; }
 
-    private CommandHelp Help => new(program, description, Globals, commands);
+    private CommandHelp Help => new(program, description, GlobalOptions, commands);
 
     /// <summary>The shell completions: the subcommands, or the options of the selected one.</summary>
     public IEnumerable<string> GetCompletions(IReadOnlyList<string> words)
     {
         var command = Array.Find(commands, c => c.Name.Length == 0 || words.Contains(c.Name));
         return command is null
-            ? commands.Select(c => c.Name).Concat(Globals.Select(o => $"--{o.Name}"))
+            ? commands.Select(c => c.Name).Concat(GlobalOptions.Select(o => $"--{o.Name}"))
             : command.Options.Select(o => $"--{o.Name}");
     }
 
@@ -44,7 +44,7 @@ internal sealed class CommandParser(string program, string description, params C
         }
         else
         {
-            if (!ParseOptions(command: null, Globals, words, ref wordIndex, valuesByOption, output, error))
+            if (!ParseOptions(command: null, GlobalOptions, words, ref wordIndex, valuesByOption, output, error))
                 return null;
             if (wordIndex >= words.Count)
                 throw UsageError(null, "too few arguments", error);
@@ -86,14 +86,19 @@ internal sealed class CommandParser(string program, string description, params C
         TextWriter error
     )
     {
-        foreach (var option in Globals.Concat(command.Options))
+        foreach (var option in GlobalOptions.Concat(command.Options))
         {
             if (option.Required && !valuesByOption.ContainsKey(option))
                 throw UsageError(command, $"argument {option} is required", error);
 
-            if (option.NeedsOneOfGroup && !valuesByOption.Keys.Any(other => other.Group == option.Group))
+            if (
+                option.IsGroupRequired
+                && !valuesByOption.Keys.Any(other => other.ExclusiveGroup == option.ExclusiveGroup)
+            )
             {
-                var alternatives = Globals.Concat(command.Options).Where(o => o.Group == option.Group);
+                var alternatives = GlobalOptions
+                    .Concat(command.Options)
+                    .Where(o => o.ExclusiveGroup == option.ExclusiveGroup);
                 throw UsageError(command, $"one of the arguments {string.Join(' ', alternatives)} is required", error);
             }
         }
@@ -139,7 +144,7 @@ internal sealed class CommandParser(string program, string description, params C
             ValidateValue(command, option, value, values, error);
             if (value is not null)
                 values.Add(value);
-            while (option.TakesMany && wordIndex + 1 < words.Count && !words[wordIndex + 1].StartsWith('-'))
+            while (option.TakesMultipleWords && wordIndex + 1 < words.Count && !words[wordIndex + 1].StartsWith('-'))
                 values.Add(words[++wordIndex]);
             RejectConflict(command, option, valuesByOption.Keys, error);
         }
@@ -158,7 +163,7 @@ internal sealed class CommandParser(string program, string description, params C
         if (option.Validate(value) is { } fault)
             throw UsageError(command, $"argument {option}: {fault}", error);
         // Repeating an option with the same value is allowed.
-        if (option.HasOneValue && earlierValues.Exists(earlier => earlier != value))
+        if (option.RejectsConflictingValues && earlierValues.Exists(earlier => earlier != value))
             throw UsageError(command, $"argument {option}: only one value is allowed", error);
     }
 
@@ -170,9 +175,9 @@ internal sealed class CommandParser(string program, string description, params C
     )
     {
         // Options of the same group are mutually exclusive.
-        var conflicting = option.Group is null
+        var conflicting = option.ExclusiveGroup is null
             ? null
-            : given.FirstOrDefault(other => other != option && other.Group == option.Group);
+            : given.FirstOrDefault(other => other != option && other.ExclusiveGroup == option.ExclusiveGroup);
         if (conflicting is not null)
             throw UsageError(command, $"argument {option}: not allowed with argument {conflicting}", error);
     }
@@ -197,7 +202,7 @@ internal sealed class CommandParser(string program, string description, params C
     {
         foreach (var option in options)
         {
-            var startsWithShortName = word.Length >= 2 && word[0] == '-' && word[1] == option.Short;
+            var startsWithShortName = word.Length >= 2 && word[0] == '-' && word[1] == option.ShortName;
             if (word == $"--{option.Name}" || (startsWithShortName && word.Length == 2))
                 return (option, null);
             if (!option.TakesValue)

@@ -44,7 +44,7 @@ internal static class JsonInput
     public static long Long(JsonItem owner, string name) => Long(Field(owner, name));
 
     /// <summary>A measured quantity: a number from 0 to 10^15.</summary>
-    public static double Amount(JsonItem item)
+    public static double NonNegativeNumber(JsonItem item)
     {
         var text = Expect(item, JsonTokenType.Number, "a number").Text;
         var value = double.Parse(text, CultureInfo.InvariantCulture);

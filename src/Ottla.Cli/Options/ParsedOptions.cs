@@ -8,13 +8,13 @@ internal sealed class ParsedOptions(
 )
 {
     /// <summary>Whether the verb had no arguments.</summary>
-    public bool Empty => words.Count == 0;
+    public bool IsEmpty => words.Count == 0;
 
     /// <summary>The command line as it was, for messages that repeat it.</summary>
-    public string Line => string.Join(' ', words);
+    public string CommandLine => string.Join(' ', words);
 
     /// <summary>The options in command-line order, for options that refer to the preceding one.</summary>
-    public IReadOnlyList<Option> Sequence => sequence;
+    public IReadOnlyList<Option> OptionsInOrder => sequence;
 
     /// <summary>The words that are neither an option nor its value. Kafka's tools ignore them.</summary>
     public IReadOnlyList<string> StrayWords { get; init; } = [];
@@ -60,7 +60,7 @@ internal sealed class ParsedOptions(
     /// <exception cref="UsageException">
     /// <paramref name="used"/> is combined with one of <paramref name="others"/>.
     /// </exception>
-    public void Exclude(Option used, params ReadOnlySpan<Option> others)
+    public void RejectCombination(Option used, params ReadOnlySpan<Option> others)
     {
         if (!Has(used))
             return;

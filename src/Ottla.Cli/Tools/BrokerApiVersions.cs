@@ -72,7 +72,7 @@ internal sealed class BrokerApiVersions : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }

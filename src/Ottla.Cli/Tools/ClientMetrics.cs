@@ -95,7 +95,7 @@ internal sealed class ClientMetrics : OptionTool
         catch (BrokerException failure)
         {
             context.Out.WriteLine($"Error while executing client metrics command : {Failures.Message(failure)}");
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }

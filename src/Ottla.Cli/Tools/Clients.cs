@@ -138,7 +138,7 @@ internal static class Clients
                 values,
                 ClientOptions.From(values) with
                 {
-                    Waiting = reason => context.Notify($"ottla: {reason}"),
+                    Waiting = reason => context.WriteNotice($"ottla: {reason}"),
                 }
             );
         }

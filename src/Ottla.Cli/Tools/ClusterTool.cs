@@ -17,8 +17,8 @@ internal sealed class ClusterTool : CommandTool
         "The brokers to bootstrap from, as HOST:PORT,..."
     )
     {
-        Group = "nodes",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "nodes",
+        IsGroupRequired = true,
     };
 
     private static readonly CommandOption _controllers = new(
@@ -27,17 +27,17 @@ internal sealed class ClusterTool : CommandTool
         "The controllers to bootstrap from, instead of brokers."
     )
     {
-        Group = "nodes",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "nodes",
+        IsGroupRequired = true,
     };
 
     private static readonly CommandOption _deprecatedConfig = new("config", '\0', "Deprecated: use --command-config.")
     {
-        Group = "properties",
+        ExclusiveGroup = "properties",
     };
     private static readonly CommandOption _config = new("command-config", 'c', "Properties file for the admin client.")
     {
-        Group = "properties",
+        ExclusiveGroup = "properties",
     };
     private static readonly CommandOption _brokerId = new("id", 'i', "The id of the broker.", Required: true)
     {
@@ -81,8 +81,8 @@ internal sealed class ClusterTool : CommandTool
 
     private static readonly CommandOption _requiredServers = _servers with
     {
-        Group = null,
-        NeedsOneOfGroup = false,
+        ExclusiveGroup = null,
+        IsGroupRequired = false,
         Required = true,
     };
     private static readonly CommandOption _nodeId = new(
@@ -93,7 +93,7 @@ internal sealed class ClusterTool : CommandTool
     )
     {
         IsInteger = true,
-        HasOneValue = true,
+        RejectsConflictingValues = true,
     };
     private static readonly CommandOption _wait = new(
         "wait",
@@ -133,7 +133,7 @@ internal sealed class ClusterTool : CommandTool
     )
     {
         IsInteger = true,
-        HasOneValue = true,
+        RejectsConflictingValues = true,
     };
 
     private static readonly Command _safeToStopCommand = new(
@@ -192,7 +192,7 @@ internal sealed class ClusterTool : CommandTool
             await admin.Nodes.Unregister(id, context.Cancelled);
             context.Out.WriteLine($"Broker {id} is no longer registered.");
             if (!command.Has(_controllers))
-                await new Caveats(admin, context).WarnOfReplicasOn(id);
+                await new FollowUpWarnings(admin, context).WarnOfReplicasOn(id);
             return 0;
         }
 

@@ -25,7 +25,7 @@ internal abstract class CommandTool : IVerb, IHasOptions
     {
         try
         {
-            if (args.Contains("--version") && Array.Exists(Parser.Globals, option => option.Name == "version"))
+            if (args.Contains("--version") && Array.Exists(Parser.GlobalOptions, option => option.Name == "version"))
             {
                 context.Out.WriteLine(ProgramVersion.Text);
                 return 0;
@@ -51,7 +51,7 @@ internal abstract class CommandTool : IVerb, IHasOptions
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             ErrorHints.Print(failure, context);
         }
         catch (OptionException parseError)

@@ -41,7 +41,7 @@ internal sealed class ConsoleConsumer : OptionTool
         {
             CommitsRecords =
                 settings.ContainsKey("group.id") && settings.GetValueOrDefault("enable.auto.commit") != "false",
-            Decoding = _options.Formatter.Decoding(options, settings, context),
+            Decoding = _options.Formatter.CreateSchemaDecoder(options, settings, context),
         };
         context.Flush();
         try
@@ -72,7 +72,7 @@ internal sealed class ConsoleConsumer : OptionTool
             consumer.Assign(new Dictionary<TopicPartition, StartAt?> { [partition] = position });
         }
         else if (options.Text(_options.Include) is { } include)
-            consumer.Subscribe(TopicFilter.ForSubscription(include).Accepts);
+            consumer.Subscribe(TopicFilter.WithQuantifiers(include).Accepts);
         else
             consumer.Subscribe([options.Text(_options.Topic)!]);
     }

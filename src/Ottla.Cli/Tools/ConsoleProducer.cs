@@ -168,7 +168,7 @@ internal sealed class ConsoleProducer : OptionTool
                 ? codec
                 : "gzip";
         settings.TryAdd("client.id", "console-producer");
-        foreach (var (option, setting) in _options.Settings)
+        foreach (var (option, setting) in _options.ConfigOptions)
         {
             // An explicit option overrides a property, and a property overrides the option's default.
             var given = options.Text(option)!;

@@ -73,7 +73,7 @@ internal sealed class ConsoleProducerOptions(OptionParser parser)
     /// The options that map to one producer config each. An explicit option overrides the property, which overrides the
     /// option's default.
     /// </summary>
-    public (Option Option, string Setting)[] Settings { get; } =
+    public (Option Option, string Setting)[] ConfigOptions { get; } =
     [
         (parser.Value("batch-size", "Integer: size", "Batch size in bytes.", "16384"), "batch.size"),
         (

@@ -92,7 +92,7 @@ internal sealed class DelegationTokens : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }

@@ -58,7 +58,7 @@ internal sealed class DeleteRecords : OptionTool
                 var outcome =
                     error == ErrorCode.None
                         ? $"low_watermark: {lowWatermark.Value}"
-                        : $"error: {Failures.Of(error, message)}";
+                        : $"error: {Failures.FormatWithExceptionName(error, message)}";
                 context.Out.WriteLine($"partition: {partition}\t{outcome}");
             }
 
@@ -66,7 +66,7 @@ internal sealed class DeleteRecords : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }

@@ -88,7 +88,7 @@ internal sealed class DumpLog : OptionTool
             || options.Has(_valueDecoder)
             || options.Has(_keyDecoder);
         var printsData = options.Has(_printData) || decoderGiven;
-        var fileDumps = new FileDumps(context, options.Has(_sanityCheck), options.Has(_verifyIndexOnly));
+        var fileDumps = new IndexFilePrinter(context, options.Has(_sanityCheck), options.Has(_verifyIndexOnly));
         foreach (var path in JavaSyntax.Split(options.Text(_files)!, ','))
         {
             context.Out.WriteLine($"Dumping {path}");
@@ -96,8 +96,8 @@ internal sealed class DumpLog : OptionTool
             {
                 case ".log" or ".checkpoint":
                     var settings = new DumpSettings(
-                        Deep: options.Has(_deepIteration) || printsData,
-                        Data: printsData,
+                        PrintsRecords: options.Has(_deepIteration) || printsData,
+                        PrintsKeysAndValues: printsData,
                         SkipMetadata: options.Has(_skipRecordMetadata),
                         MaxBytes: maxBytes,
                         Decoder: CreateDecoder(options)

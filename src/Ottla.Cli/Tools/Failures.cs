@@ -12,12 +12,12 @@ internal static class Failures
 {
     private const string Package = "org.apache.kafka.common.errors.";
 
-    public static string Of(BrokerException failed) =>
+    public static string FormatWithExceptionName(BrokerException failed) =>
         failed.InnerException is TlsException
             ? $"{Package}SslAuthenticationException: {failed.Message}"
-            : Of(failed.Code, ExplicitMessage(failed));
+            : FormatWithExceptionName(failed.Code, ExplicitMessage(failed));
 
-    public static string Of(ErrorCode code, string? message) =>
+    public static string FormatWithExceptionName(ErrorCode code, string? message) =>
         $"{Package}{JavaExceptionName(code)}: {Message(code, message)}";
 
     public static string Message(BrokerException failed) => Message(failed.Code, ExplicitMessage(failed));

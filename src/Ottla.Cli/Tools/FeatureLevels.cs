@@ -9,7 +9,7 @@ namespace Ottla.Cli.Tools;
 internal static class FeatureLevels
 {
     /// <exception cref="ToolException">There is no such release or level.</exception>
-    public static MetadataVersion Version(string text) =>
+    public static MetadataVersion ParseMetadataVersion(string text) =>
         MetadataVersion.TryParse(text, allowUnstable: true, out var version)
             ? version
             : throw new ToolException(StorageFormatter.UnknownVersion(text, withUnstable: true));
@@ -39,7 +39,7 @@ internal static class FeatureLevels
     public static void PrintMapping(string? release, TextWriter output)
     {
         var text = release ?? MetadataVersion.Latest.Name;
-        var version = Version(text);
+        var version = ParseMetadataVersion(text);
         output.WriteLine($"{FeatureCatalog.MetadataVersionName}={version.Level} ({text})");
         foreach (var feature in FeatureCatalog.All)
             output.WriteLine($"{feature.Name}={feature.DefaultAt(version)}");

@@ -16,8 +16,8 @@ internal sealed class FeaturesTool : CommandTool
         "The brokers to bootstrap from, as HOST:PORT,..."
     )
     {
-        Group = "nodes",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "nodes",
+        IsGroupRequired = true,
     };
 
     private static readonly CommandOption _controllers = new(
@@ -26,8 +26,8 @@ internal sealed class FeaturesTool : CommandTool
         "The controllers to bootstrap from, instead of brokers."
     )
     {
-        Group = "nodes",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "nodes",
+        IsGroupRequired = true,
     };
 
     private static readonly CommandOption _config = new(
@@ -111,7 +111,7 @@ internal sealed class FeaturesTool : CommandTool
             _dependencies
         )
         {
-            Globals = [_servers, _controllers, _config],
+            GlobalOptions = [_servers, _controllers, _config],
             ErrorsInOneLine = true,
         };
 
@@ -202,7 +202,11 @@ internal sealed class FeaturesTool : CommandTool
             if (command.Text(_metadataVersion) is { } metadata)
             {
                 context.Out.WriteLine(" `metadata` flag is deprecated and may be removed in a future release.");
-                AddLevel(levels, FeatureCatalog.MetadataVersionName, FeatureLevels.Version(metadata).Level);
+                AddLevel(
+                    levels,
+                    FeatureCatalog.MetadataVersionName,
+                    FeatureLevels.ParseMetadataVersion(metadata).Level
+                );
             }
 
             foreach (var (name, level) in command.All(_feature).Select(FeatureLevels.Parse))
@@ -221,7 +225,7 @@ internal sealed class FeaturesTool : CommandTool
     {
         if (command.Has(_metadataVersion) || command.Has(_feature))
             throw new ToolException("Can not specify `release-version` with other feature flags.");
-        var version = FeatureLevels.Version(release);
+        var version = FeatureLevels.ParseMetadataVersion(release);
         AddLevel(levels, FeatureCatalog.MetadataVersionName, version.Level);
         foreach (var feature in FeatureCatalog.All)
         {

@@ -53,8 +53,11 @@ internal sealed class FormatterOptions(OptionParser parser)
     /// Returns the decoder for keys and values that have a schema ID, or null if no schema registry is configured.
     /// </summary>
     /// <exception cref="ToolException">The registry's URL or one of its properties is invalid.</exception>
-    public SchemaDecoding? Decoding(ParsedOptions options, Dictionary<string, string> settings, CliContext context) =>
-        _registry.CreateClient(options, settings, context) is { } client ? new(client, context) : null;
+    public SchemaDecoding? CreateSchemaDecoder(
+        ParsedOptions options,
+        Dictionary<string, string> settings,
+        CliContext context
+    ) => _registry.CreateClient(options, settings, context) is { } client ? new(client, context) : null;
 
     /// <exception cref="UsageException">Options exclude each other.</exception>
     /// <exception cref="ToolException">

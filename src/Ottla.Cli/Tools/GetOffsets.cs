@@ -60,7 +60,7 @@ internal sealed class GetOffsets : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine($"Error occurred: {Failures.Of(failure)}");
+            context.Error.WriteLine($"Error occurred: {Failures.FormatWithExceptionName(failure)}");
         }
         catch (ToolException invalid)
         {
@@ -76,8 +76,8 @@ internal sealed class GetOffsets : OptionTool
             throw new ToolException("--topic-partitions cannot be used with --topic or --partitions");
         var time = ParseTimestamp(options.Text(_time)!);
         var ranges = options.Text(_topicPartitions) is { } list
-            ? [.. JavaSyntax.Split(list, ',').Select(PartitionRange.Parse)]
-            : PartitionRange.Of(options.Text(_topic), options.Text(_partitions));
+            ? [.. JavaSyntax.Split(list, ',').Select(PartitionFilter.Parse)]
+            : PartitionFilter.Of(options.Text(_topic), options.Text(_partitions));
         using var admin = Clients.CreateAdmin(options.Text(_server)!, options.Text(_config), context);
         var allTopics = await admin.ListTopics(includeInternal: !options.Has(_excludeInternal), context.Cancelled);
         var names = allTopics

@@ -70,7 +70,7 @@ internal sealed class Jmx : OptionTool
         }
 
         var page = new MetricsPage(url, context);
-        var beans = new BeanNames(
+        var beans = new MBeanSelector(
             options.All(_objectName),
             options
                 .Text(_attributes)

@@ -73,7 +73,7 @@ internal sealed class LeaderElection : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }
@@ -110,7 +110,7 @@ internal sealed class LeaderElection : OptionTool
         PrintPartitionsWithResult("Valid replica already elected for partitions", ErrorCode.ElectionNotNeeded);
         foreach (var (partition, result) in failed)
             context.Out.WriteLine(
-                $"Error completing leader election ({name}) for partition: {partition}: {Failures.Of(result.Error, result.Message)}"
+                $"Error completing leader election ({name}) for partition: {partition}: {Failures.FormatWithExceptionName(result.Error, result.Message)}"
             );
         if (failed.Count == 0)
             return 0;

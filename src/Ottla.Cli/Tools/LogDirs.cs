@@ -74,7 +74,7 @@ internal sealed class LogDirs : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }
@@ -102,7 +102,7 @@ internal sealed class LogDirs : OptionTool
         );
         foreach (var (broker, dir) in directories)
         {
-            var error = dir.Error == ErrorCode.None ? "-" : Failures.Of(dir.Error, null);
+            var error = dir.Error == ErrorCode.None ? "-" : Failures.FormatWithExceptionName(dir.Error, null);
             var replicas = dir.Replicas.Where(replica => isSelected(replica.Partition)).ToList();
             foreach (var replica in replicas)
                 table.Add(
@@ -176,7 +176,7 @@ internal sealed class LogDirs : OptionTool
         if (dir.Error == ErrorCode.None)
             json.WriteNull("error");
         else
-            json.WriteString("error", Failures.Of(dir.Error, null));
+            json.WriteString("error", Failures.FormatWithExceptionName(dir.Error, null));
         json.WriteString("logDir", dir.Path);
         json.WriteEndObject();
     }

@@ -19,8 +19,8 @@ internal sealed class MetadataQuorum : CommandTool
         "The brokers to bootstrap from, as HOST:PORT,..."
     )
     {
-        Group = "nodes",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "nodes",
+        IsGroupRequired = true,
     };
 
     private static readonly CommandOption _controllers = new(
@@ -29,8 +29,8 @@ internal sealed class MetadataQuorum : CommandTool
         "The controllers to bootstrap from, instead of brokers."
     )
     {
-        Group = "nodes",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "nodes",
+        IsGroupRequired = true,
     };
 
     private static readonly CommandOption _config = new(
@@ -99,7 +99,7 @@ internal sealed class MetadataQuorum : CommandTool
     protected override CommandParser Parser { get; } =
         new("kafka-metadata-quorum", "Describes and changes the metadata quorum.", _describe, _add, _remove)
         {
-            Globals = [_servers, _controllers, _config],
+            GlobalOptions = [_servers, _controllers, _config],
         };
 
     protected override int HelpStatus => 0;

@@ -58,7 +58,7 @@ internal abstract class OptionTool : IVerb, IHasOptions
 
             if (_output is not null && options.Text(_output) is { } format)
                 context.Format = OutputNames.Parse(format);
-            if (options.Empty || options.Has(_help))
+            if (options.IsEmpty || options.Has(_help))
                 return PrintHelp(options, context);
 
             var toolStatus = await Run(options, context);

@@ -66,7 +66,7 @@ internal sealed class ReplicaVerification : OptionTool
         }
         catch (BrokerException failed)
         {
-            context.Error.WriteLine(Failures.Of(failed));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failed));
             return 1;
         }
 
@@ -90,7 +90,7 @@ internal sealed class ReplicaVerification : OptionTool
             .ToDictionary(p => p.Partition, p => p.Replicas);
         var startOffsets = await LogOffsets.At(admin, replicas.Keys, options.Long(_time)!.Value, context.Cancelled);
         var comparison = new ReplicaComparison(replicas, startOffsets);
-        await new Caveats(admin, context).WarnOfHiddenTopics(filter.Accepts);
+        await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(filter.Accepts);
         Print("verification process is started", context);
         var lastReportTime = context.Time.GetTimestamp();
         while (!context.Cancelled.IsCancellationRequested)

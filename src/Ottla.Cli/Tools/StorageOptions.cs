@@ -47,7 +47,7 @@ internal static class StorageOptions
         TakesValue: false
     )
     {
-        Group = "voters",
+        ExclusiveGroup = "voters",
     };
     public static readonly CommandOption NoInitialControllers = new(
         "no-initial-controllers",
@@ -56,7 +56,7 @@ internal static class StorageOptions
         TakesValue: false
     )
     {
-        Group = "voters",
+        ExclusiveGroup = "voters",
     };
     public static readonly CommandOption InitialControllers = new(
         "initial-controllers",
@@ -64,7 +64,7 @@ internal static class StorageOptions
         "The initial voters of the quorum: ID@HOST:PORT:DIRECTORY_ID,..."
     )
     {
-        Group = "voters",
+        ExclusiveGroup = "voters",
     };
 
     /// <summary>The --feature option of `feature-dependencies`, where it is required.</summary>

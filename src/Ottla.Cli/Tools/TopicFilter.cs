@@ -37,7 +37,7 @@ internal sealed partial class TopicFilter
     /// Kafka's consumers. The constructor turns every comma into "or".
     /// </summary>
     /// <exception cref="ToolException">The expression is invalid.</exception>
-    public static TopicFilter ForSubscription(string text) => new(text, keepsQuantifiers: true);
+    public static TopicFilter WithQuantifiers(string text) => new(text, keepsQuantifiers: true);
 
     /// <summary>Removes the quotes that a shell has left around an expression.</summary>
     public static string Unquote(string text) => text.Trim().Trim('"', '\'');

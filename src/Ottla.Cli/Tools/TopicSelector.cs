@@ -16,7 +16,7 @@ internal sealed class TopicSelector(OptionParser parser, string kind, string des
     public Option Topic { get; } =
         parser.Value("topic", "String: name", "Like --topics, but takes one literal name. It can be repeated.");
 
-    public Option[] Both => [Topics, Topic];
+    public Option[] AllOptions => [Topics, Topic];
 
     /// <summary>
     /// Returns the values of `--topic`. They are sorted, because backups belong to the same series only if the text of

@@ -25,7 +25,7 @@ internal sealed class Topics : OptionTool
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
-        _definitions.Check(options);
+        _definitions.Validate(options);
         var quorumOutage = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var admin = Clients.CreateAdmin(
             options.Text(_definitions.BootstrapServer)!,
@@ -70,7 +70,7 @@ internal sealed class Topics : OptionTool
     /// </summary>
     private async Task<int> Describe(AdminClient admin, Task quorumOutage, ParsedOptions options, CliContext context)
     {
-        var printing = new TopicsDescription(_definitions, admin, options, context).Print();
+        var printing = new DescribeTopicsAction(_definitions, admin, options, context).Print();
         if (await Task.WhenAny(printing, quorumOutage) == quorumOutage)
             return 1;
         await printing;

@@ -99,7 +99,7 @@ internal sealed class TopicsOptions(OptionParser parser)
         );
 
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
-    public void Check(ParsedOptions options)
+    public void Validate(ParsedOptions options)
     {
         Option[] actions = [List, Describe, Create, Alter, Delete];
         if (actions.Count(options.Has) != 1)
@@ -120,21 +120,21 @@ internal sealed class TopicsOptions(OptionParser parser)
             options.Require(Partitions);
         }
 
-        options.Exclude(Config, List, Describe, Delete);
-        options.Exclude(DeleteConfig, List, Describe, Delete, Create);
-        options.Exclude(Partitions, List, Describe, Delete);
-        options.Exclude(ReplicationFactor, List, Describe, Delete, Alter);
-        options.Exclude(ReplicaAssignment, List, Describe, Delete);
+        options.RejectCombination(Config, List, Describe, Delete);
+        options.RejectCombination(DeleteConfig, List, Describe, Delete, Create);
+        options.RejectCombination(Partitions, List, Describe, Delete);
+        options.RejectCombination(ReplicationFactor, List, Describe, Delete, Alter);
+        options.RejectCombination(ReplicaAssignment, List, Describe, Delete);
         if (options.Has(Create))
-            options.Exclude(ReplicaAssignment, Partitions, ReplicationFactor);
-        options.Exclude(UnderReplicated, List, Create, Alter, Delete, WithOverrides);
-        options.Exclude(UnderMinIsr, List, Create, Alter, Delete, WithOverrides);
-        options.Exclude(AtMinIsr, List, Create, Alter, Delete, WithOverrides);
-        options.Exclude(Unavailable, List, Create, Alter, Delete, WithOverrides);
-        options.Exclude(WithOverrides, List, Create, Alter, Delete);
-        options.Exclude(IfExists, List, Create);
-        options.Exclude(Groups, List, Create, Alter, Delete);
-        options.Exclude(IfNotExists, List, Describe, Alter, Delete);
-        options.Exclude(ExcludeInternal, Create, Alter, Delete);
+            options.RejectCombination(ReplicaAssignment, Partitions, ReplicationFactor);
+        options.RejectCombination(UnderReplicated, List, Create, Alter, Delete, WithOverrides);
+        options.RejectCombination(UnderMinIsr, List, Create, Alter, Delete, WithOverrides);
+        options.RejectCombination(AtMinIsr, List, Create, Alter, Delete, WithOverrides);
+        options.RejectCombination(Unavailable, List, Create, Alter, Delete, WithOverrides);
+        options.RejectCombination(WithOverrides, List, Create, Alter, Delete);
+        options.RejectCombination(IfExists, List, Create);
+        options.RejectCombination(Groups, List, Create, Alter, Delete);
+        options.RejectCombination(IfNotExists, List, Describe, Alter, Delete);
+        options.RejectCombination(ExcludeInternal, Create, Alter, Delete);
     }
 }

@@ -144,7 +144,7 @@ internal sealed class Transactions : CommandTool
             _forceTerminate
         )
         {
-            Globals = [_servers, _config, _version],
+            GlobalOptions = [_servers, _config, _version],
         };
 
     protected override async Task<int> Run(ParsedCommand command, CliContext context)
@@ -335,7 +335,7 @@ internal sealed class Transactions : CommandTool
         var hanging = oldOpenTransactions.FindAll(open => !ongoing.Contains((open.Producer.Id, open.Partition)));
         PrintHanging(hanging, now, context);
         if (!command.Has(_topic))
-            await new Caveats(admin, context).WarnOfHiddenTopics(_ => true);
+            await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(_ => true);
         var hasUnknownProducer = oldOpenTransactions
             .Select(o => o.Producer.Id)
             .Except(knownToCoordinators.Select(listed => listed.ProducerId))

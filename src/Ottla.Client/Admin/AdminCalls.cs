@@ -49,7 +49,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         Api<TRequest, TResponse> api,
         TRequest request,
         Func<TResponse, ErrorCode> getError,
-        Coordinator coordinator,
+        CoordinatorLocator coordinator,
         CancellationToken cancellation
     )
         where TRequest : IRequest<TRequest>
@@ -155,13 +155,15 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         // When the client is bootstrapped from controllers, Brokers lists the controllers.
         if (!metadata.Brokers.ContainsKey(metadata.ControllerId))
             throw new BrokerException(ErrorCode.NotController, "The quorum currently has no leader");
-        return await Cluster.ConnectToNode(metadata.ControllerId, Purpose.Control, cancellation).ConfigureAwait(false);
+        return await Cluster
+            .ConnectToNode(metadata.ControllerId, ConnectionPurpose.Control, cancellation)
+            .ConfigureAwait(false);
     }
 
     private async Task<Connection> ConnectToBroker(int id, CancellationToken cancellation)
     {
         if (!Cluster.Metadata.Brokers.ContainsKey(id))
             await Cluster.Refresh([], autoCreate: false, cancellation).ConfigureAwait(false);
-        return await Cluster.ConnectToNode(id, Purpose.Control, cancellation).ConfigureAwait(false);
+        return await Cluster.ConnectToNode(id, ConnectionPurpose.Control, cancellation).ConfigureAwait(false);
     }
 }

@@ -272,7 +272,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         var response = await _calls
             .Call("describeTopics", Apis.Metadata, request, reply => reply.ErrorCode, cancellation)
             .ConfigureAwait(false);
-        return [.. response.Topics.Select(TopicMessages.Describe)];
+        return [.. response.Topics.Select(TopicMessages.ToDescription)];
     }
 
     /// <summary>Lists the partition reassignments that are in progress.</summary>
@@ -503,7 +503,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         CancellationToken cancellation
     )
     {
-        var request = OffsetFinder.CreateRequest(Cluster, timestamps, isolation);
+        var request = OffsetFinder.CreateLeaderRequest(Cluster, timestamps, isolation);
         var results = await LeaderCalls
             .SendWithRetries(Cluster, "listOffsets", timestamps.Keys, request, waitsForLeaders, cancellation)
             .ConfigureAwait(false);
@@ -558,6 +558,6 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         var response = await _calls
             .Call("describeTopics", Apis.Metadata, request, reply => reply.ErrorCode, cancellation)
             .ConfigureAwait(false);
-        return [.. response.Topics.Select(TopicMessages.Describe)];
+        return [.. response.Topics.Select(TopicMessages.ToDescription)];
     }
 }

@@ -71,7 +71,7 @@ internal static class ClientQuery
         try
         {
             var connection = await admin
-                .Calls.Cluster.ConnectToNode(broker, Purpose.Data, cancellation)
+                .Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Data, cancellation)
                 .ConfigureAwait(false);
             var response = await Envelope.Send(connection, request, cancellation, TimeoutMs).ConfigureAwait(false);
             return JsonSerializer.Deserialize(response.Span, ClientReportJson.Default.ClientReport)!;

@@ -26,7 +26,7 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isFromHostedConsume
     public ConsumedRecord Record => letter;
 
     /// <summary>Whether the letter is known to have the key, the value and the headers of the original.</summary>
-    public bool IsComplete => isFromHostedConsumer && Header(letter, HostedDeadLetters.OmittedHeader) is null;
+    public bool HasCompleteCopy => isFromHostedConsumer && Header(letter, HostedDeadLetters.OmittedHeader) is null;
 
     /// <summary>Interprets a record as a dead letter of this group, or returns null if it is not one.</summary>
     public static DeadLetter? Of(ConsumedRecord record, string group)
@@ -64,7 +64,7 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isFromHostedConsume
     /// The record that is now at the origin's offset, or null if there is none. It is not the original if the topic was
     /// recreated.
     /// </param>
-    public ProducerRecord? Restore(TopicPartition origin, ConsumedRecord? found)
+    public ProducerRecord? BuildRecordToResend(TopicPartition origin, ConsumedRecord? found)
     {
         if (ChooseSource(found) is not { } source)
             return null;
@@ -96,7 +96,7 @@ internal sealed class DeadLetter(ConsumedRecord letter, bool isFromHostedConsume
     /// </summary>
     private ConsumedRecord? ChooseSource(ConsumedRecord? found)
     {
-        if (IsComplete)
+        if (HasCompleteCopy)
             return letter;
         // A hosted consumer omits the value of a record that is too large, so only the original can be resent. The
         // letter has the original's timestamp, which shows whether the found record is still that one.

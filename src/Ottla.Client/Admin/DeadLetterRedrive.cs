@@ -283,11 +283,11 @@ internal sealed class DeadLetterRedrive(
         if (!_consumedEndOffsets.TryGetValue(originPartition, out var end))
             return Skip(letter.Record, $"the group does not consume {originPartition}");
         // A complete letter has the original's key, value and headers, so the original is not needed.
-        var shouldReadOriginal = !letter.IsComplete && offset < end.Offset;
+        var shouldReadOriginal = !letter.HasCompleteCopy && offset < end.Offset;
         var found = shouldReadOriginal
             ? await ReadOriginal(originPartition, offset, cancellation).ConfigureAwait(false)
             : null;
-        return letter.Restore(originPartition, found)
+        return letter.BuildRecordToResend(originPartition, found)
             ?? Skip(
                 letter.Record,
                 $"offset {offset} of {originPartition} was deleted or cannot be decoded, and the letter has no copy of it"

@@ -53,7 +53,7 @@ public sealed class GroupAdmin
     /// <exception cref="BrokerException">The group does not exist or is not a consumer group.</exception>
     public async Task<GroupDescription> Describe(string groupId, CancellationToken cancellation = default)
     {
-        var coordinator = new Coordinator(_calls.Cluster, groupId);
+        var coordinator = new CoordinatorLocator(_calls.Cluster, groupId);
         try
         {
             var response = await _calls
@@ -100,7 +100,7 @@ public sealed class GroupAdmin
                 Apis.OffsetFetch,
                 request,
                 reply => reply.Groups.Count > 0 ? reply.Groups[0].ErrorCode : ErrorCode.UnknownServerError,
-                new Coordinator(_calls.Cluster, groupId),
+                new CoordinatorLocator(_calls.Cluster, groupId),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -132,7 +132,7 @@ public sealed class GroupAdmin
         CancellationToken cancellation = default
     )
     {
-        var groupOffsets = new GroupOffsets(new Coordinator(_calls.Cluster, groupId), groupId);
+        var groupOffsets = new GroupOffsets(new CoordinatorLocator(_calls.Cluster, groupId), groupId);
         var withoutEpochs = offsets.ToDictionary(o => o.Key, o => new CommittedOffset(o.Value, LeaderEpoch.None));
         return _calls.Cluster.Retry(
             "alterConsumerGroupOffsets",
@@ -174,7 +174,7 @@ public sealed class GroupAdmin
                 Apis.LeaveGroup,
                 request,
                 reply => reply.ErrorCode,
-                new Coordinator(_calls.Cluster, groupId),
+                new CoordinatorLocator(_calls.Cluster, groupId),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -192,7 +192,7 @@ public sealed class GroupAdmin
                 Apis.DeleteGroups,
                 new DeleteGroupsRequest { GroupsNames = [groupId] },
                 reply => reply.Results.Count > 0 ? reply.Results[0].ErrorCode : ErrorCode.UnknownServerError,
-                new Coordinator(_calls.Cluster, groupId),
+                new CoordinatorLocator(_calls.Cluster, groupId),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -235,7 +235,7 @@ public sealed class GroupAdmin
                 Apis.OffsetDelete,
                 request,
                 reply => reply.ErrorCode,
-                new Coordinator(_calls.Cluster, groupId),
+                new CoordinatorLocator(_calls.Cluster, groupId),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -251,7 +251,7 @@ public sealed class GroupAdmin
 
     private async Task<GroupDescription> DescribeClassic(
         string groupId,
-        Coordinator coordinator,
+        CoordinatorLocator coordinator,
         CancellationToken cancellation
     )
     {

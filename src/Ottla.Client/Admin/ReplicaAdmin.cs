@@ -68,7 +68,8 @@ public sealed class ReplicaAdmin
     /// Creates a reader of one replica's committed records. The topic must have been described before, so that its ID
     /// is known.
     /// </summary>
-    internal CommittedReplica Committed(TopicPartition partition, int broker) => new(_calls, partition, broker);
+    internal CommittedReplicaReader CreateCommittedReader(TopicPartition partition, int broker) =>
+        new(_calls, partition, broker);
 
     /// <summary>
     /// Elects the leaders of partitions, or of all with null. ELECTION_NOT_NEEDED means that the right replica is

@@ -30,7 +30,9 @@ internal static class ReplicaReads
     )
     {
         var metadata = calls.Cluster.Metadata;
-        var connection = await calls.Cluster.ConnectToNode(broker, Purpose.Data, cancellation).ConfigureAwait(false);
+        var connection = await calls
+            .Cluster.ConnectToNode(broker, ConnectionPurpose.Data, cancellation)
+            .ConfigureAwait(false);
         var response = await connection
             .SendRequest(
                 Apis.Fetch,

@@ -45,7 +45,7 @@ public sealed class ShareGroupAdmin
     /// <exception cref="BrokerException">There is no such group.</exception>
     public async Task<ShareGroupDescription> Describe(string groupId, CancellationToken cancellation = default)
     {
-        var coordinator = new Coordinator(_calls.Cluster, groupId);
+        var coordinator = new CoordinatorLocator(_calls.Cluster, groupId);
         var response = await _calls
             .Call(
                 "describeShareGroups",
@@ -106,7 +106,7 @@ public sealed class ShareGroupAdmin
                 Apis.DescribeShareGroupOffsets,
                 request,
                 reply => reply.Groups.Count > 0 ? reply.Groups[0].ErrorCode : ErrorCode.UnknownServerError,
-                new Coordinator(_calls.Cluster, groupId),
+                new CoordinatorLocator(_calls.Cluster, groupId),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -165,7 +165,7 @@ public sealed class ShareGroupAdmin
                 Apis.AlterShareGroupOffsets,
                 request,
                 reply => reply.ErrorCode,
-                new Coordinator(_calls.Cluster, groupId),
+                new CoordinatorLocator(_calls.Cluster, groupId),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -201,7 +201,7 @@ public sealed class ShareGroupAdmin
                 Apis.DeleteShareGroupOffsets,
                 request,
                 reply => reply.ErrorCode,
-                new Coordinator(_calls.Cluster, groupId),
+                new CoordinatorLocator(_calls.Cluster, groupId),
                 cancellation
             )
             .ConfigureAwait(false);

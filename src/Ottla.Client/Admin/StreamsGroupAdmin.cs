@@ -48,7 +48,7 @@ public sealed class StreamsGroupAdmin
     /// </exception>
     public async Task<StreamsGroupDescription> Describe(string groupId, CancellationToken cancellation = default)
     {
-        var coordinator = new Coordinator(_calls.Cluster, groupId);
+        var coordinator = new CoordinatorLocator(_calls.Cluster, groupId);
         var response = await _calls
             .Call(
                 "describeStreamsGroups",

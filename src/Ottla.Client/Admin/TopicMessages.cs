@@ -33,7 +33,7 @@ internal static class TopicMessages
             ],
         };
 
-    public static TopicDescription Describe(MetadataResponse.MetadataResponseTopic topic) =>
+    public static TopicDescription ToDescription(MetadataResponse.MetadataResponseTopic topic) =>
         new(
             topic.Name ?? "",
             topic.TopicId,

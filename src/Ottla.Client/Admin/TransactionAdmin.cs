@@ -94,7 +94,7 @@ public sealed class TransactionAdmin
     /// <exception cref="BrokerException">The transactional ID does not exist.</exception>
     public async Task<TransactionDescription> Describe(string id, CancellationToken cancellation = default)
     {
-        var coordinator = new Coordinator(_calls.Cluster, id, CoordinatorKind.Transaction);
+        var coordinator = new CoordinatorLocator(_calls.Cluster, id, CoordinatorKind.Transaction);
         var response = await _calls
             .Call(
                 "describeTransactions",
@@ -280,7 +280,7 @@ public sealed class TransactionAdmin
                 Apis.InitProducerId,
                 request,
                 reply => reply.ErrorCode,
-                new Coordinator(_calls.Cluster, id, CoordinatorKind.Transaction),
+                new CoordinatorLocator(_calls.Cluster, id, CoordinatorKind.Transaction),
                 cancellation
             )
             .ConfigureAwait(false);

@@ -12,7 +12,7 @@ namespace Ottla.Client.Clusters;
 /// What a connection is used for. A broker responds to the requests of one connection in order, so a long-polling fetch
 /// must not share one with heartbeats.
 /// </summary>
-internal enum Purpose
+internal enum ConnectionPurpose
 {
     /// <summary>Metadata, offset lookups and admin requests.</summary>
     Control,
@@ -50,10 +50,10 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     private const sbyte ControllerEndpoints = 2;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<(int Node, Purpose Purpose), NodeLink> _links = [];
+    private readonly Dictionary<(int Node, ConnectionPurpose Purpose), NodeLink> _links = [];
     private readonly Dictionary<NodeAddress, NodeLink> _bootstrapLinks = [];
     private readonly SemaphoreSlim _refreshLock = new(1, 1);
-    private readonly LinkOptions _linkOptions = Validated(options).LinkOptions();
+    private readonly LinkOptions _linkOptions = Validated(options).ToLinkOptions();
     private volatile ClusterMetadata _metadata = ClusterMetadata.Empty;
     private volatile NodeLink? _lastUsedLink;
     private readonly long _createdAt = platform.Time.GetTimestamp();
@@ -122,7 +122,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
 
     /// <summary>A connection to one broker.</summary>
     /// <exception cref="BrokerException">It is not known or cannot be reached.</exception>
-    public async Task<Connection> ConnectToNode(int id, Purpose purpose, CancellationToken cancellation)
+    public async Task<Connection> ConnectToNode(int id, ConnectionPurpose purpose, CancellationToken cancellation)
     {
         if (!_metadata.Brokers.TryGetValue(id, out var node))
             throw new BrokerException(ErrorCode.BrokerNotAvailable, $"Broker {id} is not available");
@@ -132,8 +132,11 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     /// <summary>
     /// A connection to a broker that another broker has named, such as a coordinator. It need not be in the metadata.
     /// </summary>
-    public async Task<Connection> ConnectToNode(BrokerNode node, Purpose purpose, CancellationToken cancellation) =>
-        await Open(GetOrCreateLink(node.Id, node.Address, purpose), cancellation).ConfigureAwait(false);
+    public async Task<Connection> ConnectToNode(
+        BrokerNode node,
+        ConnectionPurpose purpose,
+        CancellationToken cancellation
+    ) => await Open(GetOrCreateLink(node.Id, node.Address, purpose), cancellation).ConfigureAwait(false);
 
     /// <summary>
     /// Fetches the metadata of some topics, or of all with null, and merges it into <see cref="Metadata"/>.
@@ -186,7 +189,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     /// <exception cref="BrokerException">It cannot be reached.</exception>
     public async Task<ClusterMetadata> RefreshFrom(BrokerNode node, CancellationToken cancellation)
     {
-        var link = GetOrCreateLink(node.Id, node.Address, Purpose.Control);
+        var link = GetOrCreateLink(node.Id, node.Address, ConnectionPurpose.Control);
         var connection = await Open(link, cancellation).ConfigureAwait(false);
         await RequestMetadata(
                 connection,
@@ -199,7 +202,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         return _metadata;
     }
 
-    public List<KeyValuePair<(int Node, Purpose Purpose), NodeLink>> SnapshotLinks()
+    public List<KeyValuePair<(int Node, ConnectionPurpose Purpose), NodeLink>> SnapshotLinks()
     {
         lock (_lock)
             return [.. _links];
@@ -394,14 +397,14 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         }
     }
 
-    private NodeLink GetOrCreateLink(int id, NodeAddress address, Purpose purpose)
+    private NodeLink GetOrCreateLink(int id, NodeAddress address, ConnectionPurpose purpose)
     {
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
             // Start the monitor that closes connections to a frozen broker. It watches only data and coordinator
             // connections, and needs a second broker to query.
-            if (purpose != Purpose.Control && _metadata.Brokers.Count > 1)
+            if (purpose != ConnectionPurpose.Control && _metadata.Brokers.Count > 1)
                 _unresponsiveBrokerMonitor ??= new(this);
             if (_links.TryGetValue((id, purpose), out var link) && link.Address == address)
                 return link;
@@ -410,10 +413,10 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         }
     }
 
-    private LinkOptions LinkOptionsOf(int id, Purpose purpose)
+    private LinkOptions LinkOptionsOf(int id, ConnectionPurpose purpose)
     {
         // Kafka's clients use this node ID for the metrics of a coordinator connection.
-        var traffic = Traffic?.Node(purpose == Purpose.Coordination ? int.MaxValue - id : id);
+        var traffic = Traffic?.ForNode(purpose == ConnectionPurpose.Coordination ? int.MaxValue - id : id);
         // Given the expected cluster ID and node ID, a broker rejects a connection that was meant for another node
         // (KIP-1242). Brokers do not accept a node ID alone, so neither is sent while the cluster ID is unknown, as it
         // can be when a coordinator is contacted first.
@@ -427,7 +430,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     private List<NodeLink> GetCandidateLinks()
     {
         var known = _metadata
-            .Brokers.Values.Select(node => GetOrCreateLink(node.Id, node.Address, Purpose.Control))
+            .Brokers.Values.Select(node => GetOrCreateLink(node.Id, node.Address, ConnectionPurpose.Control))
             .ToArray();
         var bootstrapServers = options.BootstrapServers.ToArray();
         // The platform's Random is shared and not thread-safe.
@@ -438,7 +441,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         }
 
         var candidates = new List<NodeLink>(known);
-        var bootstrapTraffic = Traffic?.Node(ClientTraffic.Bootstrap);
+        var bootstrapTraffic = Traffic?.ForNode(ClientTraffic.BootstrapNodeId);
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);

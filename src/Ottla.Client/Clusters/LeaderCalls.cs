@@ -50,7 +50,7 @@ internal static class LeaderCalls
             try
             {
                 var connection = await cluster
-                    .ConnectToNode(leader, Purpose.Control, cancellation)
+                    .ConnectToNode(leader, ConnectionPurpose.Control, cancellation)
                     .ConfigureAwait(false);
                 var leaderResults = await request(connection, leaderPartitions, metadata, cancellation)
                     .ConfigureAwait(false);

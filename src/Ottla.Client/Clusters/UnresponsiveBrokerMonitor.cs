@@ -91,7 +91,7 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
         var requests = new Dictionary<NodeLink, PendingRequest>();
         foreach (var ((broker, purpose), link) in _cluster.SnapshotLinks())
         {
-            if (purpose == Purpose.Control || link.ResponseDueAt is not { } dueAt)
+            if (purpose == ConnectionPurpose.Control || link.ResponseDueAt is not { } dueAt)
                 continue;
             var isSameRequest = _pendingRequests.TryGetValue(link, out var known) && known.DueAt == dueAt;
             requests[link] = isSameRequest
@@ -117,7 +117,7 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
             // Metadata responses do not list fenced brokers.
             var isFenced = !latestMetadata.Brokers.ContainsKey(request.Broker);
             var hasLostLeadership =
-                request.Purpose == Purpose.Data
+                request.Purpose == ConnectionPurpose.Data
                 && request.MetadataAroundSend.Any(before => HasLostLeadership(request.Broker, before, latestMetadata));
             if (isFenced)
                 _cluster.Disconnect(link => link.Address == request.Link.Address);
@@ -164,7 +164,7 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
     /// </param>
     private sealed record PendingRequest(
         int Broker,
-        Purpose Purpose,
+        ConnectionPurpose Purpose,
         NodeLink Link,
         long DueAt,
         ClusterMetadata[] MetadataAroundSend

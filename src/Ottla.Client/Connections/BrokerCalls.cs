@@ -18,7 +18,7 @@ internal static class BrokerCalls
     /// </summary>
     private const int ResponseBytesMax = 512 << 20;
 
-    public static LinkOptions LinkOptions(this ClientOptions options) =>
+    public static LinkOptions ToLinkOptions(this ClientOptions options) =>
         new()
         {
             ClientId = options.ClientId,

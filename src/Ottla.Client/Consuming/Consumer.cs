@@ -26,15 +26,15 @@ public sealed class Consumer : IAsyncDisposable
     private readonly NetworkPlatform _platform;
     private readonly Fetcher _fetcher;
     private readonly ConsumerMetrics _metrics;
-    private readonly MetricsPush _telemetryReporter;
+    private readonly TelemetryReporter _telemetryReporter;
     private readonly RetryNotifier _retryNotifier;
-    private readonly TopicWatch _topicChanges;
+    private readonly TopicChangeDetector _topicChanges;
     private readonly Dictionary<TopicPartition, PartitionState> _assigned = [];
     private readonly FetchBuffer _fetchBuffer;
     private readonly PartitionPositions _positions;
     private readonly OffsetCommitter _committer;
     private readonly CancellationTokenSource _closed = new();
-    private readonly Coordinator? _coordinator;
+    private readonly CoordinatorLocator? _coordinator;
     private readonly HashSet<TopicPartition> _seekedSincePoll = [];
     private readonly HashSet<TopicPartition> _committedSincePoll = [];
 
@@ -69,13 +69,13 @@ public sealed class Consumer : IAsyncDisposable
         _metrics = new ConsumerMetrics(platform.Time);
         _fetcher = new Fetcher(_cluster, options, _metrics);
         _retryNotifier = new RetryNotifier(client.Waiting, platform.Time);
-        _topicChanges = new TopicWatch(_cluster);
-        _telemetryReporter = new MetricsPush(_cluster, () => Metrics, TelemetryLabels);
+        _topicChanges = new TopicChangeDetector(_cluster);
+        _telemetryReporter = new TelemetryReporter(_cluster, () => Metrics, TelemetryLabels);
         _telemetryReporter.Start();
         GroupOffsets? groupOffsets = null;
         if (options.GroupId is not null)
         {
-            _coordinator = new Coordinator(_cluster, options.GroupId);
+            _coordinator = new CoordinatorLocator(_cluster, options.GroupId);
             groupOffsets = new GroupOffsets(_coordinator, options.GroupId);
         }
 
@@ -176,7 +176,7 @@ public sealed class Consumer : IAsyncDisposable
 
     /// <summary>The offset of the next record; null while it is not known.</summary>
     public Offset? Position(TopicPartition partition) =>
-        UnreadOffsets(_lastPoll.Consumed).TryGetValue(partition, out var unread)
+        UnreadOffsets(_lastPoll.CountForNextPoll).TryGetValue(partition, out var unread)
             ? unread
             : GetAssignedState(partition).Position;
 
@@ -199,7 +199,7 @@ public sealed class Consumer : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, this);
         cancellation.ThrowIfCancellationRequested();
-        RewindToUnreadRecords(_lastPoll.Consumed);
+        RewindToUnreadRecords(_lastPoll.CountForNextPoll);
         _metrics.RecordPollStart();
         _membership?.SetPolling(true);
         try
@@ -228,7 +228,7 @@ public sealed class Consumer : IAsyncDisposable
         var offsets = _assigned
             .Values.Where(s => s.Position is not null)
             .ToDictionary(s => s.Partition, s => s.Position!.Value);
-        foreach (var (partition, unread) in UnreadOffsets(_lastPoll.Received))
+        foreach (var (partition, unread) in UnreadOffsets(_lastPoll.CountForCommit))
             offsets[partition] = unread;
         return Commit(offsets, cancellation);
     }
@@ -278,7 +278,7 @@ public sealed class Consumer : IAsyncDisposable
     }
 
     /// <summary>Called within a poll when a partition starts over because its topic was created again.</summary>
-    internal Action<TopicPartition>? Restarted { get; init; }
+    internal Action<TopicPartition>? OnPartitionRecreated { get; init; }
 
     /// <summary>
     /// Lets the caller withhold the records of partitions that it cannot accept yet; null if all are returned.
@@ -312,7 +312,7 @@ public sealed class Consumer : IAsyncDisposable
     {
         if (_closed.IsCancellationRequested)
             return;
-        RewindToUnreadRecords(_lastPoll.Processed);
+        RewindToUnreadRecords(_lastPoll.CountForClose);
         try
         {
             await RevokePartitions([.. _assigned.Keys], closeTimeout).ConfigureAwait(false);
@@ -364,7 +364,7 @@ public sealed class Consumer : IAsyncDisposable
     /// </summary>
     private Dictionary<TopicPartition, Offset> UnreadOffsets(int readCount)
     {
-        var offsets = _lastPoll.OffsetsAfter(readCount);
+        var offsets = _lastPoll.FirstOffsetsFrom(readCount);
         foreach (var partition in _seekedSincePoll)
             offsets.Remove(partition);
         return offsets;
@@ -435,7 +435,7 @@ public sealed class Consumer : IAsyncDisposable
             await RefreshMetadata(cancellation).ConfigureAwait(false);
             if (_membership is not null)
                 await RejoinIfNeeded(deadline, cancellation).ConfigureAwait(false);
-            _positions.ResetRecreatedPartitions(Restarted);
+            _positions.ResetRecreatedPartitions(OnPartitionRecreated);
             await _committer.AutoCommitIfDue(cancellation).ConfigureAwait(false);
             await _positions.InitializePositions(cancellation).ConfigureAwait(false);
             _retryNotifier.OnSuccess();
@@ -478,7 +478,7 @@ public sealed class Consumer : IAsyncDisposable
         _needsMetadataRefresh = false;
         ThrowOnFatalTopicError(names);
         // Warn the application of topics and partitions that stay missing.
-        _topicChanges.CheckExistence(names ?? [], _assigned.Keys);
+        _topicChanges.WarnAboutMissing(names ?? [], _assigned.Keys);
     }
 
     private void ThrowOnFatalTopicError(IReadOnlyList<string>? names)

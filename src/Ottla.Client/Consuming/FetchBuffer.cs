@@ -44,7 +44,7 @@ internal sealed class FetchBuffer(
         {
             OnUnreadableBatch = options.OnUnreadableBatch,
         };
-        state.Store(fetched);
+        state.BufferRecords(fetched);
         _completedFetches.Enqueue(new CompletedFetch(state, fetched));
     }
 

@@ -149,7 +149,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         if (outcome.Error == ErrorCode.None)
             state.StaleLeaderDeadline = null;
         // The leader is stale if the consumer has already read a record of a newer leader epoch.
-        var isLeaderStale = leaderEpochAtRequest != LeaderEpoch.None && leaderEpochAtRequest < state.FetchEpoch;
+        var isLeaderStale = leaderEpochAtRequest != LeaderEpoch.None && leaderEpochAtRequest < state.LastFetchedEpoch;
         if (outcome.Error != ErrorCode.OffsetOutOfRange || !isLeaderStale)
             return outcome;
         state.StaleLeaderDeadline ??= Deadline.In(cluster.Platform.Time, cluster.Options.MetadataMaxAgeMs);
@@ -176,7 +176,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         );
         try
         {
-            var connection = await cluster.ConnectToNode(broker, Purpose.Data, closed).ConfigureAwait(false);
+            var connection = await cluster.ConnectToNode(broker, ConnectionPurpose.Data, closed).ConfigureAwait(false);
             var version = connection.VersionOf(Apis.Fetch);
             var startedAt = cluster.Platform.Time.GetTimestamp();
             var timeoutMs = options.FetchMaxWaitMs + cluster.Options.RequestTimeoutMs;
@@ -185,7 +185,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
                 .ConfigureAwait(false);
             var response = pooledResponse.Message;
             var latency = cluster.Platform.Time.GetElapsedTime(startedAt);
-            cluster.Traffic?.Node(broker).RecordLatency(latency);
+            cluster.Traffic?.ForNode(broker).RecordLatency(latency);
             metrics.RecordFetch(latency, response.ThrottleTimeMs);
             if (response.ErrorCode != ErrorCode.None)
                 return OutcomesForRemaining(response.ErrorCode);
@@ -326,7 +326,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
                             FetchOffset = state.NextFetchOffset!.Value.Value,
                             CurrentLeaderEpoch = metadata.Partition(state.Partition)!.LeaderEpoch.Value,
                             LastFetchedEpoch = (
-                                version < FirstVersionWithEpochs ? LeaderEpoch.None : state.FetchEpoch
+                                version < FirstVersionWithEpochs ? LeaderEpoch.None : state.LastFetchedEpoch
                             ).Value,
                             PartitionMaxBytes = options.MaxPartitionFetchBytes,
                         }),

@@ -14,7 +14,7 @@ internal sealed class OffsetCommitter(
     Dictionary<TopicPartition, PartitionState> assigned,
     ConsumerOptions options,
     Cluster cluster,
-    TopicWatch topicChanges,
+    TopicChangeDetector topicChanges,
     GroupOffsets? groupOffsets,
     TimeProvider time,
     ConsumerMetrics metrics,
@@ -64,7 +64,7 @@ internal sealed class OffsetCommitter(
             string[] topics = [.. offsets.Keys.Select(partition => partition.Topic).Distinct()];
             await cluster.Refresh(topics, autoCreate: false, cancellation).ConfigureAwait(false);
             var offsetsOfExistingTopics = offsets
-                .Where(o => topicChanges.CurrentId(o.Key.Topic) == TopicIdOf(o.Key))
+                .Where(o => topicChanges.ObserveTopicId(o.Key.Topic) == TopicIdOf(o.Key))
                 .ToDictionary();
             await Send(offsetsOfExistingTopics).ConfigureAwait(false);
         }

@@ -27,7 +27,7 @@ internal static class OffsetFinder
         var metadata = await cluster
             .EnsureTopics([.. timestamps.Keys.Select(p => p.Topic).Distinct()], autoCreate: false, cancellation)
             .ConfigureAwait(false);
-        var request = CreateRequest(cluster, timestamps, isolation);
+        var request = CreateLeaderRequest(cluster, timestamps, isolation);
         return ToFoundOffsets(
             await LeaderCalls.SendOnce(cluster, metadata, timestamps.Keys, request, cancellation).ConfigureAwait(false)
         );
@@ -37,7 +37,7 @@ internal static class OffsetFinder
     /// Returns the function that <see cref="LeaderCalls"/> calls for each leader, to send ListOffsets for that leader's
     /// partitions.
     /// </summary>
-    public static LeaderRequest<FoundOffset> CreateRequest(
+    public static LeaderRequest<FoundOffset> CreateLeaderRequest(
         Cluster cluster,
         IReadOnlyDictionary<TopicPartition, long> timestamps,
         IsolationLevel isolation

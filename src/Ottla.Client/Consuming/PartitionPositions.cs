@@ -13,7 +13,7 @@ internal sealed class PartitionPositions(
     Dictionary<TopicPartition, PartitionState> assigned,
     ConsumerOptions options,
     Cluster cluster,
-    TopicWatch topicChanges,
+    TopicChangeDetector topicChanges,
     GroupOffsets? groupOffsets,
     TimeProvider time
 )
@@ -31,7 +31,7 @@ internal sealed class PartitionPositions(
             await LoadCommittedOffsets(withoutPosition, cancellation).ConfigureAwait(false);
         var timestamps = withoutPosition
             .Where(s => s.Position is null)
-            .ToDictionary(s => s.Partition, s => (s.Start ?? InitialPosition(s.Partition)).Timestamp);
+            .ToDictionary(s => s.Partition, s => (s.RequestedStart ?? InitialPosition(s.Partition)).Timestamp);
         if (timestamps.Count == 0)
             return;
         var found = await OffsetFinder
@@ -48,7 +48,7 @@ internal sealed class PartitionPositions(
             else if (offset.Offset >= Offset.Zero)
                 assigned[partition].Position = offset.Offset;
             else
-                assigned[partition].Start = StartAt.Latest;
+                assigned[partition].RequestedStart = StartAt.Latest;
         }
 
         if (failure is not null)
@@ -64,7 +64,7 @@ internal sealed class PartitionPositions(
         List<PartitionState>? newStates = null;
         foreach (var state in assigned.Values)
         {
-            if (topicChanges.CurrentId(state.Partition.Topic) is not { } id)
+            if (topicChanges.ObserveTopicId(state.Partition.Topic) is not { } id)
                 continue;
             state.TopicId ??= id;
             if (state.TopicId == id)
@@ -76,7 +76,7 @@ internal sealed class PartitionPositions(
                 {
                     TopicId = id,
                     Paused = state.Paused,
-                    NothingCommitted = true,
+                    HasNoCommittedOffset = true,
                 }
             );
         }
@@ -126,7 +126,7 @@ internal sealed class PartitionPositions(
 
     private async Task LoadCommittedOffsets(List<PartitionState> withoutPosition, CancellationToken cancellation)
     {
-        var toLoad = withoutPosition.Where(s => s.Start is null && !s.NothingCommitted).ToList();
+        var toLoad = withoutPosition.Where(s => s.RequestedStart is null && !s.HasNoCommittedOffset).ToList();
         if (toLoad.Count == 0)
             return;
         var committed = await groupOffsets!
@@ -135,7 +135,7 @@ internal sealed class PartitionPositions(
         foreach (var state in toLoad)
         {
             if (!committed.TryGetValue(state.Partition, out var offset))
-                state.NothingCommitted = true;
+                state.HasNoCommittedOffset = true;
             else
                 (state.Position, state.Committed, state.Epoch) = (offset.Offset, offset.Offset, offset.LeaderEpoch);
         }

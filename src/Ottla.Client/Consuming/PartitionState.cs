@@ -32,10 +32,10 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     /// <summary>
     /// The start position to resolve with ListOffsets. Null uses the committed offset, or else the reset policy.
     /// </summary>
-    public StartAt? Start { get; set; } = start;
+    public StartAt? RequestedStart { get; set; } = start;
 
     /// <summary>Whether the group is known to have no committed offset for the partition.</summary>
-    public bool NothingCommitted { get; set; }
+    public bool HasNoCommittedOffset { get; set; }
 
     public bool Paused { get; set; }
 
@@ -54,7 +54,7 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     public Offset? NextFetchOffset => Fetched?.EndOffset ?? Position;
 
     /// <summary>The epoch of the record before <see cref="NextFetchOffset"/>.</summary>
-    public LeaderEpoch FetchEpoch =>
+    public LeaderEpoch LastFetchedEpoch =>
         Fetched is not null && Fetched.EndEpoch != LeaderEpoch.None ? Fetched.EndEpoch : Epoch;
 
     /// <summary>The position last committed; no commit is sent for the same one again.</summary>
@@ -64,7 +64,7 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
 
     public bool HasDifferentTopicId(Uuid current) => TopicId is { } own && current != default && current != own;
 
-    public void Store(FetchedRecords records)
+    public void BufferRecords(FetchedRecords records)
     {
         if (Fetched is null)
             Fetched = records;
@@ -79,14 +79,14 @@ internal sealed class PartitionState(TopicPartition partition, StartAt? start)
     /// </summary>
     public void AdvancePastFetched()
     {
-        (Position, Epoch) = (Fetched!.NextOffset, FetchEpoch);
+        (Position, Epoch) = (Fetched!.NextOffset, LastFetchedEpoch);
         (Fetched, Prefetched) = (Prefetched, null);
     }
 
     public void Seek(StartAt to)
     {
         (Position, Epoch) = (to.Offset, LeaderEpoch.None);
-        Start = to;
+        RequestedStart = to;
         DropFetched();
     }
 

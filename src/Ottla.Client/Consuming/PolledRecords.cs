@@ -28,16 +28,16 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
     /// How many records an explicit commit covers: those that the application has received, or all if it has not
     /// iterated over the list.
     /// </summary>
-    public int Received => _received == 0 ? records.Count : _received;
+    public int CountForCommit => _received == 0 ? records.Count : _received;
 
     /// <summary>
     /// How many records the next poll treats as read; it returns the others again. An enumeration that is still running
     /// may yet reach the rest, so then all count as read.
     /// </summary>
-    public int Consumed => Volatile.Read(ref _activeEnumerators) > 0 ? records.Count : Received;
+    public int CountForNextPoll => Volatile.Read(ref _activeEnumerators) > 0 ? records.Count : CountForCommit;
 
     /// <summary>How many records closing the consumer commits: the processed ones.</summary>
-    public int Processed { get; private set; }
+    public int CountForClose { get; private set; }
 
     public ConsumedRecord this[int index]
     {
@@ -56,15 +56,15 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
     }
 
     /// <summary>The records after the first <paramref name="count"/>, without marking them as received.</summary>
-    public IEnumerable<ConsumedRecord> After(int count) => records.Skip(count);
+    public IEnumerable<ConsumedRecord> PeekFrom(int count) => records.Skip(count);
 
     /// <summary>
     /// For each partition, the offset of its first record after the first <paramref name="count"/> of the list.
     /// </summary>
-    public Dictionary<TopicPartition, Offset> OffsetsAfter(int count)
+    public Dictionary<TopicPartition, Offset> FirstOffsetsFrom(int count)
     {
         var offsets = new Dictionary<TopicPartition, Offset>();
-        foreach (var record in After(count))
+        foreach (var record in PeekFrom(count))
             offsets.TryAdd(new TopicPartition(record.Topic, record.Partition), record.Offset);
         return offsets;
     }
@@ -94,7 +94,7 @@ internal sealed class PolledRecords(List<ConsumedRecord> records) : IReadOnlyLis
     {
         if (received > _received)
             _received = received;
-        if (processed > Processed)
-            Processed = processed;
+        if (processed > CountForClose)
+            CountForClose = processed;
     }
 }

@@ -13,23 +13,23 @@ namespace Ottla.Client.Metrics;
 internal sealed class ClientTraffic(string kind, TimeProvider time)
 {
     /// <summary>The node ID that Kafka's clients use for bootstrap servers.</summary>
-    public const int Bootstrap = -1;
+    public const int BootstrapNodeId = -1;
 
     private readonly SharedTable<int, NodeTraffic> _nodes = new();
-    private readonly Series _opened = new(time);
-    private readonly Series _closed = new(time);
-    private readonly Series _sent = new(time);
-    private readonly Series _received = new(time);
-    private readonly Series _latencyMs = new(time);
+    private readonly Sensor _opened = new(time);
+    private readonly Sensor _closed = new(time);
+    private readonly Sensor _sent = new(time);
+    private readonly Sensor _received = new(time);
+    private readonly Sensor _latencyMs = new(time);
 
-    public NodeTraffic Node(int id) => _nodes.GetOrAdd(id, static (_, traffic) => new NodeTraffic(traffic), this);
+    public NodeTraffic ForNode(int id) => _nodes.GetOrAdd(id, static (_, traffic) => new NodeTraffic(traffic), this);
 
     public void AddTo(MetricList list)
     {
         var group = kind + "-metrics";
         list.AddCount(group, "connection-creation", _opened);
         list.AddCount(group, "connection-close", _closed);
-        list.Add(group, "connection-count", _opened.Read().Events - _closed.Read().Events);
+        list.Add(group, "connection-count", _opened.Read().SampleCount - _closed.Read().SampleCount);
         AddTrafficMetrics(list, group, _sent, _received);
         list.AddAverageAndMax(group, "request-latency", _latencyMs);
         foreach (var (id, node) in _nodes.OrderBy(node => node.Key))
@@ -43,8 +43,8 @@ internal sealed class ClientTraffic(string kind, TimeProvider time)
     private static void AddTrafficMetrics(
         MetricList list,
         string group,
-        Series sent,
-        Series received,
+        Sensor sent,
+        Sensor received,
         params KeyValuePair<string, string>[] tags
     )
     {
@@ -58,11 +58,11 @@ internal sealed class ClientTraffic(string kind, TimeProvider time)
     /// <summary>The network metrics of one node, which its connections update.</summary>
     internal sealed class NodeTraffic(ClientTraffic total) : ILinkTraffic
     {
-        public Series SentBytes { get; } = new(total.Time);
+        public Sensor SentBytes { get; } = new(total.Time);
 
-        public Series ReceivedBytes { get; } = new(total.Time);
+        public Sensor ReceivedBytes { get; } = new(total.Time);
 
-        public Series LatencyMs { get; } = new(total.Time);
+        public Sensor LatencyMs { get; } = new(total.Time);
 
         void ILinkTraffic.Opened() => total._opened.Add(1);
 

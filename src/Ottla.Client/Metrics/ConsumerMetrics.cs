@@ -12,16 +12,16 @@ internal sealed class ConsumerMetrics(TimeProvider time)
     private const string CoordinatorGroup = "consumer-coordinator-metrics";
     private const string ConsumerGroup = "consumer-metrics";
 
-    private readonly SharedTable<string, (Series Bytes, Series Records)> _topics = new();
+    private readonly SharedTable<string, (Sensor Bytes, Sensor Records)> _topics = new();
     private readonly SharedTable<TopicPartition, long> _lags = new();
-    private readonly Series _bytes = new(time);
-    private readonly Series _records = new(time);
-    private readonly Series _fetchLatencyMs = new(time);
-    private readonly Series _throttledMs = new(time);
-    private readonly Series _commitLatencyMs = new(time);
-    private readonly Series _rebalanceLatencyMs = new(time);
-    private readonly Series _betweenPollsMs = new(time);
-    private readonly Series _pollIdleRatio = new(time);
+    private readonly Sensor _bytes = new(time);
+    private readonly Sensor _records = new(time);
+    private readonly Sensor _fetchLatencyMs = new(time);
+    private readonly Sensor _throttledMs = new(time);
+    private readonly Sensor _commitLatencyMs = new(time);
+    private readonly Sensor _rebalanceLatencyMs = new(time);
+    private readonly Sensor _betweenPollsMs = new(time);
+    private readonly Sensor _pollIdleRatio = new(time);
     private long _pollStartedAt = time.GetTimestamp();
     private long _pollEndedAt = time.GetTimestamp();
     private volatile int _assignedPartitionCount;
@@ -108,7 +108,7 @@ internal sealed class ConsumerMetrics(TimeProvider time)
         list.AddCount(CoordinatorGroup, "commit", _commitLatencyMs);
         list.AddAverageAndMax(CoordinatorGroup, "rebalance-latency", _rebalanceLatencyMs);
         list.Add(CoordinatorGroup, "rebalance-latency-total", _rebalanceLatencyMs.Read().Sum);
-        list.Add(CoordinatorGroup, "rebalance-total", _rebalanceLatencyMs.Read().Events);
+        list.Add(CoordinatorGroup, "rebalance-total", _rebalanceLatencyMs.Read().SampleCount);
         list.AddAverageAndMax(ConsumerGroup, "time-between-poll", _betweenPollsMs);
         list.Add(ConsumerGroup, "poll-idle-ratio-avg", _pollIdleRatio.Read().Average);
         list.Add(
@@ -118,6 +118,6 @@ internal sealed class ConsumerMetrics(TimeProvider time)
         );
     }
 
-    private (Series Bytes, Series Records) ForTopic(string topic) =>
+    private (Sensor Bytes, Sensor Records) ForTopic(string topic) =>
         _topics.GetOrAdd(topic, static (_, time) => (new(time), new(time)), time);
 }

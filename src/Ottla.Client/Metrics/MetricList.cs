@@ -11,7 +11,7 @@ internal sealed class MetricList
         _all.Add(new(group, name, tags, value));
 
     /// <summary>Adds <c>NAME-rate</c> and <c>NAME-total</c> for the sum of the samples.</summary>
-    public void AddSum(string group, string name, Series series, params KeyValuePair<string, string>[] tags)
+    public void AddSum(string group, string name, Sensor series, params KeyValuePair<string, string>[] tags)
     {
         var reading = series.Read();
         Add(group, name + "-rate", reading.SumRate, tags);
@@ -19,15 +19,15 @@ internal sealed class MetricList
     }
 
     /// <summary>Adds <c>NAME-rate</c> and <c>NAME-total</c> for the number of samples.</summary>
-    public void AddCount(string group, string name, Series series, params KeyValuePair<string, string>[] tags)
+    public void AddCount(string group, string name, Sensor series, params KeyValuePair<string, string>[] tags)
     {
         var reading = series.Read();
-        Add(group, name + "-rate", reading.EventRate, tags);
-        Add(group, name + "-total", reading.Events, tags);
+        Add(group, name + "-rate", reading.SampleRate, tags);
+        Add(group, name + "-total", reading.SampleCount, tags);
     }
 
     /// <summary>Adds <c>NAME-avg</c> and <c>NAME-max</c>.</summary>
-    public void AddAverageAndMax(string group, string name, Series series, params KeyValuePair<string, string>[] tags)
+    public void AddAverageAndMax(string group, string name, Sensor series, params KeyValuePair<string, string>[] tags)
     {
         var reading = series.Read();
         Add(group, name + "-avg", reading.Average, tags);

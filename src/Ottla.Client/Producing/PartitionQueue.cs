@@ -21,7 +21,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
     private readonly LinkedList<ProducerBatch> _batches = [];
 
     /// <summary>The producer ID and epoch to which <see cref="_nextSequence"/> belongs.</summary>
-    private ProducerIdentity _sequenceIdentity = ProducerIdentity.None;
+    private ProducerIdAndEpoch _sequenceIdentity = ProducerIdAndEpoch.None;
     private int _nextSequence;
     private int _inFlightCount;
 
@@ -65,7 +65,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
     }
 
     /// <summary>Whether the oldest batch must wait for the batches in flight.</summary>
-    public bool MustWaitForInFlight(ProducerIdentity identity) =>
+    public bool MustWaitForInFlight(ProducerIdAndEpoch identity) =>
         _inFlightCount > 0 && !CanPipelineOldestBatch(identity);
 
     /// <summary>
@@ -73,7 +73,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
     /// </summary>
     private static bool HasSequence(ProducerBatch batch) => !batch.Identity.IsNone;
 
-    private bool CanPipelineOldestBatch(ProducerIdentity identity)
+    private bool CanPipelineOldestBatch(ProducerIdAndEpoch identity)
     {
         var isFullAndUnsent = OldestBatch is { IsClosed: true } oldest && !HasSequence(oldest);
         return _leaderKnowsNextSequence
@@ -98,7 +98,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
     }
 
     /// <summary>Removes the oldest batch for sending, and assigns its sequence numbers on the first attempt.</summary>
-    public ProducerBatch Dequeue(ProducerIdentity identity)
+    public ProducerBatch Dequeue(ProducerIdAndEpoch identity)
     {
         var batch = OldestBatch!;
         _batches.RemoveFirst();
@@ -119,7 +119,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
         return batch;
     }
 
-    private void AssignSequenceIfNeeded(ProducerBatch batch, ProducerIdentity identity)
+    private void AssignSequenceIfNeeded(ProducerBatch batch, ProducerIdAndEpoch identity)
     {
         // A producer without idempotence has no producer ID, and uses no sequences.
         if (identity.IsNone)

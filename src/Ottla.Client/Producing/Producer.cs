@@ -20,7 +20,7 @@ public sealed class Producer : IAsyncDisposable
     private readonly Cluster _cluster;
     private readonly ProducerOptions _options;
     private readonly NetworkPlatform _platform;
-    private readonly Accumulator _accumulator;
+    private readonly RecordAccumulator _accumulator;
     private readonly ProducerTopics _topics;
 
     /// <summary>
@@ -32,7 +32,7 @@ public sealed class Producer : IAsyncDisposable
     private readonly Sender _sender;
     private readonly Task _senderTask;
     private readonly ProducerMetrics _metrics;
-    private readonly MetricsPush _telemetryReporter;
+    private readonly TelemetryReporter _telemetryReporter;
     private readonly CancellationTokenSource _closed = new();
 
     /// <summary>Creates the client, which connects on first use.</summary>
@@ -44,12 +44,14 @@ public sealed class Producer : IAsyncDisposable
         _options = options;
         _platform = platform;
         _topics = new ProducerTopics(_cluster, options, _closed.Token);
-        _accumulator = new Accumulator(options, platform, id => _cluster.Metadata.Brokers.GetValueOrDefault(id)?.Rack);
+        _accumulator = new RecordAccumulator(options, platform, id =>
+            _cluster.Metadata.Brokers.GetValueOrDefault(id)?.Rack
+        );
         _transactions = options.TransactionalId is { } id ? new ProducerTransactions(_cluster, options, id) : null;
         _metrics = new ProducerMetrics(platform.Time);
         _sender = new Sender(_cluster, options, _accumulator, _metrics, _transactions);
         _senderTask = _sender.Run(_closed.Token);
-        _telemetryReporter = new MetricsPush(_cluster, () => Metrics, GetTelemetryLabels);
+        _telemetryReporter = new TelemetryReporter(_cluster, () => Metrics, GetTelemetryLabels);
         _telemetryReporter.Start();
     }
 

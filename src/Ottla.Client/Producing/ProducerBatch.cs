@@ -53,7 +53,7 @@ internal sealed class ProducerBatch(TopicPartition partition, long createdAt)
     public bool IsKnownUnwritten { get; set; }
 
     /// <summary>The producer ID and epoch that its sequence belongs to. It is None before the first attempt.</summary>
-    public ProducerIdentity Identity { get; set; } = ProducerIdentity.None;
+    public ProducerIdAndEpoch Identity { get; set; } = ProducerIdAndEpoch.None;
 
     /// <summary>The sequence number of the first record, or -1 if none is assigned.</summary>
     public int BaseSequence { get; set; } = -1;
@@ -93,9 +93,9 @@ internal sealed class ProducerBatch(TopicPartition partition, long createdAt)
 }
 
 /// <summary>The producer ID and epoch of an idempotent producer.</summary>
-internal readonly record struct ProducerIdentity(ProducerId Id, short Epoch)
+internal readonly record struct ProducerIdAndEpoch(ProducerId Id, short Epoch)
 {
-    public static readonly ProducerIdentity None = new(ProducerId.None, -1);
+    public static readonly ProducerIdAndEpoch None = new(ProducerId.None, -1);
 
     public bool IsNone => Id == ProducerId.None;
 }

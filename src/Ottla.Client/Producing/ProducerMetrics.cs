@@ -11,12 +11,12 @@ internal sealed class ProducerMetrics(TimeProvider time)
 
     private readonly SharedTable<string, TopicMetrics> _topics = new();
     private readonly TopicMetrics _total = new(time);
-    private readonly Series _queuedMs = new(time);
-    private readonly Series _batchBytes = new(time);
-    private readonly Series _recordBytes = new(time);
-    private readonly Series _recordsPerRequest = new(time);
-    private readonly Series _throttledMs = new(time);
-    private readonly Series _splits = new(time);
+    private readonly Sensor _queuedMs = new(time);
+    private readonly Sensor _batchBytes = new(time);
+    private readonly Sensor _recordBytes = new(time);
+    private readonly Sensor _recordsPerRequest = new(time);
+    private readonly Sensor _throttledMs = new(time);
+    private readonly Sensor _splits = new(time);
 
     /// <summary>Records the batches of one Produce request.</summary>
     public void RecordSend(List<ProducerBatch> batches)
@@ -75,16 +75,16 @@ internal sealed class ProducerMetrics(TimeProvider time)
 
     private sealed class TopicMetrics(TimeProvider time)
     {
-        public Series Bytes { get; } = new(time);
+        public Sensor Bytes { get; } = new(time);
 
-        public Series Records { get; } = new(time);
+        public Sensor Records { get; } = new(time);
 
-        public Series Retries { get; } = new(time);
+        public Sensor Retries { get; } = new(time);
 
-        public Series Errors { get; } = new(time);
+        public Sensor Errors { get; } = new(time);
 
         /// <summary>The compressed size divided by the uncompressed size.</summary>
-        public Series Compression { get; } = new(time);
+        public Sensor Compression { get; } = new(time);
 
         public void RecordSend(ProducerBatch batch)
         {

@@ -10,7 +10,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Producing;
 
 /// <summary>
-/// The producer's loop that drains batches from the <see cref="Accumulator"/> and sends them to the partition leaders.
+/// The producer's loop that drains batches from the <see cref="RecordAccumulator"/> and sends them to the partition
+/// leaders.
 /// </summary>
 /// <remarks>
 /// <para>
@@ -29,7 +30,7 @@ namespace Ottla.Client.Producing;
 internal sealed class Sender(
     Cluster cluster,
     ProducerOptions options,
-    Accumulator accumulator,
+    RecordAccumulator accumulator,
     ProducerMetrics metrics,
     ProducerTransactions? transactions = null
 )
@@ -54,7 +55,7 @@ internal sealed class Sender(
     private readonly RetriedErrors _retriedErrors = new(cluster.Options.Waiting, cluster.Platform.Time);
 
     /// <summary>The producer ID and epoch of an idempotent producer without transactions.</summary>
-    private ProducerIdentity _identity = ProducerIdentity.None;
+    private ProducerIdAndEpoch _identity = ProducerIdAndEpoch.None;
     private BrokerException? _initProducerIdError;
     private volatile BrokerException? _fatalError;
 
@@ -138,7 +139,7 @@ internal sealed class Sender(
     {
         if (transactions?.Failure is { } failed)
             FailQueuedBatches(failed);
-        if (_needsProducerId && accumulator.HasWork)
+        if (_needsProducerId && accumulator.HasIncompleteRecords)
             await InitProducerId(closed).ConfigureAwait(false);
         var metadata = cluster.Metadata;
         var bytesByLeader = new Dictionary<int, int>();
@@ -161,7 +162,7 @@ internal sealed class Sender(
 
         // InitProducerId is still needed, and nothing else would wake the loop, so run again at once. This is no busy
         // loop, because a failed InitProducerId has already backed off.
-        if (_needsProducerId && accumulator.HasWork)
+        if (_needsProducerId && accumulator.HasIncompleteRecords)
             delay = TimeSpan.Zero;
         if (transactions is { HasPendingPartitions: true } && _addPartitionsTask.IsCompleted)
             _addPartitionsTask = AddPartitionsToTransaction(transactions, closed);
@@ -284,14 +285,19 @@ internal sealed class Sender(
             // Leave the sender loop, so that requests are compressed in parallel. They are still sent in order.
             if (options.Compression != CompressionType.None)
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            var connection = await cluster.ConnectToNode(leader, Purpose.Data, closed).ConfigureAwait(false);
+            var connection = await cluster.ConnectToNode(leader, ConnectionPurpose.Data, closed).ConfigureAwait(false);
             var api = transactions is { IsTransactionV2: false } ? Apis.ProduceTransactionV1 : Apis.Produce;
             var version = connection.VersionOf(api);
 
             // Encode the request and parse its response with the same metadata, so that the topic IDs match even if a
             // topic is recreated meanwhile.
             var metadata = cluster.Metadata;
-            using var encoded = ProduceCall.Encode(batches, metadata, options, cluster.Options.RequestTimeoutMs);
+            using var encoded = EncodedProduceRequest.Encode(
+                batches,
+                metadata,
+                options,
+                cluster.Options.RequestTimeoutMs
+            );
             await previousSend.ConfigureAwait(false);
             metrics.RecordSend(batches);
             if (options.Acks == Acks.None)
@@ -304,9 +310,9 @@ internal sealed class Sender(
             var pendingResponse = connection.SendRequest(api, encoded.Request, closed);
             passedToConnection.SetResult();
             var response = await pendingResponse.ConfigureAwait(false);
-            cluster.Traffic?.Node(leader).RecordLatency(_platform.Time.GetElapsedTime(startedAt));
+            cluster.Traffic?.ForNode(leader).RecordLatency(_platform.Time.GetElapsedTime(startedAt));
             metrics.RecordThrottleTime(response.ThrottleTimeMs);
-            return ProduceCall.ParseOutcomes(response, metadata, version);
+            return EncodedProduceRequest.ParseOutcomes(response, metadata, version);
         }
         finally
         {
@@ -528,7 +534,7 @@ internal sealed class Sender(
                 )
                 .ConfigureAwait(false);
             BrokerException.ThrowIf(response.ErrorCode);
-            _identity = new ProducerIdentity(new ProducerId(response.ProducerId), response.ProducerEpoch);
+            _identity = new ProducerIdAndEpoch(new ProducerId(response.ProducerId), response.ProducerEpoch);
             _needsProducerId = false;
             _initProducerIdError = null;
         }

@@ -8,13 +8,13 @@ namespace Ottla.Client;
 /// <summary>
 /// The options, transport, logger and timeouts that the producers and consumers of one <see cref="KafkaClient"/> share.
 /// </summary>
-/// <param name="Closed">Called with a producer or consumer once it is closed.</param>
+/// <param name="Unregister">Called with a producer or consumer once it is closed.</param>
 internal sealed record ClientContext(
     ClientOptions Options,
     ITransport Transport,
     ILogger Log,
     TimeSpan CloseTimeout,
-    Action<IAsyncDisposable> Closed
+    Action<IAsyncDisposable> Unregister
 )
 {
     /// <summary>
@@ -29,13 +29,13 @@ internal sealed record ClientContext(
     /// </summary>
     public required ShutdownBudget Shutdown { get; init; }
 
-    public TimeSpan CloseTimeLeft => Shutdown.Left(CloseTimeout);
+    public TimeSpan CloseTimeLeft => Shutdown.RemainingOf(CloseTimeout);
 
     /// <summary>
     /// The time left for a consume loop's final commit. During a shutdown, the loops of all consumers share one
     /// timeout.
     /// </summary>
-    public TimeSpan LoopCommitTimeLeft => Shutdown.Left(LoopCommitTimeout);
+    public TimeSpan LoopCommitTimeLeft => Shutdown.RemainingOf(LoopCommitTimeout);
 
     public NetworkPlatform NewPlatform() => new(Transport, TimeProvider.System, Machine.NewRandom());
 

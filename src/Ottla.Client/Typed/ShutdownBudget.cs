@@ -31,7 +31,7 @@ internal sealed class ShutdownBudget(TimeProvider time)
     /// Returns what remains of a timeout, which before the shutdown is all of it. A timeout that is nearly used up
     /// still gets <see cref="Minimum"/>, until it is exceeded by <see cref="OverrunMax"/>.
     /// </summary>
-    public TimeSpan Left(TimeSpan timeout)
+    public TimeSpan RemainingOf(TimeSpan timeout)
     {
         var spent = UpdateSpentTime(addedWaiters: 0);
         var left = timeout - spent;
@@ -44,7 +44,7 @@ internal sealed class ShutdownBudget(TimeProvider time)
 
     /// <summary>During a shutdown, counts the time until the result is disposed.</summary>
     /// <param name="isShutdown">Whether to count the time even if <see cref="Begin"/> was not called.</param>
-    public IDisposable? Measure(bool isShutdown = false)
+    public IDisposable? CountWaitTime(bool isShutdown = false)
     {
         if (!_hasBegun && !isShutdown)
             return null;

@@ -46,7 +46,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
             var metadata = await Cluster.Refresh([], autoCreate: false, token).ConfigureAwait(false);
             foreach (var id in metadata.Brokers.Keys.Order())
             {
-                var broker = await Cluster.ConnectToNode(id, Purpose.Data, token).ConfigureAwait(false);
+                var broker = await Cluster.ConnectToNode(id, ConnectionPurpose.Data, token).ConfigureAwait(false);
                 try
                 {
                     // An append without chunks is the probe.
@@ -215,7 +215,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
             var metadata = await Cluster.Refresh([], autoCreate: false, token).ConfigureAwait(false);
             var requests = metadata.Brokers.Values.Select(async node =>
             {
-                var broker = await Cluster.ConnectToNode(node, Purpose.Control, token).ConfigureAwait(false);
+                var broker = await Cluster.ConnectToNode(node, ConnectionPurpose.Control, token).ConfigureAwait(false);
                 var results = await Send(broker, ImportStep.StoreStarts, [], token).ConfigureAwait(false);
                 // This step has no chunks, and returns a single result for the whole broker.
                 var error = results[0].Error;

@@ -21,13 +21,13 @@ internal sealed class PartitionOffsets(AdminClient admin, bool waitsForLeaders, 
 
     public IReadOnlyDictionary<TopicPartition, ErrorCode> Failures => _failures;
 
-    public Task<Dictionary<TopicPartition, long>> Starts(IEnumerable<TopicPartition> partitions) =>
+    public Task<Dictionary<TopicPartition, long>> ReadLogStartOffsets(IEnumerable<TopicPartition> partitions) =>
         List(partitions, Earliest, IsolationLevel.ReadUncommitted);
 
-    public Task<Dictionary<TopicPartition, long>> Ends(IEnumerable<TopicPartition> partitions) =>
+    public Task<Dictionary<TopicPartition, long>> ReadHighWatermarks(IEnumerable<TopicPartition> partitions) =>
         List(partitions, Latest, IsolationLevel.ReadUncommitted);
 
-    public Task<Dictionary<TopicPartition, long>> StableEnds(IEnumerable<TopicPartition> partitions) =>
+    public Task<Dictionary<TopicPartition, long>> ReadLastStableOffsets(IEnumerable<TopicPartition> partitions) =>
         List(partitions, Latest, IsolationLevel.ReadCommitted);
 
     private async Task<Dictionary<TopicPartition, long>> List(

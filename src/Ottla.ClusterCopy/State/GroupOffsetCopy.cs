@@ -14,7 +14,7 @@ internal readonly record struct GroupOffset(TopicPartition Partition, long Offse
 }
 
 /// <summary>The offsets of a group, or the reason why they are unknown.</summary>
-internal sealed record GroupPosition(string Group, ErrorCode Error, IReadOnlyList<GroupOffset> Offsets);
+internal sealed record GroupOffsetsResult(string Group, ErrorCode Error, IReadOnlyList<GroupOffset> Offsets);
 
 /// <summary>Reads the committed offsets of one cluster, and commits them in another.</summary>
 internal static class GroupOffsetCopy
@@ -39,7 +39,7 @@ internal static class GroupOffsetCopy
     /// The partitions are named, because a request for all offsets does not report a first commit that is still
     /// pending.
     /// </remarks>
-    public static async Task<List<GroupPosition>> Read(
+    public static async Task<List<GroupOffsetsResult>> Read(
         AdminClient source,
         Func<string, bool> includes,
         IReadOnlyCollection<TopicPartition> partitions,
@@ -47,7 +47,7 @@ internal static class GroupOffsetCopy
         CancellationToken cancellation
     )
     {
-        var results = new List<GroupPosition>();
+        var results = new List<GroupOffsetsResult>();
         if (partitions.Count == 0)
             return results;
         // Empty filters list the groups of all states and types.
@@ -91,7 +91,7 @@ internal static class GroupOffsetCopy
     )
     {
         var cluster = destination.Calls.Cluster;
-        var offsetClient = new GroupOffsets(new Coordinator(cluster, group), group) { CommitTags = tags };
+        var offsetClient = new GroupOffsets(new CoordinatorLocator(cluster, group), group) { CommitTags = tags };
         try
         {
             foreach (var chunk in offsets.Chunk(OffsetsPerCommit))
@@ -129,7 +129,7 @@ internal static class GroupOffsetCopy
     /// Reads one group's offsets, and waits while a transactional commit is pending for them (they are unstable). The
     /// result has UNSTABLE_OFFSET_COMMIT if that lasts until the timeout.
     /// </summary>
-    private static async Task<GroupPosition> ReadGroup(
+    private static async Task<GroupOffsetsResult> ReadGroup(
         AdminClient source,
         string group,
         IReadOnlyCollection<TopicPartition> partitions,
@@ -138,7 +138,7 @@ internal static class GroupOffsetCopy
     )
     {
         var cluster = source.Calls.Cluster;
-        var offsetClient = new GroupOffsets(new Coordinator(cluster, group), group);
+        var offsetClient = new GroupOffsets(new CoordinatorLocator(cluster, group), group);
         var offsets = new List<GroupOffset>();
         var pendingPartitions = partitions;
         var isUnstable = false;
@@ -156,7 +156,7 @@ internal static class GroupOffsetCopy
 
         // Keep the stable offsets and request only the others again. With many members, the offsets of all partitions
         // may never be stable at the same moment.
-        async Task<GroupPosition> ReadPending(CancellationToken token)
+        async Task<GroupOffsetsResult> ReadPending(CancellationToken token)
         {
             while (true)
             {

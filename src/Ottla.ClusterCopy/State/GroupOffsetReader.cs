@@ -31,7 +31,7 @@ internal sealed class GroupOffsetReader
     /// Guards the writes to <see cref="_results"/>, because the coordinators are queried concurrently.
     /// </summary>
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, GroupPosition> _results;
+    private readonly Dictionary<string, GroupOffsetsResult> _results;
 
     private GroupOffsetReader(Cluster cluster, IEnumerable<string> groups)
     {
@@ -39,12 +39,12 @@ internal sealed class GroupOffsetReader
         // Each group starts with a retriable error, which marks it as pending.
         _results = groups.ToDictionary(
             group => group,
-            group => new GroupPosition(group, ErrorCode.RequestTimedOut, [])
+            group => new GroupOffsetsResult(group, ErrorCode.RequestTimedOut, [])
         );
     }
 
     /// <summary>Returns a result for each group. Retriable errors are retried until the client's timeout.</summary>
-    public static async Task<List<GroupPosition>> Read(
+    public static async Task<List<GroupOffsetsResult>> Read(
         AdminClient admin,
         IEnumerable<string> groups,
         CancellationToken cancellation
@@ -128,7 +128,9 @@ internal sealed class GroupOffsetReader
 
     private async Task Fetch(BrokerNode node, IEnumerable<string> groups, CancellationToken cancellation)
     {
-        var coordinator = await _cluster.ConnectToNode(node, Purpose.Coordination, cancellation).ConfigureAwait(false);
+        var coordinator = await _cluster
+            .ConnectToNode(node, ConnectionPurpose.Coordination, cancellation)
+            .ConfigureAwait(false);
         foreach (var chunk in groups.Chunk(GroupsPerRequest))
         {
             var supportsBatching = coordinator.VersionOf(_batchedOffsetFetch) >= 0;

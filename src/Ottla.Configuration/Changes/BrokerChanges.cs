@@ -81,7 +81,7 @@ public static class BrokerChanges
     {
         foreach (var (name, text) in config.Broker.Concat(config.Cluster))
         {
-            if (DynamicReferences.IsReference(text) && refusal.Message.Contains(name, StringComparison.Ordinal))
+            if (ConfigProviderReferences.IsReference(text) && refusal.Message.Contains(name, StringComparison.Ordinal))
                 return refusal with
                 {
                     Message = $"The config provider's value for {Quote.Of(name)} makes the change invalid.",
@@ -121,7 +121,7 @@ public static class BrokerChanges
             var change in changes.Where(change => change.Operation is ConfigOperation.Set or ConfigOperation.Append)
         )
         {
-            if (DynamicReferences.ProblemOf(change.Name, change.Value!, config.Static) is { } problem)
+            if (ConfigProviderReferences.FindResolutionError(change.Name, change.Value!, config.Static) is { } problem)
                 return ConfigRefusal.InvalidRequest(
                     $"Invalid value for configuration {Quote.Of(change.Name)}: {problem}"
                 );
@@ -202,7 +202,7 @@ public static class BrokerChanges
                 continue;
 
             // Only the broker can resolve a config provider reference, and it does so in ValidateReferences.
-            if (DynamicReferences.IsReference(text) && DynamicReferences.AreAllowedIn(name))
+            if (ConfigProviderReferences.IsReference(text) && ConfigProviderReferences.AreAllowedIn(name))
                 continue;
             if (definition.HasDuplicateItems(text))
                 return ConfigRefusal.InvalidRequest($"Configuration '{Quote.Of(name)}' values must not be duplicated.");
@@ -244,7 +244,7 @@ public static class BrokerChanges
         if (change.Name == HealthSettings.EnableName && !HealthSettings.IsValid(change.Value))
             return HealthSettings.AllowedValues;
 
-        return BalancerSettings.Expected(change.Name, change.Value)
+        return BalancerSettings.AllowedValuesIfInvalid(change.Name, change.Value)
             ?? TopicRules.AllowedValuesIfInvalid(change.Name, change.Value);
     }
 
@@ -323,7 +323,7 @@ public static class BrokerChanges
     }
 
     private static ConfigRefusal? ValidateCrossConfigRules(EffectiveConfig after) =>
-        RelationChecks.FindViolations(after) is [var violation, ..]
+        CrossConfigChecks.FindViolations(after) is [var violation, ..]
             ? ConfigRefusal.InvalidRequest(
                 $"Invalid value {after.ValueOf(violation.Name)} for configuration {violation.Name}: {violation.Reason}"
             )

@@ -26,7 +26,7 @@ internal static class ContainerEnvironment
     ];
 
     /// <exception cref="IOException">A file that a variable names, or a config folder, cannot be read.</exception>
-    public static Dictionary<string, string> Complete(IReadOnlyDictionary<string, string> given, IFileSystem files)
+    public static Dictionary<string, string> Preprocess(IReadOnlyDictionary<string, string> given, IFileSystem files)
     {
         var variables = new Dictionary<string, string>(given, StringComparer.Ordinal);
         foreach (var (name, path) in given.Where(variable => IsSecretFileVariable(variable.Key)))
@@ -65,7 +65,10 @@ internal static class ContainerEnvironment
             !name.EndsWith(FileSuffix, StringComparison.Ordinal) || !name.StartsWith("KAFKA_", StringComparison.Ordinal)
         )
             return false;
-        if (name is "KAFKA_TLS_TRUSTSTORE_FILE" or "KAFKA_CONF_FILE" || ContainerNotes.IsZooKeeperVariable(name))
+        if (
+            name is "KAFKA_TLS_TRUSTSTORE_FILE" or "KAFKA_CONF_FILE"
+            || IgnoredContainerVariables.IsZooKeeperVariable(name)
+        )
             return false;
         // NAME is not a config, but one of the image's own variables.
         if (EnvironmentNames.ToConfig(name[..^FileSuffix.Length]) is not { } config)

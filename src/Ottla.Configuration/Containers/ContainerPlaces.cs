@@ -40,14 +40,14 @@ public static class ContainerPlaces
     /// The default for `log.dirs`: a directory that is already formatted, or else one on a mounted volume.
     /// </summary>
     public static string DataDirectory(IFileSystem files) =>
-        new ContainerData(files, ReadOnlyDictionary<string, string>.Empty).ChooseDataDirectory();
+        new DataDirectorySelector(files, ReadOnlyDictionary<string, string>.Empty).ChooseDataDirectory();
 
     /// <summary>The candidate properties files, of which the first is used.</summary>
     internal static IEnumerable<string> PropertiesFiles(
         IFileSystem files,
         IReadOnlyDictionary<string, string> variables
     ) =>
-        ContainerVariables.Value(variables, "KAFKA_CONF_FILE") is { } named
+        ContainerVariables.NonBlankValue(variables, "KAFKA_CONF_FILE") is { } named
             ? [named]
             : Find(Properties, files, variables);
 
@@ -74,7 +74,7 @@ public static class ContainerPlaces
     {
         foreach (var variable in _folderVariables)
         {
-            if (ContainerVariables.Value(variables, variable) is not { } folder)
+            if (ContainerVariables.NonBlankValue(variables, variable) is not { } folder)
                 continue;
             if (!files.DirectoryExists(folder))
                 throw new IOException($"{variable}={folder} is not a directory.");

@@ -41,18 +41,21 @@ public sealed record ContainerVariables
             ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"],
             errors
         );
-        var options = Value(variables, "STORAGE_FORMAT_ARGS")
+        var options = NonBlankValue(variables, "STORAGE_FORMAT_ARGS")
             ?.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             ?? [];
-        if (Value(variables, "KAFKA_INITIAL_CONTROLLERS") is { } controllers)
+        if (NonBlankValue(variables, "KAFKA_INITIAL_CONTROLLERS") is { } controllers)
             options = [.. options, "--initial-controllers", controllers];
         return new()
         {
             ClusterId = clusterIdVariable is null ? ClusterIdOfAll : variables[clusterIdVariable].Trim(),
             ClusterIdFrom = clusterIdVariable,
-            FormatOptions = [.. options, .. ContainerSecurity.FormatOptions(variables)],
-            Notes = [.. ContainerNotes.For(variables)],
-            Initial = new(InitialTopic.Parse(variables, errors), [.. ContainerSecurity.ScramUsers(variables)]),
+            FormatOptions = [.. options, .. ContainerSecurityTranslator.StorageFormatArguments(variables)],
+            Notes = [.. IgnoredContainerVariables.WarningsFor(variables)],
+            Initial = new(
+                InitialTopic.Parse(variables, errors),
+                [.. ContainerSecurityTranslator.ScramUsers(variables)]
+            ),
             Errors = errors,
         };
     }
@@ -62,7 +65,7 @@ public sealed record ContainerVariables
     /// reads it or reports that it has no effect.
     /// </summary>
     internal static bool IsContainerVariable(string name) =>
-        ContainerNotes.Covers(name)
+        IgnoredContainerVariables.Covers(name)
         || name
             is InitialTopic.Variable
                 or InitialTopic.Variable + "_SEPARATOR"
@@ -73,7 +76,7 @@ public sealed record ContainerVariables
 
     internal ContainerVariables WithNotes(IEnumerable<string> notes) => this with { Notes = [.. Notes, .. notes] };
 
-    internal static string? Value(IReadOnlyDictionary<string, string> variables, string name) =>
+    internal static string? NonBlankValue(IReadOnlyDictionary<string, string> variables, string name) =>
         variables.TryGetValue(name, out var value) && !string.IsNullOrWhiteSpace(value) ? value.Trim() : null;
 
     private static string? FindClusterIdVariable(
@@ -82,13 +85,13 @@ public sealed record ContainerVariables
         List<string> errors
     )
     {
-        var given = names.Where(name => Value(variables, name) is not null).ToList();
+        var given = names.Where(name => NonBlankValue(variables, name) is not null).ToList();
         if (given.Count == 0)
             return null;
-        var conflicting = given.Find(name => Value(variables, name) != Value(variables, given[0]));
+        var conflicting = given.Find(name => NonBlankValue(variables, name) != NonBlankValue(variables, given[0]));
         if (conflicting is not null)
             errors.Add(
-                $"{given[0]}={Value(variables, given[0])} and {conflicting}={Value(variables, conflicting)} name two clusters. Remove one of them."
+                $"{given[0]}={NonBlankValue(variables, given[0])} and {conflicting}={NonBlankValue(variables, conflicting)} name two clusters. Remove one of them."
             );
         return given[0];
     }

@@ -20,7 +20,7 @@ internal sealed record InitialTopic(string Name, int Partitions, short Replicas,
         // A line break always separates entries. Users request that by setting the separator variable to a shell escape
         // sequence, and Ottla does not evaluate shell syntax.
         var separator = variables.GetValueOrDefault(Variable + "_SEPARATOR") is { Length: > 0 } given ? given : ",";
-        var entries = (ContainerVariables.Value(variables, Variable) ?? "")
+        var entries = (ContainerVariables.NonBlankValue(variables, Variable) ?? "")
             .Trim('"')
             .Split([separator, "\n"], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         List<InitialTopic> topics = [];

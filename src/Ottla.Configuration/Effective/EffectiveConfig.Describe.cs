@@ -285,7 +285,7 @@ public sealed partial class EffectiveConfig
         if (includesAllSources)
         {
             // Show a config provider reference as it was written, never its resolved value.
-            if (DynamicTextOf(name) is { } written && DynamicReferences.IsReference(written))
+            if (DynamicTextOf(name) is { } written && ConfigProviderReferences.IsReference(written))
                 return written;
 
             // The With method returns a copy of this config in which no references are resolved, so the value read from

@@ -158,7 +158,7 @@ public sealed partial class EffectiveConfig
     internal string? ResolveTextOf(string name)
     {
         var dynamicText = DynamicTextOf(name);
-        var resolved = dynamicText is null ? null : DynamicReferences.Resolve(name, dynamicText, _static);
+        var resolved = dynamicText is null ? null : ConfigProviderReferences.Resolve(name, dynamicText, _static);
         return resolved ?? _static[name];
     }
 
@@ -169,7 +169,7 @@ public sealed partial class EffectiveConfig
         var resolved = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, text) in configs)
         {
-            if (DynamicReferences.Resolve(name, text, _static) is { } value)
+            if (ConfigProviderReferences.Resolve(name, text, _static) is { } value)
                 resolved[name] = value;
         }
 

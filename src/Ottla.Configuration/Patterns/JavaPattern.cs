@@ -7,7 +7,7 @@ namespace Ottla.Configuration.Patterns;
 /// A user-supplied regular expression with java.util.regex semantics, as in Kafka. A match must cover the whole input.
 /// </summary>
 /// <remarks>
-/// <see cref="JavaPatternTranslation"/> converts it to .NET syntax. Both engines backtrack, so a match has a timeout to
+/// <see cref="JavaPatternTranslator"/> converts it to .NET syntax. Both engines backtrack, so a match has a timeout to
 /// avoid blocking the caller. Group subscriptions use RE2/J syntax and have their own matcher.
 /// </remarks>
 public sealed class JavaPattern
@@ -30,7 +30,7 @@ public sealed class JavaPattern
 
     /// <summary>The same pattern in .NET's syntax.</summary>
     /// <exception cref="ArgumentException">The pattern is invalid.</exception>
-    public static string Translate(string text) => new JavaPatternTranslation(text).Translate();
+    public static string Translate(string text) => new JavaPatternTranslator(text).Translate();
 
     /// <exception cref="TimeoutException">Matching takes more than a second.</exception>
     public bool Matches(string name)

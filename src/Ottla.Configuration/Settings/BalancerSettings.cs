@@ -47,7 +47,7 @@ public sealed record BalancerSettings
         );
 
     /// <summary>The allowed values of a config if this value is invalid; otherwise null.</summary>
-    internal static string? Expected(string name, string? value)
+    internal static string? AllowedValuesIfInvalid(string name, string? value)
     {
         string? found = null;
         // Run the normal parser with only this config set, and capture the error that it reports.

@@ -12,7 +12,7 @@ internal sealed class ConfigDiagnostics(StaticConfig config)
 
     public List<string> Warnings { get; } = [.. config.Warnings];
 
-    public List<string> WithoutEffect { get; } = [];
+    public List<string> NoEffectNotices { get; } = [];
 
     public void AddError(ConfigError error) => Errors.Add(error.Explain(OriginOf(error.Name)));
 

@@ -142,11 +142,11 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             null,
             "Topics whose whole name matches this regular expression are exempt from the topic policy."
         ),
-        new(TopicRules.ReplicasName, null, "The lowest replication factor that a topic may be given."),
-        new(TopicRules.InSyncName, null, "The lowest min.insync.replicas that a topic may be given."),
-        new(TopicRules.PartitionsName, null, "The highest number of partitions that a topic may be given."),
+        new(TopicRules.MinReplicationFactorName, null, "The lowest replication factor that a topic may be given."),
+        new(TopicRules.MinInSyncReplicasName, null, "The lowest min.insync.replicas that a topic may be given."),
+        new(TopicRules.MaxPartitionsName, null, "The highest number of partitions that a topic may be given."),
         new(
-            TopicRules.RetentionName,
+            TopicRules.MaxRetentionName,
             null,
             "The highest retention.ms that a topic may be given, unless it is only compacted."
         ),
@@ -191,7 +191,7 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
         .. StateKind.All.Select(kind => new OwnConfig(
             kind.ConfigName,
             null,
-            $"Maximum number of {kind.Noun}. Defaults to {Text(kind.DefaultMax(1 << 30))} per GiB of heap."
+            $"Maximum number of {kind.Noun}. Defaults to {Text(kind.DefaultMaxItems(1 << 30))} per GiB of heap."
         )),
         new(
             LimitSettings.ProducerIdleName,

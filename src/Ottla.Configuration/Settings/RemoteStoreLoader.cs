@@ -68,7 +68,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     private void ReportProblems(RemoteStoreSettings settings, string topicPrefix)
     {
         if (settings.MetadataRetentionMs >= 0)
-            diagnostics.WithoutEffect.Add(
+            diagnostics.NoEffectNotices.Add(
                 $"{topicPrefix}retention.ms has no effect: remote segments cannot be found once their metadata expire."
             );
         var escapesRoot = settings.KeyPrefix.StartsWith('/') || settings.KeyPrefix.Split('/', '\\').Contains("..");
@@ -80,7 +80,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
         foreach (var (name, value) in config.Static.Values)
         {
             if (IsPluginConfig(name, config.Static) && !_usedNames.Contains(name))
-                diagnostics.WithoutEffect.Add(
+                diagnostics.NoEffectNotices.Add(
                     $"{name} has no effect: the built-in tiered storage does not use it. ({value.Origin})"
                 );
         }
@@ -233,7 +233,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
             or AwsCredentialsPackage + "ProfileCredentialsProvider":
             case AwsCredentialsPackage + "ContainerCredentialsProvider"
             or AwsCredentialsPackage + "InstanceProfileCredentialsProvider":
-                diagnostics.WithoutEffect.Add(
+                diagnostics.NoEffectNotices.Add(
                     $"{name} has no effect: Ottla uses the default credential chain, which includes this source."
                 );
                 break;

@@ -21,7 +21,7 @@ internal static class SettingsLoader
         {
             // Report only this error, because all others in such a file follow from it.
             diagnostics.AddError("zookeeper.connect", ZooKeeperModeError);
-            return new LoadedSettings(null, diagnostics.Errors, diagnostics.Warnings, diagnostics.WithoutEffect);
+            return new LoadedSettings(null, diagnostics.Errors, diagnostics.Warnings, diagnostics.NoEffectNotices);
         }
 
         foreach (var (name, value) in config.Values)
@@ -34,9 +34,9 @@ internal static class SettingsLoader
 
         // Skip these checks after an error: an invalid value would be read as its default and cause misleading errors.
         if (diagnostics.Errors.Count == 0)
-            node = new NodeLoader(effective, diagnostics).Load();
+            node = new NodeSettingsLoader(effective, diagnostics).Load();
         if (diagnostics.Errors.Count == 0)
-            RelationChecks.Validate(effective, diagnostics);
+            CrossConfigChecks.Validate(effective, diagnostics);
         if (node is not null)
             SecurityNameCheck.Validate(effective, node, diagnostics);
 
@@ -46,13 +46,13 @@ internal static class SettingsLoader
         var remoteStore = isTiered ? new RemoteStoreLoader(effective, diagnostics).Load() : null;
         if (diagnostics.Errors.Count == 0 && node is not null)
         {
-            foreach (var warning in RelationChecks.FindWarnings(effective, node))
+            foreach (var warning in CrossConfigChecks.FindWarnings(effective, node))
                 diagnostics.Warn(warning);
         }
 
         var settings =
             diagnostics.Errors.Count == 0 && node is not null ? new BrokerSettings(effective, node, remoteStore) : null;
-        return new LoadedSettings(settings, diagnostics.Errors, diagnostics.Warnings, diagnostics.WithoutEffect);
+        return new LoadedSettings(settings, diagnostics.Errors, diagnostics.Warnings, diagnostics.NoEffectNotices);
     }
 
     private static void ValidateEntry(
@@ -87,11 +87,11 @@ internal static class SettingsLoader
             return;
         }
         else if (name.StartsWith("zookeeper.", StringComparison.Ordinal))
-            diagnostics.WithoutEffect.Add(NoEffectMessage(name, value));
+            diagnostics.NoEffectNotices.Add(NoEffectMessage(name, value));
         else if (RemoteStoreLoader.IsPluginConfig(name, config))
         {
             if (!bool.TryParse(config[TieringSettings.EnableName], out var isEnabled) || !isEnabled)
-                diagnostics.WithoutEffect.Add(
+                diagnostics.NoEffectNotices.Add(
                     $"{name} has no effect: {TieringSettings.EnableName} is not true. ({value.Origin})"
                 );
         }
@@ -114,7 +114,7 @@ internal static class SettingsLoader
             diagnostics.Warn($"{name}={value.Text}: {advice}. ({value.Origin})");
         // Obeyed lists the Kafka configs that Ottla applies.
         else if (!Obeyed.ByBrokerOrListener(name))
-            diagnostics.WithoutEffect.Add(NoEffectMessage(name, value));
+            diagnostics.NoEffectNotices.Add(NoEffectMessage(name, value));
     }
 
     private static string NoEffectMessage(string name, StaticValue value) =>

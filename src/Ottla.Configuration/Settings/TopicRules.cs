@@ -20,10 +20,10 @@ internal sealed class TopicRules
     public const string Prefix = OwnConfigNames.PolicyPrefix;
     public const string PatternName = OwnConfigNames.PolicyPattern;
     public const string ExemptName = OwnConfigNames.PolicyExempt;
-    public const string ReplicasName = OwnConfigNames.PolicyReplicas;
-    public const string InSyncName = OwnConfigNames.PolicyInSync;
-    public const string PartitionsName = OwnConfigNames.PolicyPartitions;
-    public const string RetentionName = OwnConfigNames.PolicyRetention;
+    public const string MinReplicationFactorName = OwnConfigNames.PolicyReplicas;
+    public const string MinInSyncReplicasName = OwnConfigNames.PolicyInSync;
+    public const string MaxPartitionsName = OwnConfigNames.PolicyPartitions;
+    public const string MaxRetentionName = OwnConfigNames.PolicyRetention;
 
     private readonly Dictionary<string, string> _ruleValues;
     private readonly Regex? _namePattern;
@@ -80,29 +80,29 @@ internal sealed class TopicRules
     }
 
     /// <summary>Describes each rule that the given values break, unless the topic's name is exempt.</summary>
-    public IEnumerable<string> Violations(string topic, TopicValues values)
+    public IEnumerable<string> Violations(string topic, TopicPolicyInput values)
     {
         if (_exemptNamePattern?.IsMatch(topic) == true)
             yield break;
-        if (values.IncludesName && _namePattern?.IsMatch(topic) == false)
+        if (values.ChecksName && _namePattern?.IsMatch(topic) == false)
             yield return $"its name does not match {FormatRule(PatternName)}";
         // A comparison with null is false, so an unset rule or an unchecked value is no violation.
-        if (values.Replicas < LimitOf(ReplicasName))
-            yield return $"a replication factor of {values.Replicas} is below {FormatRule(ReplicasName)}";
-        if (values.MinInSync < LimitOf(InSyncName))
-            yield return $"min.insync.replicas={values.MinInSync} is below {FormatRule(InSyncName)}";
-        if (values.Partitions > LimitOf(PartitionsName))
-            yield return $"{values.Partitions} partitions exceed {FormatRule(PartitionsName)}";
-        if (values.RetentionMs > LimitOf(RetentionName))
+        if (values.ReplicationFactor < LimitOf(MinReplicationFactorName))
+            yield return $"a replication factor of {values.ReplicationFactor} is below {FormatRule(MinReplicationFactorName)}";
+        if (values.MinInSync < LimitOf(MinInSyncReplicasName))
+            yield return $"min.insync.replicas={values.MinInSync} is below {FormatRule(MinInSyncReplicasName)}";
+        if (values.Partitions > LimitOf(MaxPartitionsName))
+            yield return $"{values.Partitions} partitions exceed {FormatRule(MaxPartitionsName)}";
+        if (values.RetentionMs > LimitOf(MaxRetentionName))
         {
             var retention =
                 values.RetentionMs == long.MaxValue ? "unlimited retention" : $"retention.ms={values.RetentionMs}";
-            yield return $"{retention} exceeds {FormatRule(RetentionName)}";
+            yield return $"{retention} exceeds {FormatRule(MaxRetentionName)}";
         }
     }
 
     /// <summary>The message for POLICY_VIOLATION; null if the values follow the rules.</summary>
-    public string? ViolationMessage(string topic, TopicValues values) =>
+    public string? ViolationMessage(string topic, TopicPolicyInput values) =>
         string.Join("; ", Violations(topic, values)) is { Length: > 0 } violations
             ? $"The topic {topic} would violate the topic policy: {violations}"
             : null;

@@ -21,7 +21,7 @@ internal sealed record RightsResponse(string[] Operations, string[] Groups, stri
 /// </summary>
 internal sealed class RightsApi(ConsoleCluster cluster)
 {
-    private readonly DeniedNames _deniedTopics = new(cluster.Time);
+    private readonly RecentDenials _deniedTopics = new(cluster.Time);
 
     public async Task<RightsResponse> Describe(HttpRequest request, CancellationToken cancellation)
     {
@@ -56,7 +56,7 @@ internal sealed class RightsApi(ConsoleCluster cluster)
     /// these are the rights on the topic that the subject belongs to.
     /// </summary>
     /// <param name="subject">Empty for a subject that the user has yet to name.</param>
-    private async Task<Rights> ReadSubjectRights(UserRights rights, string subject)
+    private async Task<Rights> ReadSubjectRights(UserRightsLookup rights, string subject)
     {
         if (cluster.Registry is { IsReadOnly: true })
             return Rights.None;
@@ -70,7 +70,7 @@ internal sealed class RightsApi(ConsoleCluster cluster)
     /// the broker's audit log. After a denial, the request is therefore not repeated until the topic appears in the
     /// user's metadata, which shows that access has been granted.
     /// </summary>
-    private async Task<Rights> ReadTopicRights(UserRights rights, string name)
+    private async Task<Rights> ReadTopicRights(UserRightsLookup rights, string name)
     {
         if (_deniedTopics.Contains(name))
         {

@@ -29,7 +29,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     /// <summary>
     /// The maximum fetch response size of a search. Many searches may run, and each buffers two responses per leader.
     /// </summary>
-    public static readonly int ReadMaxBytes = Math.Min(
+    public static readonly int SearchFetchMaxBytes = Math.Min(
         8 << 20,
         new MemoryBudget(ProcessMemory.HeapBytesMax).ReceivedFetchBytes
     );
@@ -56,7 +56,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     public TimeProvider Time => options.Platform.Time;
 
     /// <summary>The results of the `ottla doctor` checks, which several pages show.</summary>
-    public SharedDiagnosis Diagnosis => LazyInitializer.EnsureInitialized(ref field, () => new(CreateDiagnosis, Time));
+    public DiagnosisCache Diagnosis => LazyInitializer.EnsureInitialized(ref field, () => new(CreateDiagnosis, Time));
 
     /// <summary>Raised for each new metadata response, in their order.</summary>
     public event Action<ClusterMetadata>? MetadataFetched;
@@ -71,10 +71,10 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     /// The groups that the user was not allowed to describe. Lists show them without details. Opening a group's page
     /// retries.
     /// </summary>
-    public DeniedNames DeniedGroups { get; } = new(options.Platform.Time);
+    public RecentDenials DeniedGroups { get; } = new(options.Platform.Time);
 
     /// <summary>The user's authorized operations, or null if the console connects without credentials.</summary>
-    public UserRights? Rights =>
+    public UserRightsLookup? Rights =>
         options.Connection?.Security is null
             ? null
             : LazyInitializer.EnsureInitialized(ref field, () => new(() => Admin, Time));
@@ -118,7 +118,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
                 AutoOffsetReset = AutoOffsetReset.Earliest,
                 ShowsAborted = showsAborted,
                 OnUnreadableBatch = onUnreadableBatch,
-                FetchMaxBytes = ReadMaxBytes,
+                FetchMaxBytes = SearchFetchMaxBytes,
             },
             options.Platform
         );
@@ -178,7 +178,9 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
         CancellationToken cancellation
     )
     {
-        var requests = partitionsByLeader.Select(leader => AwaitOrNull(ListOffsets(leader, timestamp, cancellation)));
+        var requests = partitionsByLeader.Select(leader =>
+            AwaitOptionalData(ListOffsets(leader, timestamp, cancellation))
+        );
         var responses = await Task.WhenAll(requests).ConfigureAwait(false);
         // OfType skips the null results of the leaders that did not respond.
         return responses
@@ -191,7 +193,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     /// Awaits optional data. Returns null after a broker error or a short timeout, so that one unresponsive broker does
     /// not delay a page.
     /// </summary>
-    public async Task<T?> AwaitOrNull<T>(Task<T> request)
+    public async Task<T?> AwaitOptionalData<T>(Task<T> request)
         where T : class
     {
         try

@@ -17,12 +17,12 @@ namespace Ottla.Console.Clusters;
 /// user's deliberate attempt.
 /// </remarks>
 internal sealed class DeniedReadFilter(
-    UserRights rights,
+    UserRightsLookup rights,
     Func<CancellationToken, Task<ClusterMetadata>> getMetadata,
     TimeProvider time
 )
 {
-    private readonly DeniedNames _deniedTopics = new(time);
+    private readonly RecentDenials _deniedTopics = new(time);
 
     /// <summary>
     /// Intercepts an admin request: forwards it with <paramref name="send"/>, or produces the authorization error

@@ -63,7 +63,7 @@ internal sealed record FindingRow(
         if (finding.Severity == Severity.Failure)
             return true;
 
-        var isShownSeparately = finding.Rule is BrokerRules.DamageHistoryRule or AllRules.OmissionRule;
+        var isShownSeparately = finding.Rule is BrokerRules.DamageHistoryRule or AllRules.SkippedChecksRule;
         return finding.Severity == Severity.Warning && !isShownSeparately;
     }
 

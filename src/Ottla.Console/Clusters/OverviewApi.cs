@@ -71,7 +71,7 @@ internal sealed record OverviewResponse(
 }
 
 /// <summary>Builds the overview page from Metadata, DescribeCluster (for fenced brokers) and DescribeQuorum.</summary>
-internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic, QuorumWatch outageMonitor)
+internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic, QuorumOutageMonitor outageMonitor)
 {
     /// <summary>Every page polls the overview, so its size is bounded. `ottla doctor` lists all findings.</summary>
     private const int FindingsMax = 200;
@@ -111,7 +111,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         var diagnosis = diagnosisTask is null ? null : await diagnosisTask.ConfigureAwait(false);
         var underMinIsr = CountUnderMinIsr(unhealthy, diagnosis);
         // The diagnosis is missing only during an outage, which is then the only finding.
-        var findings = diagnosis?.Findings ?? [QuorumRules.OfOutage(outage!)];
+        var findings = diagnosis?.Findings ?? [QuorumRules.OutageFinding(outage!)];
         FindingRow[] problems = [.. findings.Where(FindingRow.IsProblem).Take(FindingsMax).Select(FindingRow.Of)];
         var notices = findings.Where(finding => !FindingRow.IsProblem(finding)).ToLookup(finding => finding.Rule);
         return new OverviewResponse(
@@ -129,14 +129,14 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
             underReplicated,
             underMinIsr,
             throughput.Total,
-            throughput.Growth,
+            throughput.LogGrowthBytesPerSecond,
             throughput.MissingReason,
             [.. problems.Select(problem => problem.ToProblem())]
         )
         {
             Findings = problems,
             DamageHistory = [.. notices[BrokerRules.DamageHistoryRule].Select(FindingRow.Headline)],
-            NotChecked = [.. notices[AllRules.OmissionRule].SelectMany(finding => finding.Details)],
+            NotChecked = [.. notices[AllRules.SkippedChecksRule].SelectMany(finding => finding.Details)],
         };
     }
 

@@ -12,7 +12,7 @@ internal sealed record TrafficRow(long In, long Out, long Requests);
 
 /// <param name="Brokers">The brokers whose throughput is known.</param>
 /// <param name="Total">The total. It is null unless all brokers are known, because a partial sum would mislead.</param>
-/// <param name="Growth">
+/// <param name="LogGrowthBytesPerSecond">
 /// The growth of the leaders' logs in bytes per second, which approximates the incoming bytes if
 /// <paramref name="Total"/>
 /// is null.
@@ -21,7 +21,7 @@ internal sealed record TrafficRow(long In, long Out, long Requests);
 internal sealed record TrafficSnapshot(
     IReadOnlyDictionary<int, TrafficRow> Brokers,
     TrafficRow? Total,
-    long? Growth,
+    long? LogGrowthBytesPerSecond,
     string? MissingReason
 );
 
@@ -32,7 +32,7 @@ internal sealed record TrafficSnapshot(
 /// It is thread-safe. It scrapes only on demand, at most once a second for all viewers. A rate covers the time since
 /// the previous scrape.
 /// </remarks>
-internal sealed class TrafficMonitor(ConsoleCluster cluster, NodeHttp brokerHttp, LogGrowth logSizes)
+internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient brokerHttp, LogSizeMonitor logSizes)
 {
     private const string BytesInMetric = "kafka_server_brokertopicmetrics_bytesin_total";
     private const string BytesOutMetric = "kafka_server_brokertopicmetrics_bytesout_total";
@@ -47,7 +47,7 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, NodeHttp brokerHttp
     private TrafficSnapshot _latest = new(
         new Dictionary<int, TrafficRow>(),
         Total: null,
-        Growth: null,
+        LogGrowthBytesPerSecond: null,
         MissingReason: "Measuring throughput…"
     );
     private Task _refreshTask = Task.CompletedTask;

@@ -15,7 +15,7 @@ internal readonly record struct GroupPosition(long Offset, long? ReportedLag = n
 
 /// <param name="Kind">`consumer` of either protocol, `share` or `streams`.</param>
 /// <param name="Positions">The group's offsets.</param>
-/// <param name="Owners">Members by the partitions that they read.</param>
+/// <param name="MemberByPartition">Members by the partitions that they read.</param>
 internal sealed record GroupSnapshot(
     string Kind,
     string State,
@@ -23,14 +23,14 @@ internal sealed record GroupSnapshot(
     int? Coordinator,
     MemberRow[] Members,
     IReadOnlyDictionary<TopicPartition, GroupPosition> Positions,
-    IReadOnlyDictionary<TopicPartition, string> Owners
+    IReadOnlyDictionary<TopicPartition, string> MemberByPartition
 );
 
 /// <summary>
 /// Describes consumer, share and streams groups in a common form. Only ListGroups returns a group's type, so a lookup
 /// by ID tries each type in turn.
 /// </summary>
-internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogs? backlogs = null)
+internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? backlogs = null)
 {
     /// <exception cref="BrokerException">There is no such group.</exception>
     public async Task<GroupSnapshot> Find(string id, CancellationToken cancellation)
@@ -193,7 +193,7 @@ internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogs? backlog
             group.CoordinatorId,
             memberRows,
             positions,
-            Owners: new Dictionary<TopicPartition, string>()
+            MemberByPartition: new Dictionary<TopicPartition, string>()
         );
     }
 

@@ -24,13 +24,13 @@ internal sealed record GroupStatus(OldestRecord? Oldest, MemberEventRow[] Events
 
         OldestRecord? oldest = null;
         if (
-            PartitionLag.Of(group, cluster).MaxBy(lag => lag.WaitingMs) is
-            { WaitingMs: { } waitingMs, Next.Offset: { } offset } longest
+            PartitionLag.Of(group, cluster).MaxBy(lag => lag.NextRecordAgeMs) is
+            { NextRecordAgeMs: { } waitingMs, NextRecord.Offset: { } offset } longest
         )
             oldest = new OldestRecord(longest.Partition.Topic, longest.Partition.Partition, offset, waitingMs);
 
         var events = group
-            .Events.Reverse()
+            .MembershipEvents.Reverse()
             .Take(EventsMax)
             .Select(change => new MemberEventRow(
                 cluster.NowMs - change.AgoMs,

@@ -45,7 +45,7 @@ internal sealed record ForgetRequest(string Id, string Topic, int Partition);
 /// Lists and describes consumer, share and streams groups with their lag, resets and deletes their offsets, and deletes
 /// groups.
 /// </summary>
-internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
+internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backlogs)
 {
     /// <summary>
     /// If the cluster has more groups than this, the full group list omits lag and member counts, because each group
@@ -56,13 +56,17 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
     private const int ConcurrentRequestsMax = 16;
 
     private readonly LagHistory _lagHistory = new(cluster.Time);
-    private readonly OffsetReset _offsetResetter = new(cluster);
+    private readonly GroupOffsetResetter _offsetResetter = new(cluster);
     private readonly GroupLookup _groupLookup = new(cluster, backlogs);
 
     /// <summary>All groups, or with `topic=` those that read it.</summary>
     public async Task<GroupRow[]> List(HttpRequest request, CancellationToken cancellation)
     {
-        var rows = await ListWithLag(request.Query["topic"].ToString(), cluster.Diagnosis.Peek(), cancellation)
+        var rows = await ListWithLag(
+                request.Query["topic"].ToString(),
+                cluster.Diagnosis.GetLatestWithoutWaiting(),
+                cancellation
+            )
             .ConfigureAwait(false);
         if (rows.Length > GroupsWithLagMax)
             return [.. rows.Select(row => row.Row)];
@@ -94,7 +98,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
         // Include partitions without a committed offset, because the page must show that their lag is unknown.
         var topicPartitions = await AllPartitionsOfTopics(group.Positions.Keys, cancellation).ConfigureAwait(false);
         var partitions = group
-            .Positions.Keys.Union(group.Owners.Keys)
+            .Positions.Keys.Union(group.MemberByPartition.Keys)
             .Union(topicPartitions)
             .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
             .ThenBy(partition => partition.Partition)
@@ -108,7 +112,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
         var history = _lagHistory.Add(id, isLagUnknown ? null : rows.Sum(row => row.Lag ?? 0));
         // The oldest waiting record and the member events come from the latest run of the `ottla doctor` checks, if
         // there is one.
-        var status = GroupStatus.Of(id, cluster.Diagnosis.Peek());
+        var status = GroupStatus.Of(id, cluster.Diagnosis.GetLatestWithoutWaiting());
         return new GroupResponse(
             id,
             group.Kind,
@@ -138,7 +142,9 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
             var lags = PartitionLag.Of(group, snapshot);
             var isLagKnown = lags.Count > 0 && lags.Count == snapshot.Offsets.Groups[group.Id].Committed.Count;
             if (isLagKnown)
-                complete.Add((group.Id, lags.Sum(partition => Math.Max(0, partition.Range.End - partition.Committed))));
+                complete.Add(
+                    (group.Id, lags.Sum(partition => Math.Max(0, partition.LogOffsets.End - partition.Committed)))
+                );
         }
         foreach (var (id, lag) in complete.OrderByDescending(entry => entry.Lag).Take(chartedGroupsMax))
             _lagHistory.Add(id, lag);
@@ -182,7 +188,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
         CancellationToken cancellation
     )
     {
-        var metadata = await cluster.AwaitOrNull(cluster.GetMetadata(cancellation)).ConfigureAwait(false);
+        var metadata = await cluster.AwaitOptionalData(cluster.GetMetadata(cancellation)).ConfigureAwait(false);
         var topics = partitions.Select(partition => partition.Topic).Distinct();
         return from topic in topics
             from partition in metadata?.Topics.GetValueOrDefault(topic)?.Partitions ?? []
@@ -204,7 +210,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogs backlogs)
             committed?.Offset,
             end,
             lag,
-            group.Owners.GetValueOrDefault(partition)
+            group.MemberByPartition.GetValueOrDefault(partition)
         );
     }
 

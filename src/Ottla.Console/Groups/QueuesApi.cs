@@ -25,7 +25,7 @@ internal sealed record RedriveRequest(string Name, string? Topic = null);
 /// The web console's API for share groups (KIP-932). It reports a group's backlog and its dead letters, which are the
 /// failed records in its dead-letter topic. A redrive sends dead letters back to the group for another delivery.
 /// </summary>
-internal sealed class QueuesApi(ConsoleCluster cluster, ShareBacklogs backlogs)
+internal sealed class QueuesApi(ConsoleCluster cluster, ShareBacklogReader backlogs)
 {
     /// <summary>
     /// The maximum number of dead letters per redrive, which keeps the HTTP request short. The next redrive continues
@@ -64,10 +64,10 @@ internal sealed class QueuesApi(ConsoleCluster cluster, ShareBacklogs backlogs)
             .Select(index => new TopicPartition(name, index))
             .ToList();
         var starts = await cluster
-            .AwaitOrNull(cluster.ListOffsets(partitions, ListOffsetsTimestamp.Earliest, cancellation))
+            .AwaitOptionalData(cluster.ListOffsets(partitions, ListOffsetsTimestamp.Earliest, cancellation))
             .ConfigureAwait(false);
         var ends = await cluster
-            .AwaitOrNull(cluster.ListOffsets(partitions, ListOffsetsTimestamp.Latest, cancellation))
+            .AwaitOptionalData(cluster.ListOffsets(partitions, ListOffsetsTimestamp.Latest, cancellation))
             .ConfigureAwait(false);
         if (starts?.Count != partitions.Count || ends?.Count != partitions.Count)
             return null;

@@ -22,7 +22,7 @@ internal sealed class RefusedException(string message, int status = StatusCodes.
 /// </summary>
 internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudit audit, ILogger log)
 {
-    public static RequestDelegate Query<T>(
+    public static RequestDelegate QueryHandler<T>(
         JsonTypeInfo<T> type,
         Func<HttpRequest, CancellationToken, Task<T>> handler
     ) =>
@@ -33,7 +33,7 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
         });
 
     /// <summary>Creates a read-only handler whose request has a JSON body.</summary>
-    public static RequestDelegate QueryWithBody<TIn, TOut>(
+    public static RequestDelegate QueryWithBodyHandler<TIn, TOut>(
         JsonTypeInfo<TIn> requestType,
         JsonTypeInfo<TOut> type,
         Func<TIn, CancellationToken, Task<TOut>> handler
@@ -46,7 +46,7 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
         });
 
     /// <summary>Creates a handler that makes a change and responds with a sentence that describes the result.</summary>
-    public RequestDelegate Change<T>(JsonTypeInfo<T> type, Func<T, CancellationToken, Task<string>> change) =>
+    public RequestDelegate ChangeHandler<T>(JsonTypeInfo<T> type, Func<T, CancellationToken, Task<string>> change) =>
         WithErrorHandling(async context =>
         {
             if (isReadOnly)
@@ -64,7 +64,7 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
     /// <summary>
     /// Creates a handler that serves records. A file download is recorded in the audit log, even if it ends early.
     /// </summary>
-    public RequestDelegate Records(Func<HttpContext, Task> serve) =>
+    public RequestDelegate RecordsHandler(Func<HttpContext, Task> serve) =>
         WithErrorHandling(async context =>
         {
             var outcome = AuditEvent.Unknown;

@@ -33,10 +33,11 @@ internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>>
     public ClusterHistory(ConsoleCluster cluster, TrafficMonitor traffic, GroupsApi groups)
         : this(cluster.Time, () => Measure(cluster, traffic, groups)) { }
 
-    public Task<HistoryPoint[]> List(HttpRequest request, CancellationToken cancellation) => Task.FromResult(Points());
+    public Task<HistoryPoint[]> List(HttpRequest request, CancellationToken cancellation) =>
+        Task.FromResult(GetPointsAndKeepSampling());
 
     /// <summary>The samples so far, oldest first.</summary>
-    public HistoryPoint[] Points()
+    public HistoryPoint[] GetPointsAndKeepSampling()
     {
         lock (_lock)
         {
@@ -51,7 +52,7 @@ internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>>
     /// <summary>
     /// Fills the time before the first point with the throughput that all brokers have recorded themselves.
     /// </summary>
-    public void Prepend(IReadOnlyList<TrafficSample[]> samplesByBroker)
+    public void BackfillFromBrokers(IReadOnlyList<TrafficSample[]> samplesByBroker)
     {
         var totals = SumOverBrokers(samplesByBroker);
         lock (_lock)
@@ -88,7 +89,7 @@ internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>>
             var metadata = await cluster.GetMetadata(CancellationToken.None).ConfigureAwait(false);
             var rates = await traffic.Measure(metadata).ConfigureAwait(false);
             var lag = await groups.TotalLag().ConfigureAwait(false);
-            var bytesIn = rates.Total?.In ?? rates.Growth;
+            var bytesIn = rates.Total?.In ?? rates.LogGrowthBytesPerSecond;
             return new HistoryPoint(now, bytesIn, rates.Total?.Out, lag);
         }
         catch (Exception failed) when (failed is BrokerException or IOException or TimeoutException or RefusedException)

@@ -46,7 +46,7 @@ internal sealed record LiveResponse(
 /// All viewers share one sampler, which reads the metadata, end offsets and group offsets once a second and stops when
 /// the last viewer leaves. A lock guards the viewers and the sampler's state.
 /// </remarks>
-internal sealed class LiveFeed(ConsoleCluster cluster, QuorumWatch outageMonitor, ClusterEvents events)
+internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outageMonitor, ClusterEventDetector events)
 {
     private const int PartitionsMax = 200;
     private const int GroupsMax = 20;
@@ -245,7 +245,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumWatch outageMonitor
     private IOrderedEnumerable<TopicMetadata> TopicsInDisplayOrder(ClusterMetadata metadata)
     {
         // The latest run of the `ottla doctor` checks, if any, has measured how fast each partition grows.
-        var snapshot = cluster.Diagnosis.Peek()?.Snapshot;
+        var snapshot = cluster.Diagnosis.GetLatestWithoutWaiting()?.Snapshot;
         string[] topicFilters;
         lock (_lock)
             topicFilters = [.. _topicFilters.Where(text => text.Length > 0).Distinct()];

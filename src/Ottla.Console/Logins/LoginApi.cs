@@ -26,8 +26,8 @@ internal sealed record LoginMethods(bool Password, bool SingleSignOn);
 /// </remarks>
 internal sealed partial class LoginApi(
     ConsoleOptions options,
-    ApiTable sharedRoutes,
-    Func<ConsoleOptions, ApiTable> createUserRoutes,
+    ApiRouteTable sharedRoutes,
+    Func<ConsoleOptions, ApiRouteTable> createUserRoutes,
     ILogger log
 )
 {
@@ -38,7 +38,7 @@ internal sealed partial class LoginApi(
 
     private static readonly TimeSpan _streamCheckInterval = TimeSpan.FromSeconds(5);
 
-    private readonly Sessions _sessions = new(options.Platform.Time);
+    private readonly SessionStore _sessions = new(options.Platform.Time);
     private readonly LoginRateLimiter _rateLimiter = new(options.Platform.Time);
 
     /// <summary>Checks one password at a time. A holder is a client address, and the addresses take turns.</summary>
@@ -160,7 +160,7 @@ internal sealed partial class LoginApi(
     /// </summary>
     private async Task ServeWhileValid(string token, Session session, ApiRoute route, HttpContext context)
     {
-        var serving = session.Api[route](context);
+        var serving = session.Routes[route](context);
         Task servedOrEnded = Task.WhenAny(serving, session.Ended.Task);
         while (!servedOrEnded.IsCompleted)
         {

@@ -16,7 +16,7 @@ namespace Ottla.Console.Records;
 internal sealed class RecordSearch(
     Consumer consumer,
     SearchMemoryGuard memoryGuard,
-    RecordWriter writer,
+    SearchResultWriter writer,
     RecordFilter filter,
     RecordDecoder decoder,
     SearchRange range,
@@ -117,7 +117,7 @@ internal sealed class RecordSearch(
     public async Task FindNewest(int limit, CancellationToken cancellation)
     {
         var newest = new NewestMatches(limit);
-        var windowMaxPerPartition = SearchRange.LimitMax / Math.Max(1, range.Partitions.Count);
+        var windowMaxPerPartition = SearchRange.ResultsMax / Math.Max(1, range.Partitions.Count);
         var windowLength = Math.Max(1L, Math.Min(limit, windowMaxPerPartition));
         for (var remaining = range.Partitions; remaining.Count > 0; windowLength *= WindowGrowthFactor)
         {
@@ -186,7 +186,7 @@ internal sealed class RecordSearch(
                 return true;
 
             newest.Add(key);
-            if (writer.IsForPage)
+            if (writer.IsForDisplay)
                 EnqueueBounded(pageLines, RecordLine.Of(match, key.Time), key, limit);
             else
                 await writer.Write(match).ConfigureAwait(false);
@@ -267,7 +267,7 @@ internal sealed class RecordSearch(
             }
 
             // If a fetch response was rejected for lack of memory, the consumer would keep retrying, so end the search.
-            memoryGuard.ThrowIfRefused();
+            memoryGuard.ThrowIfResponseWasRejected();
 
             // Detect the end by position, because transaction markers and gaps may follow the last record.
             var positions = remaining.Keys.ToDictionary(

@@ -44,7 +44,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     {
         using var slot = limits.Searches.Acquire(context.User.Identity?.Name);
         var (request, cancellation) = (context.Request, context.RequestAborted);
-        var limit = (int)Math.Clamp(request.QueryNumber("limit", 100), 1, SearchRange.LimitMax);
+        var limit = (int)Math.Clamp(request.QueryNumber("limit", 100), 1, SearchRange.ResultsMax);
         var filter = RecordFilter.Parse(request.Query["filter"].ToString());
         var form = await ReadForm(request, cancellation).ConfigureAwait(false);
         var decoder = RecordDecoder.From(form, subjects.Client);
@@ -56,13 +56,13 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
 
         // Only a limited number of searches may buffer large fetch responses at the same time.
         using var memoryGuard = new SearchMemoryGuard(limits.LargeSearches, context.User.Identity?.Name);
-        var writer = RecordWriter.For(context, request.RequiredQueryText("topic"));
+        var writer = SearchResultWriter.For(context, request.RequiredQueryText("topic"));
         // The page skips an unreadable batch and says so. An export has no place for that, so it fails.
         await using var consumer = cluster.CreateConsumer(
             isolation,
             showsAborted: committedMode == "marked",
-            memoryGuard.Admits,
-            writer.IsForPage ? batch => decoder.BatchProblem = batch.Message : null
+            memoryGuard.TryAdmitResponse,
+            writer.IsForDisplay ? batch => decoder.BatchProblem = batch.Message : null
         );
         var search = new RecordSearch(consumer, memoryGuard, writer, filter, decoder, range, cluster.Time);
         try
@@ -72,13 +72,13 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
                 "end" => search.Follow(cancellation),
                 "latest" => search.FindNewest(limit, cancellation),
                 // Paging needs the records in time order across partitions. Without it, the fetch order is enough.
-                _ when range.Cursor is not null && writer.IsForPage => search.FindOldest(limit, cancellation),
+                _ when range.Cursor is not null && writer.IsForDisplay => search.FindOldest(limit, cancellation),
                 _ => search.FindFirst(limit, cancellation),
             };
             await searching.ConfigureAwait(false);
         }
         catch (Exception fault)
-            when (writer.IsForPage && context.Response.HasStarted && Api.ToHttpError(fault) is not null)
+            when (writer.IsForDisplay && context.Response.HasStarted && Api.ToHttpError(fault) is not null)
         {
             // The HTTP status has already been sent, so the error becomes the last line of the response.
             await writer

@@ -19,10 +19,10 @@ internal sealed class SearchMemoryGuard(ConcurrencyLimit largeSearches, string? 
     /// <summary>
     /// Called by the consumer with the size of an incoming response. Returns whether the response may be read.
     /// </summary>
-    public bool Admits(int responseBytes)
+    public bool TryAdmitResponse(int responseBytes)
     {
         // Allow twice the fetch size, because the per-partition fields come on top of the records.
-        if (responseBytes <= 2 * ConsoleCluster.ReadMaxBytes)
+        if (responseBytes <= 2 * ConsoleCluster.SearchFetchMaxBytes)
             return true;
         lock (_lock)
         {
@@ -34,11 +34,11 @@ internal sealed class SearchMemoryGuard(ConcurrencyLimit largeSearches, string? 
     }
 
     /// <summary>
-    /// Called by the search after each poll. If <see cref="Admits"/> has rejected a response, this tries once more to
-    /// acquire a slot, and otherwise fails the search.
+    /// Called by the search after each poll. If <see cref="TryAdmitResponse"/> has rejected a response, this tries once
+    /// more to acquire a slot, and otherwise fails the search.
     /// </summary>
     /// <exception cref="RefusedException">A large response was rejected, and there is still no free slot.</exception>
-    public void ThrowIfRefused()
+    public void ThrowIfResponseWasRejected()
     {
         lock (_lock)
         {

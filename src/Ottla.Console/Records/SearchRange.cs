@@ -21,7 +21,7 @@ internal sealed record SearchRange(
 )
 {
     /// <summary>The most results of a search, and the most records that a resumed live search catches up on.</summary>
-    public const int LimitMax = 10_000;
+    public const int ResultsMax = 10_000;
 
     /// <summary>The timeout for one leader. It allows for the index lookups of a search by time.</summary>
     private static readonly TimeSpan _listOffsetsTimeout = TimeSpan.FromSeconds(3);
@@ -111,7 +111,7 @@ internal sealed record SearchRange(
             var startOffset = from switch
             {
                 // A resumed live search continues where it stopped, but catches up on a limited number of records.
-                "end" => Math.Max(atTime, end - LimitMax / selected.Count),
+                "end" => Math.Max(atTime, end - ResultsMax / selected.Count),
                 "offset" => value,
                 "time" => atTime,
                 // A search for the latest records reads backward, and may also need the whole log.

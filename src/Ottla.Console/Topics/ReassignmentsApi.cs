@@ -151,7 +151,7 @@ internal sealed class ReassignmentsApi(ConsoleCluster cluster)
     )
     {
         var described = await cluster
-            .AwaitOrNull(cluster.Admin.Replicas.DescribeLogDirs(brokers, partitions, cancellation))
+            .AwaitOptionalData(cluster.Admin.Replicas.DescribeLogDirs(brokers, partitions, cancellation))
             .ConfigureAwait(false);
         if (described is null)
             return null;

@@ -24,7 +24,7 @@ public sealed record SegmentRow(int Partition, long First, long Next, long? Byte
 /// Lists a topic's segments and when they expire. Ottla leaders report them over HTTP. For other brokers they are
 /// estimated from the earliest record and `retention.ms`.
 /// </summary>
-internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp brokerHttp)
+internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient brokerHttp)
 {
     /// <summary>The path at which a node lists its segments of `topic=NAME`.</summary>
     public const string Path = "/segments";
@@ -45,7 +45,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp brokerHttp)
             .Select(async leader =>
             {
                 var fetching = FetchSegments((leader.Key, hosts[leader.Key]), described.ClusterId, name, cancellation);
-                var segments = await cluster.AwaitOrNull(fetching).ConfigureAwait(false) ?? [];
+                var segments = await cluster.AwaitOptionalData(fetching).ConfigureAwait(false) ?? [];
 
                 // A node also reports its follower replicas. Keep only the partitions that it leads.
                 return segments.Where(row => leader.Contains(row.Partition));
@@ -112,7 +112,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp brokerHttp)
         // Timestamp 0 finds the first record that has a timestamp.
         var timestamps = partitionsByLeader.SelectMany(leader => leader).ToDictionary(partition => partition, _ => 0L);
         var firstRecords = await cluster
-            .AwaitOrNull(cluster.Admin.ListAvailableOffsets(timestamps, cancellation: cancellation))
+            .AwaitOptionalData(cluster.Admin.ListAvailableOffsets(timestamps, cancellation: cancellation))
             .ConfigureAwait(false);
         var retention = await readingRetention.ConfigureAwait(false);
         var startOffsets = await readingStarts.ConfigureAwait(false);
@@ -146,7 +146,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, NodeHttp brokerHttp)
     private async Task<long?> ReadRetentionMs(string name, CancellationToken cancellation)
     {
         var described = await cluster
-            .AwaitOrNull(
+            .AwaitOptionalData(
                 cluster.Admin.DescribeConfigs(
                     [new ConfigResource(ConfigResourceType.Topic, name)],
                     cancellation: cancellation

@@ -61,7 +61,7 @@ internal sealed class TopicDetailsApi(ConsoleCluster cluster)
             .. topics.Select(topic => new ConfigResource(ConfigResourceType.Topic, topic.Name)),
         ];
         string[] names = [RetentionMs, RetentionBytes, CleanupPolicy, ImportState.OwnerName];
-        var describing = cluster.AwaitOrNull(cluster.Admin.DescribeConfigs(resources, names, cancellation));
+        var describing = cluster.AwaitOptionalData(cluster.Admin.DescribeConfigs(resources, names, cancellation));
         // Read the start offsets first, so that retention cannot move them past the end offsets.
         var starts = await cluster
             .ListOffsetsByLeader(partitionsByLeader, ListOffsetsTimestamp.Earliest, cancellation)

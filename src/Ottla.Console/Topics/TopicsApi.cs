@@ -54,7 +54,7 @@ internal sealed record GrowTopicRequest(string Name, int Partitions);
 /// <summary>
 /// Topics and their partitions: Metadata, DescribeTopicPartitions, ListOffsets; sizes by DescribeLogDirs.
 /// </summary>
-internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logSizes)
+internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
 {
     private readonly ReassignmentsApi _reassignments = new(cluster);
 
@@ -205,7 +205,7 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogGrowth logSizes)
             [ImportState.OwnerName],
             cancellation
         );
-        var described = await cluster.AwaitOrNull(describing).ConfigureAwait(false);
+        var described = await cluster.AwaitOptionalData(describing).ConfigureAwait(false);
         var owner = described?.SelectMany(resource => resource.Entries).FirstOrDefault()?.Value;
         return new ImportState(owner, IsSealed: false).Mirror;
     }

@@ -72,7 +72,7 @@ internal sealed class TransactionsApi(ConsoleCluster cluster)
         return $"Aborted the transaction of {transaction.Name}. Its producer is fenced and must be recreated.";
     }
 
-    public Task<HangingResponse> Hanging(HttpRequest request, CancellationToken cancellation) =>
+    public Task<HangingResponse> FindHanging(HttpRequest request, CancellationToken cancellation) =>
         _hanging.Find(cancellation);
 
     public Task<string> AbortHanging(AbortHangingRequest request, CancellationToken cancellation) =>

@@ -10,7 +10,7 @@ namespace Ottla.Broker.Coordination.Classic;
 /// <remarks>
 /// Only the event loop of the group's `__consumer_offsets` partition uses it. As in Kafka, members and phases are soft
 /// state: only the last generation whose record was written survives a failover (<see cref="ToRecord"/>,
-/// <see cref="FromRecord"/>). <see cref="ClassicGroups"/> drives the state transitions.
+/// <see cref="FromRecord"/>). <see cref="ClassicGroupManager"/> drives the state transitions.
 /// </remarks>
 internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
 {
@@ -105,7 +105,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     public int RebalanceTimeoutMs =>
         _membership.Members.Count == 0 ? 0 : _membership.Members.Values.Max(static m => m.RebalanceTimeoutMs);
 
-    public ClassicMember? Member(string memberId) => _membership.Members.GetValueOrDefault(memberId);
+    public ClassicMember? FindMember(string memberId) => _membership.Members.GetValueOrDefault(memberId);
 
     public string? StaticMemberId(string instanceId) => _membership.StaticMemberIds.GetValueOrDefault(instanceId);
 
@@ -117,7 +117,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     }
 
     /// <summary>Whether a member with these protocols is compatible with all current members.</summary>
-    public bool Supports(string protocolType, IReadOnlyList<ClassicProtocol> protocols)
+    public bool SupportsProtocols(string protocolType, IReadOnlyList<ClassicProtocol> protocols)
     {
         if (State == ClassicState.Empty)
             return protocolType.Length > 0 && protocols.Count > 0;
@@ -223,7 +223,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     }
 
     /// <summary>Makes sure that the leader is a member that has rejoined. Returns false if none has.</summary>
-    public bool ElectJoinedLeader()
+    public bool TryElectJoinedLeader()
     {
         if (LeaderId is null)
             return false;
@@ -254,7 +254,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
             var vote = member.VoteAmong(candidates);
             votes[vote] = votes.GetValueOrDefault(vote) + 1;
         }
-        var leaderPreferences = Member(LeaderId ?? "")?.Protocols.Select(static p => p.Name).ToList() ?? [];
+        var leaderPreferences = FindMember(LeaderId ?? "")?.Protocols.Select(static p => p.Name).ToList() ?? [];
         return votes.OrderByDescending(static v => v.Value).ThenBy(v => leaderPreferences.IndexOf(v.Key)).First().Key;
     }
 
@@ -262,7 +262,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     {
         Generation++;
         ProtocolName = _membership.Members.Count > 0 ? ElectProtocol() : null;
-        _subscribedTopics = Subscriptions.Of(this);
+        _subscribedTopics = ConsumerProtocolCodec.SubscribedTopicsOf(this);
         TransitionTo(_membership.Members.Count > 0 ? ClassicState.CompletingRebalance : ClassicState.Empty, nowMs);
         UnsyncedMemberIds.Clear();
     }
@@ -420,7 +420,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
         group.LeaderId = hasValidLeader ? value.Leader : group.Members.Keys.FirstOrDefault();
         group.State = group._membership.Members.Count == 0 ? ClassicState.Empty : ClassicState.Stable;
         group.PreviousState = group.State;
-        group._subscribedTopics = Subscriptions.Of(group);
+        group._subscribedTopics = ConsumerProtocolCodec.SubscribedTopicsOf(group);
         return group;
     }
 
@@ -452,7 +452,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
             group.Add(member, null);
         group.ProtocolName = group.ElectProtocol();
         group.State = group.PreviousState = ClassicState.Stable;
-        group._subscribedTopics = Subscriptions.Of(group);
+        group._subscribedTopics = ConsumerProtocolCodec.SubscribedTopicsOf(group);
         return group;
     }
 

@@ -65,7 +65,7 @@ internal sealed class ClassicMember(
     /// Whether a pending JoinGroup or SyncGroup keeps the member's session alive. Always false for a new member, which
     /// can expire while it waits.
     /// </summary>
-    public bool IsAwaitingResponse => !IsNew && (PendingJoin is not null || PendingSync is not null);
+    public bool IsKeptAliveByWaitingRequest => !IsNew && (PendingJoin is not null || PendingSync is not null);
 
     public ReadOnlyMemory<byte> MetadataOf(string protocol)
     {
@@ -88,7 +88,7 @@ internal sealed class ClassicMember(
         return "";
     }
 
-    public bool Matches(IReadOnlyList<ClassicProtocol> others) => ClassicProtocol.AreSame(Protocols, others);
+    public bool HasSameProtocols(IReadOnlyList<ClassicProtocol> others) => ClassicProtocol.AreSame(Protocols, others);
 
     /// <summary>Copies a static member under the new member ID that it gets when its instance rejoins.</summary>
     public ClassicMember WithId(string newId) =>
@@ -100,5 +100,5 @@ internal sealed class ClassicMember(
             Assignment = Assignment,
         };
 
-    public MemberName Name => new(Id, ClientId, ClientHost);
+    public GroupMemberIdentity Identity => new(Id, ClientId, ClientHost);
 }

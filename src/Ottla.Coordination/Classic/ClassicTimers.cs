@@ -10,7 +10,7 @@ namespace Ottla.Broker.Coordination.Classic;
 internal sealed class ClassicTimers(GroupTable table)
 {
     public void RenewSession(ClassicGroup group, ClassicMember member, Decision decision) =>
-        table.Deadlines.Set(SessionTimerKey(group, member.Id), decision.ClockMs + member.SessionTimeoutMs);
+        table.Deadlines.Set(SessionTimerKey(group, member.Id), decision.MonotonicMs + member.SessionTimeoutMs);
 
     public void CancelSessionTimer(ClassicGroup group, string memberId) =>
         table.Deadlines.Cancel(SessionTimerKey(group, memberId));
@@ -26,15 +26,15 @@ internal sealed class ClassicTimers(GroupTable table)
     }
 
     public void StartSessionTimer(ClassicGroup group, string memberId, long timeoutMs, Decision decision) =>
-        table.Deadlines.Set(SessionTimerKey(group, memberId), decision.ClockMs + timeoutMs);
+        table.Deadlines.Set(SessionTimerKey(group, memberId), decision.MonotonicMs + timeoutMs);
 
     public void StartJoinTimer(ClassicGroup group, long timeoutMs, Decision decision) =>
-        table.Deadlines.Set(JoinTimerKey(group), decision.ClockMs + timeoutMs);
+        table.Deadlines.Set(JoinTimerKey(group), decision.MonotonicMs + timeoutMs);
 
     public void CancelJoinTimer(ClassicGroup group) => table.Deadlines.Cancel(JoinTimerKey(group));
 
     public void StartSyncTimer(ClassicGroup group, long timeoutMs, Decision decision) =>
-        table.Deadlines.Set(SyncTimerKey(group), decision.ClockMs + timeoutMs);
+        table.Deadlines.Set(SyncTimerKey(group), decision.MonotonicMs + timeoutMs);
 
     public void CancelSyncTimer(ClassicGroup group) => table.Deadlines.Cancel(SyncTimerKey(group));
 

@@ -15,12 +15,12 @@ internal static class ClassicAssignments
     public static byte[] Serialize(ITopicCatalog topics, ConsumerMember member, ReadOnlyMemory<byte> subscription)
     {
         var assignment = new ConsumerProtocolAssignment();
-        foreach (var (topic, partitionIndexes) in member.Assigned.Partitions.ByTopic(ValueTuple.Create))
+        foreach (var (topic, partitionIndexes) in member.Assigned.Partitions.GroupByTopic(ValueTuple.Create))
         {
             if (topics.TryGet(topic, out var info))
                 assignment.AssignedPartitions.Add(new() { Topic = info.Name, Partitions = partitionIndexes });
         }
-        return Subscriptions.FormatAssignment(assignment, subscription.Span);
+        return ConsumerProtocolCodec.SerializeAssignment(assignment, subscription.Span);
     }
 
     public static IEnumerable<TopicIdPartition> PartitionsOf(

@@ -52,7 +52,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// The version of the metadata image against which the hash was last checked. It is not persisted, so a new
     /// coordinator checks again.
     /// </summary>
-    public long? HashCheckedImageVersion { get; set; }
+    public long? ImageVersionAtLastHashCheck { get; set; }
 
     /// <summary>
     /// The image version and time of the last regex resolution that found no change. It is not persisted.
@@ -83,9 +83,10 @@ internal sealed class ConsumerGroup(string id) : Group(id)
 
     public override bool IsEmpty => _members.Count == 0;
 
-    public ConsumerMember? Member(string memberId) => _members.TryGetValue(memberId, out var member) ? member : null;
+    public ConsumerMember? FindMember(string memberId) =>
+        _members.TryGetValue(memberId, out var member) ? member : null;
 
-    public ConsumerMember? StaticMember(string instanceId) =>
+    public ConsumerMember? FindStaticMember(string instanceId) =>
         _memberIdByInstanceId.TryGetValue(instanceId, out var memberId) ? _members[memberId] : null;
 
     /// <summary>
@@ -111,7 +112,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         && TargetOf(member.Id).Any(p => !member.Assigned.Contains(p) && _ownerByPartition.ContainsKey(p));
 
     public PartitionSet TargetOf(string memberId) =>
-        TargetAssignment.TryGetValue(memberId, out var target) ? target : PartitionSet.None;
+        TargetAssignment.TryGetValue(memberId, out var target) ? target : PartitionSet.Empty;
 
     public string? OwnerOf(TopicIdPartition partition) =>
         _ownerByPartition.TryGetValue(partition, out var owner) ? owner : null;
@@ -122,7 +123,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         // The dictionaries by instance ID, topic and partition are still valid if those fields are unchanged. Members
         // are immutable and an update reuses the unchanged objects, so comparing references is enough.
         var areLookupsCurrent =
-            Member(member.Id) is { } known
+            FindMember(member.Id) is { } known
             && known.InstanceId == member.InstanceId
             && ReferenceEquals(known.SubscribedTopicNames, member.SubscribedTopicNames)
             && ReferenceEquals(known.Assigned, member.Assigned)
@@ -172,7 +173,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         // An admin client or a consumer with manual assignment has no epoch, and may commit only to an empty group.
         if (generationOrEpoch < 0 && _members.Count == 0)
             return CommitValidation.Accepted;
-        if (Member(memberId) is not { } member)
+        if (FindMember(memberId) is not { } member)
             return ErrorCode.UnknownMemberId;
         if (member.ClassicInfo is not null)
             return generationOrEpoch == member.Epoch ? CommitValidation.Accepted : ErrorCode.IllegalGeneration;
@@ -200,7 +201,7 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     {
         if (memberId is null && memberEpoch < 0)
             return ErrorCode.None;
-        if (Member(memberId ?? "") is not { } member)
+        if (FindMember(memberId ?? "") is not { } member)
             return ErrorCode.UnknownMemberId;
         if (memberEpoch == member.Epoch)
             return ErrorCode.None;
@@ -241,6 +242,6 @@ internal sealed class ConsumerGroup(string id) : Group(id)
             decision.Append(ConsumerRecords.MemberTombstone(Id, member));
         foreach (var regex in ResolvedRegexes.Keys)
             decision.Append(ConsumerRecords.Regex(Id, regex, null));
-        decision.Append(ConsumerRecords.EpochTombstone(Id));
+        decision.Append(ConsumerRecords.GroupEpochTombstone(Id));
     }
 }

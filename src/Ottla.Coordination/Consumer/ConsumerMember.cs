@@ -74,12 +74,12 @@ internal sealed record ConsumerMember(string Id)
     public MemberState State { get; init; }
 
     /// <summary>The partitions that the member owns or may take.</summary>
-    public MemberAssignment Assigned { get; init; } = MemberAssignment.None;
+    public MemberAssignment Assigned { get; init; } = MemberAssignment.Empty;
 
     /// <summary>
     /// The partitions that the member must revoke. No other member gets them until it acknowledges the revocation.
     /// </summary>
-    public MemberAssignment PendingRevocation { get; init; } = MemberAssignment.None;
+    public MemberAssignment PendingRevocation { get; init; } = MemberAssignment.Empty;
 
     public bool IsReconciledTo(int targetEpoch) => State == MemberState.Stable && Epoch == targetEpoch;
 
@@ -125,5 +125,5 @@ internal sealed record ConsumerMember(string Id)
     public bool HasSamePartitions(ConsumerMember other) =>
         Assigned.IsSameAs(other.Assigned) && PendingRevocation.IsSameAs(other.PendingRevocation);
 
-    public MemberName Name => new(Id, ClientId, ClientHost);
+    public GroupMemberIdentity Identity => new(Id, ClientId, ClientHost);
 }

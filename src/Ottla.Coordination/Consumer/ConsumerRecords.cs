@@ -9,16 +9,16 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// </summary>
 internal static class ConsumerRecords
 {
-    public static CoordinatorRecord Epoch(string groupId, int epoch, long metadataHash) =>
+    public static CoordinatorRecord GroupEpoch(string groupId, int epoch, long metadataHash) =>
         new(
             new ConsumerGroupMetadataKey { GroupId = groupId },
             new ConsumerGroupMetadataValue { Epoch = epoch, MetadataHash = metadataHash }
         );
 
-    public static CoordinatorRecord EpochTombstone(string groupId) =>
+    public static CoordinatorRecord GroupEpochTombstone(string groupId) =>
         new(new ConsumerGroupMetadataKey { GroupId = groupId }, null);
 
-    public static CoordinatorRecord Member(string groupId, ConsumerMember member) =>
+    public static CoordinatorRecord MemberMetadata(string groupId, ConsumerMember member) =>
         new(
             new ConsumerGroupMemberMetadataKey { GroupId = groupId, MemberId = member.Id },
             new ConsumerGroupMemberMetadataValue
@@ -49,12 +49,12 @@ internal static class ConsumerRecords
     public static CoordinatorRecord TargetEpochTombstone(string groupId) =>
         new(new ConsumerGroupTargetAssignmentMetadataKey { GroupId = groupId }, null);
 
-    public static CoordinatorRecord Target(string groupId, string member, PartitionSet partitions) =>
+    public static CoordinatorRecord TargetAssignment(string groupId, string member, PartitionSet partitions) =>
         new(
             new ConsumerGroupTargetAssignmentMemberKey { GroupId = groupId, MemberId = member },
             new ConsumerGroupTargetAssignmentMemberValue
             {
-                TopicPartitions = partitions.ByTopic(
+                TopicPartitions = partitions.GroupByTopic(
                     static (topic, numbers) =>
                         new ConsumerGroupTargetAssignmentMemberValue.TopicPartition
                         {
@@ -125,7 +125,7 @@ internal static class ConsumerRecords
         MemberAssignment assignment
     )
     {
-        var topics = assignment.Partitions.ByTopic(
+        var topics = assignment.Partitions.GroupByTopic(
             static (topic, numbers) =>
                 new ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions { TopicId = topic, Partitions = numbers }
         );

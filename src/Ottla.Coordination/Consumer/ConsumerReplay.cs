@@ -39,7 +39,7 @@ internal sealed class ConsumerReplay(GroupTable table)
         }
         if (!TryGetOrCreate(key.GroupId, out var group))
             return;
-        var member = group.Member(key.MemberId) ?? new ConsumerMember(key.MemberId);
+        var member = group.FindMember(key.MemberId) ?? new ConsumerMember(key.MemberId);
         group.Put(
             member with
             {
@@ -97,7 +97,7 @@ internal sealed class ConsumerReplay(GroupTable table)
         {
             if (
                 !table.TryGet<ConsumerGroup>(key.GroupId, out var existing)
-                || existing.Member(key.MemberId) is not { } departed
+                || existing.FindMember(key.MemberId) is not { } departed
             )
                 return;
             // Release the member's partitions. The tombstone of its metadata record removes the member itself.
@@ -107,15 +107,15 @@ internal sealed class ConsumerReplay(GroupTable table)
                     Epoch = ConsumerMember.LeaveEpoch,
                     PreviousEpoch = ConsumerMember.LeaveEpoch,
                     State = MemberState.Stable,
-                    Assigned = MemberAssignment.None,
-                    PendingRevocation = MemberAssignment.None,
+                    Assigned = MemberAssignment.Empty,
+                    PendingRevocation = MemberAssignment.Empty,
                 }
             );
             return;
         }
         if (!TryGetOrCreate(key.GroupId, out var group))
             return;
-        var member = group.Member(key.MemberId) ?? new ConsumerMember(key.MemberId);
+        var member = group.FindMember(key.MemberId) ?? new ConsumerMember(key.MemberId);
         var isKnownState = value.State is >= 0 and <= (sbyte)MemberState.UnreleasedPartitions;
         group.Put(
             member with
@@ -174,7 +174,7 @@ internal sealed class ConsumerReplay(GroupTable table)
     )
     {
         if (topics.Count == 0)
-            return MemberAssignment.None;
+            return MemberAssignment.Empty;
         List<TopicIdPartition> partitions = [];
         List<int> epochs = [];
         foreach (var topic in topics)

@@ -15,8 +15,8 @@ namespace Ottla.Broker.Coordination.Consumer;
 internal sealed class GroupMigration(
     GroupTable table,
     MemberTimers timers,
-    AssignmentUpdates assignments,
-    ClassicGroups classicGroups
+    AssignmentUpdater assignments,
+    ClassicGroupManager classicGroups
 )
 {
     private const string MalformedReason = "the embedded consumer protocol is malformed.";
@@ -51,12 +51,12 @@ internal sealed class GroupMigration(
         };
         foreach (var member in classicGroup.Members.Values)
         {
-            if (Subscriptions.Parse(member.Protocols[0].Metadata) is not { } subscription)
+            if (ConsumerProtocolCodec.ParseSubscription(member.Protocols[0].Metadata) is not { } subscription)
                 return CannotUpgrade(MalformedReason);
             PartitionSet assigned = [];
             if (member.Assignment.Length > 0)
             {
-                if (Subscriptions.ParseAssignment(member.Assignment) is not { } assignment)
+                if (ConsumerProtocolCodec.ParseAssignment(member.Assignment) is not { } assignment)
                     return CannotUpgrade(MalformedReason);
                 // A server-side assignor cannot maintain the user data of a client's assignor.
                 if (assignment.UserData is { Length: > 0 })
@@ -91,12 +91,12 @@ internal sealed class GroupMigration(
         classicGroup.AppendTombstones(decision);
         if (classicGroup.State == ClassicState.Empty)
             return;
-        ClassicGroups.FailPendingRequestsForUpgrade(classicGroup, decision);
+        ClassicGroupManager.FailPendingRequestsForUpgrade(classicGroup, decision);
         foreach (var member in group.Members.Values)
-            decision.Append(ConsumerRecords.Member(group.Id, member));
-        decision.Append(ConsumerRecords.Epoch(group.Id, group.GroupEpoch, group.MetadataHash));
+            decision.Append(ConsumerRecords.MemberMetadata(group.Id, member));
+        decision.Append(ConsumerRecords.GroupEpoch(group.Id, group.GroupEpoch, group.MetadataHash));
         foreach (var (member, target) in group.TargetAssignment)
-            decision.Append(ConsumerRecords.Target(group.Id, member, target));
+            decision.Append(ConsumerRecords.TargetAssignment(group.Id, member, target));
         // The timestamp 0 lets the next assignment run without waiting for the interval.
         decision.Append(ConsumerRecords.TargetEpoch(group.Id, group.AssignmentEpoch, 0));
         foreach (var member in group.Members.Values)
@@ -127,7 +127,7 @@ internal sealed class GroupMigration(
     public void Downgrade(ConsumerGroup group, List<ConsumerMember> leaving, Decision decision)
     {
         foreach (var member in group.Members.Keys)
-            timers.CancelDeadlines(group.Id, member);
+            timers.CancelAll(group.Id, member);
 
         var remaining = group.Members.Values.Where(m => !leaving.Contains(m)).Select(ToClassicMember).ToList();
         var mustRebalance = leaving.Count > 0 || group.StateName != "Stable";

@@ -5,7 +5,7 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// <summary>An immutable set of a member's partitions, with the epoch in which each was assigned (KIP-1251).</summary>
 internal sealed class MemberAssignment
 {
-    public static readonly MemberAssignment None = new(PartitionSet.None, []);
+    public static readonly MemberAssignment Empty = new(PartitionSet.Empty, []);
 
     private readonly int[] _epochs;
 
@@ -27,7 +27,7 @@ internal sealed class MemberAssignment
     public static MemberAssignment Of(List<TopicIdPartition> partitions, List<int> epochs)
     {
         if (partitions.Count == 0)
-            return None;
+            return Empty;
         var set = PartitionSet.Of(CollectionsMarshal.AsSpan(partitions));
         var ordered = new int[set.Count];
         for (var i = 0; i < partitions.Count; i++)

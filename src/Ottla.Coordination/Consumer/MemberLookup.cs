@@ -18,7 +18,7 @@ internal sealed class MemberLookup(GroupTable table)
         out RequestSender sender
     )
     {
-        var existing = group.Member(request.MemberId);
+        var existing = group.FindMember(request.MemberId);
         sender = default;
         if (existing is null && !isJoining)
             return new(
@@ -47,11 +47,11 @@ internal sealed class MemberLookup(GroupTable table)
         out RequestSender sender
     )
     {
-        var existing = group.StaticMember(instanceId);
+        var existing = group.FindStaticMember(instanceId);
         sender = default;
         if (isJoining && existing is null)
         {
-            var member = group.Member(request.MemberId);
+            var member = group.FindMember(request.MemberId);
             if (member is null && IsFull(group, out var capacityError))
                 return capacityError;
 

@@ -15,7 +15,7 @@ internal sealed class MemberTimers(GroupTable table)
         new(DeadlineKind.ConsumerSession, group, member);
 
     public static DeadlineKey RevocationTimerKey(string group, string member) =>
-        new(DeadlineKind.ConsumerRebalance, group, member);
+        new(DeadlineKind.ConsumerRevocation, group, member);
 
     public static DeadlineKey JoinTimerKey(string group, string member) =>
         new(DeadlineKind.ConsumerJoin, group, member);
@@ -32,7 +32,7 @@ internal sealed class MemberTimers(GroupTable table)
             if (member.State == MemberState.UnrevokedPartitions && member.ClassicInfo is null)
                 table.Deadlines.Set(
                     RevocationTimerKey(group.Id, member.Id),
-                    decision.ClockMs + member.RebalanceTimeoutMs
+                    decision.MonotonicMs + member.RebalanceTimeoutMs
                 );
         }
     }
@@ -43,23 +43,23 @@ internal sealed class MemberTimers(GroupTable table)
         var timeoutMs = member.ClassicInfo?.SessionTimeoutMs
             ?? table.Settings.Overrides(group)?.ConsumerSessionTimeoutMs
             ?? table.Settings.ConsumerSessionTimeoutMs;
-        table.Deadlines.Set(SessionTimerKey(group, member.Id), decision.ClockMs + timeoutMs);
+        table.Deadlines.Set(SessionTimerKey(group, member.Id), decision.MonotonicMs + timeoutMs);
     }
 
     /// <summary>
     /// Cancels a removed member's timers once the removal is in the log. If the append fails, the member stays and
     /// keeps its partitions, so its timers must keep running.
     /// </summary>
-    public void CancelDeadlinesAfterAppend(string group, string member, Decision decision) =>
+    public void CancelAllAfterAppend(string group, string member, Decision decision) =>
         decision.WhenAppended(
             (error, _) =>
             {
                 if (error == ErrorCode.None)
-                    CancelDeadlines(group, member);
+                    CancelAll(group, member);
             }
         );
 
-    public void CancelDeadlines(string group, string member)
+    public void CancelAll(string group, string member)
     {
         table.Deadlines.Cancel(SessionTimerKey(group, member));
         table.Deadlines.Cancel(RevocationTimerKey(group, member));
@@ -86,6 +86,6 @@ internal sealed class MemberTimers(GroupTable table)
         if (after.State != MemberState.UnrevokedPartitions || after.ClassicInfo is not null)
             table.Deadlines.Cancel(key);
         else if (before.State != MemberState.UnrevokedPartitions || !after.HasSameAssignmentState(before))
-            table.Deadlines.Set(key, decision.ClockMs + after.RebalanceTimeoutMs);
+            table.Deadlines.Set(key, decision.MonotonicMs + after.RebalanceTimeoutMs);
     }
 }

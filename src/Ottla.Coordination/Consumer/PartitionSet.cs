@@ -11,7 +11,7 @@ namespace Ottla.Broker.Coordination.Consumer;
 [CollectionBuilder(typeof(PartitionSet), nameof(Of))]
 internal sealed class PartitionSet : IEnumerable<TopicIdPartition>
 {
-    public static readonly PartitionSet None = new([]);
+    public static readonly PartitionSet Empty = new([]);
 
     private readonly TopicIdPartition[] _partitions;
 
@@ -25,7 +25,7 @@ internal sealed class PartitionSet : IEnumerable<TopicIdPartition>
     public static PartitionSet Of(ReadOnlySpan<TopicIdPartition> partitions)
     {
         if (partitions.IsEmpty)
-            return None;
+            return Empty;
         var sorted = partitions.ToArray();
         if (IsStrictlyAscending(sorted))
             return new(sorted);
@@ -45,7 +45,7 @@ internal sealed class PartitionSet : IEnumerable<TopicIdPartition>
     /// Groups the partitions as records and responses do: one entry per topic, created from its ID and its partition
     /// indexes.
     /// </summary>
-    public List<T> ByTopic<T>(Func<Uuid, List<int>, T> createEntry)
+    public List<T> GroupByTopic<T>(Func<Uuid, List<int>, T> createEntry)
     {
         List<T> topics = [];
         for (var index = 0; index < _partitions.Length; )

@@ -99,7 +99,7 @@ internal sealed record Reconciliation(
         {
             State = hasUnreleased ? MemberState.UnreleasedPartitions : MemberState.Stable,
             Assigned = kept.Union(MemberAssignment.Of([.. acquired], TargetEpoch)),
-            PendingRevocation = MemberAssignment.None,
+            PendingRevocation = MemberAssignment.Empty,
         };
     }
 

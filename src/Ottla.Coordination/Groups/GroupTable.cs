@@ -20,12 +20,12 @@ internal sealed class GroupTable(GroupSettings settings, Deadlines deadlines, IT
     public Random Random => random;
 
     /// <summary>The counters for metrics.</summary>
-    public GroupEvents Events { get; init; } = new();
+    public GroupEvents Metrics { get; init; } = new();
 
     /// <summary>Logs and remembers changes of members. Null if the shard runs without a coordinator.</summary>
     public MembershipHistory? History { get; init; }
 
-    public GroupUsage Usage { get; init; } = new(new ShardUsage(limits: null));
+    public GroupMemoryUsage MemoryUsage { get; init; } = new(new ShardMemoryUsage(limits: null));
 
     public IReadOnlyDictionary<string, Group> All => _groups;
 

@@ -6,10 +6,15 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination.Groups;
 
 /// <summary>The identity of a group member in a log line or an event.</summary>
-internal readonly record struct MemberName(string Id, string ClientId, string Host);
+internal readonly record struct GroupMemberIdentity(string Id, string ClientId, string Host);
 
 /// <param name="Timestamp">A monotonic timestamp.</param>
-internal sealed record MembershipEvent(MembershipChange Change, MemberName Member, string Reason, long Timestamp);
+internal sealed record MembershipEvent(
+    MembershipChange Change,
+    GroupMemberIdentity Member,
+    string Reason,
+    long Timestamp
+);
 
 /// <summary>
 /// Logs joins, departures and completed rebalances, and keeps each group's latest events for `ottla doctor`.
@@ -38,13 +43,17 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
     private int _linesInMinute;
 
     /// <param name="clientReason">The reason in the client's request (KIP-800), if it has one.</param>
-    public void Record(string group, MembershipChange change, MemberName member, string? clientReason = null)
+    public void Record(string group, MembershipChange change, GroupMemberIdentity member, string? clientReason = null)
     {
         var reason = string.IsNullOrWhiteSpace(clientReason)
             ? DefaultReason(change)
             : Printable.Of(clientReason.TrimEnd('.'));
         // Clients choose these strings, so they are made safe for a log line. The host has Java's format, `/10.0.0.1`.
-        member = new MemberName(Printable.Of(member.Id), Printable.Of(member.ClientId), member.Host.TrimStart('/'));
+        member = new GroupMemberIdentity(
+            Printable.Of(member.Id),
+            Printable.Of(member.ClientId),
+            member.Host.TrimStart('/')
+        );
         // A group with a very long ID is only logged, which keeps the memory of the history bounded.
         if (group.Length <= Quote.CharsMax)
             Store(group, new MembershipEvent(change, member, reason, time.GetTimestamp()));
@@ -66,7 +75,7 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
         Decision decision,
         string group,
         MembershipChange change,
-        MemberName member,
+        GroupMemberIdentity member,
         string? clientReason = null
     ) =>
         decision.WhenAppended(

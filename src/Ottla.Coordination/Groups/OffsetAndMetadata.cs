@@ -26,7 +26,7 @@ internal sealed record OffsetAndMetadata(
     public OffsetChange LastChange { get; private set; } = new(CommitTimestampMs, IntervalMs: 0, Step: 0);
 
     /// <summary>Derives <see cref="LastChange"/> from the commit that this one replaces.</summary>
-    public void Succeed(OffsetAndMetadata previous)
+    public void TrackProgressSince(OffsetAndMetadata previous)
     {
         var intervalMs = int.CreateSaturating(Math.Max(0, CommitTimestampMs - previous.LastChange.AtMs));
         var step = int.CreateSaturating(Offset.Value - previous.Offset.Value);

@@ -46,7 +46,7 @@ internal sealed class OffsetStore
     public IReadOnlyDictionary<string, Dictionary<(string Topic, int Partition), OffsetAndMetadata>> Groups =>
         _committedByGroup;
 
-    public IReadOnlyDictionary<(string Topic, int Partition), OffsetAndMetadata> OfGroup(string group) =>
+    public IReadOnlyDictionary<(string Topic, int Partition), OffsetAndMetadata> CommittedOffsetsOf(string group) =>
         _committedByGroup.GetValueOrDefault(group) ?? _noOffsets;
 
     public OffsetAndMetadata? Find(string group, string topic, int partition) =>
@@ -57,7 +57,7 @@ internal sealed class OffsetStore
         && transactionCounts.ContainsKey((topic, partition));
 
     /// <summary>The number of a group's offsets, including those of open transactions.</summary>
-    public int CountOf(string group) => OfGroup(group).Count + _pendingCountByGroup.GetValueOrDefault(group);
+    public int CountOf(string group) => CommittedOffsetsOf(group).Count + _pendingCountByGroup.GetValueOrDefault(group);
 
     public bool HasPending(string group) => _openTransactionCounts.ContainsKey(group);
 
@@ -159,7 +159,7 @@ internal sealed class OffsetStore
         // The new entry remembers when and how far the offset last moved, which it derives from the entry that it
         // replaces.
         if (replaced is not null)
-            offset.Succeed(replaced);
+            offset.TrackProgressSince(replaced);
         offsets[(key.Topic, key.Partition)] = offset;
     }
 

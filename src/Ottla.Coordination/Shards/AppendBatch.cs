@@ -29,7 +29,7 @@ namespace Ottla.Broker.Coordination.Shards;
 /// </param>
 internal sealed class AppendBatch(long bytesMax, int incarnation)
 {
-    private readonly List<EncodedDecision> _parts = [];
+    private readonly List<DecisionPart> _parts = [];
     private readonly List<RawRecord> _records = [];
 
     /// <summary>
@@ -43,7 +43,7 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
 
     public int Incarnation => incarnation;
 
-    public ReadOnlySpan<EncodedDecision> Parts => CollectionsMarshal.AsSpan(_parts);
+    public ReadOnlySpan<DecisionPart> Parts => CollectionsMarshal.AsSpan(_parts);
 
     public IReadOnlyList<RawRecord> Records => _records;
 
@@ -58,7 +58,7 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
     /// <summary>
     /// Whether a step on this key or member must wait, because this batch changes it and is not replayed yet.
     /// </summary>
-    public bool ConflictsWith(OperationKey scope)
+    public bool ConflictsWith(StepScope scope)
     {
         if (IsEmpty)
             return false;
@@ -81,7 +81,7 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
     /// <summary>
     /// Adds the part, unless it conflicts with the others or does not fit. An empty batch accepts any part.
     /// </summary>
-    public bool TryAdd(EncodedDecision part)
+    public bool TryAdd(DecisionPart part)
     {
         if (!IsEmpty)
         {

@@ -20,7 +20,7 @@ internal enum DeadlineKind : byte
     ConsumerSession,
 
     /// <summary>The time that a consumer group member has to give up partitions.</summary>
-    ConsumerRebalance,
+    ConsumerRevocation,
 
     /// <summary>The time that a member of the classic protocol in a consumer group has to join again.</summary>
     ConsumerJoin,

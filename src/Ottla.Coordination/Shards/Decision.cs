@@ -16,8 +16,8 @@ namespace Ottla.Broker.Coordination.Shards;
 /// are then committed).
 /// </para>
 /// <para>
-/// All records go into one batch and succeed or fail together, unless <see cref="MaySplit"/> is set. If the append
-/// fails, nothing is replayed and every request gets an error response.
+/// All records go into one batch and succeed or fail together, unless <see cref="MaySpanBatches"/> is set. If the
+/// append fails, nothing is replayed and every request gets an error response.
 /// </para>
 /// </remarks>
 internal sealed class Decision(long nowMs, long clockMs)
@@ -36,17 +36,17 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// The time of the step on a monotonic clock, in milliseconds. Deadlines use it, so that a wall-clock jump expires
     /// no session.
     /// </summary>
-    public long ClockMs => clockMs;
+    public long MonotonicMs => clockMs;
 
     /// <summary>
     /// Whether the records may be split, in order, over several batches if one would be too large. An example is the
     /// expiry of a group's offsets.
     /// </summary>
-    public bool MaySplit { get; set; }
+    public bool MaySpanBatches { get; set; }
 
     /// <summary>
     /// Whether the records change only state that is private to one member. Requests of the group's other members then
-    /// need not wait for the replay (<see cref="OperationKey"/>).
+    /// need not wait for the replay (<see cref="StepScope"/>).
     /// </summary>
     public bool AffectsOnlyMember { get; set; }
 
@@ -63,7 +63,7 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// The memory that is reserved, against the node's limits, for the state that this decision creates. It is released
     /// when the records are replayed or rejected. Null if nothing is reserved.
     /// </summary>
-    public Dictionary<StateKind, long>? Reserved { get; set; }
+    public Dictionary<StateKind, long>? ReservedBytesByKind { get; set; }
 
     /// <summary>Whether the decision appends records or a transaction marker.</summary>
     public bool HasWrites => _records is not null || Transaction?.End is not null;

@@ -14,7 +14,7 @@ namespace Ottla.Broker.Coordination.Shards;
 /// <see cref="Replay"/>.
 /// </para>
 /// <para>A sweep is a periodic task, such as offset expiry. When its shard-wide deadline is due, the loop calls
-/// <see cref="KeysToSweep"/>, then <see cref="Sweep"/> for each key, and finally <see cref="ScheduleSweep"/>.
+/// <see cref="KeysToSweep"/>, then <see cref="Sweep"/> for each key, and finally <see cref="ScheduleNextSweep"/>.
 /// </para>
 /// </remarks>
 internal interface IShard
@@ -31,10 +31,10 @@ internal interface IShard
     /// <exception cref="Protocol.Wire.MalformedMessageException">
     /// The bytes do not match the record type in the key.
     /// </exception>
-    CoordinatorRecord? Read(RawRecord record);
+    CoordinatorRecord? DecodeRecord(RawRecord record);
 
     /// <exception cref="InvalidOperationException">The record cannot be serialized.</exception>
-    RawRecord Write(CoordinatorRecord record);
+    RawRecord EncodeRecord(CoordinatorRecord record);
 
     /// <summary>Applies a record to the in-memory state, while the log is loaded and after each append.</summary>
     /// <param name="offset">The record's offset.</param>
@@ -60,7 +60,7 @@ internal interface IShard
     void Sweep(DeadlineKind kind, string key, Decision decision);
 
     /// <summary>Sets the next shard-wide deadline, after all keys have been visited.</summary>
-    void ScheduleSweep(DeadlineKind kind, Decision decision);
+    void ScheduleNextSweep(DeadlineKind kind, Decision decision);
 
     /// <summary>Handles an expired deadline of one key, unless it was set again in the meantime.</summary>
     void OnDeadline(DeadlineKey deadline, Decision decision);
@@ -68,7 +68,7 @@ internal interface IShard
     /// <summary>
     /// Reports the size of the state after a decision has taken effect or failed, if the shard's state has a limit.
     /// </summary>
-    void UpdateUsage(string? key, Decision decision) { }
+    void UpdateMemoryUsage(string? key, Decision decision) { }
 
     /// <summary>
     /// Called when a step on the key has thrown. Nothing was written, so the shard only has to reset state that the

@@ -64,7 +64,7 @@ internal sealed class ShardHost<TShard>
     /// Serialized decisions that are in no batch yet. A decision is one part, unless it is too large for a batch and
     /// may be split.
     /// </summary>
-    private readonly Queue<EncodedDecision> _partsAwaitingAppend = new();
+    private readonly Queue<DecisionPart> _partsAwaitingAppend = new();
     private readonly DeferredResponses _responsesAwaitingCommit = new();
     private readonly Queue<(Task<ErrorCode> Committed, Action Callback)> _callbacksAwaitingCommit = new();
 
@@ -142,7 +142,7 @@ internal sealed class ShardHost<TShard>
     /// <param name="Reply">The request's pending response, or null for a timer or a follow-up step.</param>
     /// <param name="Caller">The request context, if any.</param>
     private readonly record struct Step(
-        OperationKey Scope,
+        StepScope Scope,
         Action<Decision> Run,
         Reply? Reply = null,
         Caller? Caller = null
@@ -156,7 +156,7 @@ internal sealed class ShardHost<TShard>
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>The monotonic time, for deadlines.</summary>
-    private long ClockMs => (long)_time.GetElapsedTime(0).TotalMilliseconds;
+    private long MonotonicMs => (long)_time.GetElapsedTime(0).TotalMilliseconds;
 
     /// <summary>
     /// Replays the log. Until that is done, requests get COORDINATOR_LOAD_IN_PROGRESS. The task completes when the
@@ -178,7 +178,7 @@ internal sealed class ShardHost<TShard>
     /// Null for steps that benefit from sharing an append.
     /// </param>
     public Task<T> Submit<T>(
-        OperationKey scope,
+        StepScope scope,
         Caller caller,
         Func<ErrorCode, T> errorResponse,
         Action<TShard, Reply<T>, Decision> step,
@@ -223,7 +223,7 @@ internal sealed class ShardHost<TShard>
     /// <summary>
     /// Reads the current state, including uncommitted changes. Returns false if the shard is not active.
     /// </summary>
-    public Task<bool> Inspect(Action<TShard> inspect) =>
+    public Task<bool> InspectIfActive(Action<TShard> inspect) =>
         _loop.Run(() =>
         {
             if (_state != State.Active)
@@ -253,7 +253,7 @@ internal sealed class ShardHost<TShard>
     {
         if (_state != State.Loading)
             return;
-        _loader.Restart(ClockMs);
+        _loader.Restart(MonotonicMs);
         ContinueLoading();
     }
 
@@ -261,7 +261,7 @@ internal sealed class ShardHost<TShard>
     {
         if (_state != State.Loading)
             return;
-        switch (_loader.ReadInto(_shard))
+        switch (_loader.ReplayNextBatches(_shard))
         {
             case LoadStatus.Reading:
                 _loop.Post(ContinueLoading);
@@ -288,7 +288,7 @@ internal sealed class ShardHost<TShard>
     private void OnLoaded(Task<ErrorCode> committed)
     {
         _state = State.Active;
-        _loader.ReportComplete(_shard, ClockMs);
+        _loader.ReportComplete(_shard, MonotonicMs);
         TrackCommit(committed);
         foreach (var key in _shard.Keys)
             _followUpSteps.Enqueue(new Step(new(key), decision => _shard.OnLoaded(key, decision)));
@@ -336,8 +336,8 @@ internal sealed class ShardHost<TShard>
             if (_state != State.Active)
                 return;
 
-            _responsesAwaitingCommit.FailExpired(ClockMs);
-            foreach (var deadline in _shard.Deadlines.TakeDue(ClockMs))
+            _responsesAwaitingCommit.FailExpired(MonotonicMs);
+            foreach (var deadline in _shard.Deadlines.TakeDue(MonotonicMs))
             {
                 if (deadline.IsShardWide)
                     EnqueueSweep(deadline.Kind);
@@ -359,7 +359,7 @@ internal sealed class ShardHost<TShard>
         foreach (var key in _shard.KeysToSweep(kind, NowMs))
             _queuedSteps.Enqueue(new Step(new(key), decision => _shard.Sweep(kind, key, decision)));
 
-        _queuedSteps.Enqueue(new Step(new(HousekeepingKey), decision => _shard.ScheduleSweep(kind, decision)));
+        _queuedSteps.Enqueue(new Step(new(HousekeepingKey), decision => _shard.ScheduleNextSweep(kind, decision)));
     }
 
     private void EnqueueForEachKey(Action<string, TShard, Decision> step)
@@ -411,7 +411,7 @@ internal sealed class ShardHost<TShard>
     /// </summary>
     private AppendBatch RunStepsIntoBatch()
     {
-        var bytesMax = Math.Min(Limits.BytesPerAppendMax, _log.BatchBytesMax(_partition) - Limits.BatchFrameBytes);
+        var bytesMax = Math.Min(Limits.BytesPerAppendMax, _log.BatchBytesMax(_partition) - Limits.BatchHeaderBytes);
         var batch = new AppendBatch(bytesMax, _incarnation);
         while (true)
         {
@@ -435,7 +435,7 @@ internal sealed class ShardHost<TShard>
     /// </summary>
     private void RunStep(Step step, long bytesMax)
     {
-        var decision = new Decision(NowMs, ClockMs) { Caller = step.Caller ?? default };
+        var decision = new Decision(NowMs, MonotonicMs) { Caller = step.Caller ?? default };
         try
         {
             step.Run(decision);
@@ -449,19 +449,19 @@ internal sealed class ShardHost<TShard>
             decision.Fail(ErrorCode.UnknownServerError);
             if (step.Scope.Key is { } key)
                 _shard.OnStepFailed(key);
-            _shard.UpdateUsage(step.Scope.Key, decision);
+            _shard.UpdateMemoryUsage(step.Scope.Key, decision);
             return;
         }
         if (!decision.HasWrites)
         {
             Invariant.That(decision.AppendCallbacks.IsEmpty);
-            _shard.UpdateUsage(step.Scope.Key, decision);
+            _shard.UpdateMemoryUsage(step.Scope.Key, decision);
             RespondWhenCommitted(decision, _lastAppendCommit);
             return;
         }
         try
         {
-            EncodedDecision.Encode(step.Scope, decision, _shard.Write, bytesMax, _partsAwaitingAppend);
+            DecisionPart.Encode(step.Scope, decision, _shard.EncodeRecord, bytesMax, _partsAwaitingAppend);
         }
 #pragma warning disable CA1031 // A record that cannot be serialized fails its request, like a rejected append.
         catch (Exception fault)
@@ -515,7 +515,7 @@ internal sealed class ShardHost<TShard>
         foreach (var part in batch.Parts)
         {
             part.Replay(_shard, offset);
-            _shard.UpdateUsage(part.Scope.Key, part.Decision);
+            _shard.UpdateMemoryUsage(part.Scope.Key, part.Decision);
             offset += part.Records.Count;
         }
         TrackCommit(result.Committed);
@@ -539,7 +539,14 @@ internal sealed class ShardHost<TShard>
                 or ErrorCode.InvalidTxnState
             );
         if (isLogError && !_hasLoggedAppendFailure)
-            ShardMessages.AppendRefused(_logger, _options.Topic, _partition, _options.Keys, batch.Records.Count, error);
+            ShardMessages.AppendRefused(
+                _logger,
+                _options.Topic,
+                _partition,
+                _options.KeysDescription,
+                batch.Records.Count,
+                error
+            );
         _hasLoggedAppendFailure |= isLogError;
         foreach (var part in batch.Parts)
         {
@@ -561,7 +568,7 @@ internal sealed class ShardHost<TShard>
 
     private void FailDecision(string? key, Decision decision, ErrorCode error)
     {
-        _shard.UpdateUsage(key, decision);
+        _shard.UpdateMemoryUsage(key, decision);
         decision.Fail(error);
         EnqueueAppendCallbacks(key, decision, error);
     }
@@ -586,7 +593,7 @@ internal sealed class ShardHost<TShard>
             return;
         }
         if (!decision.Responses.IsEmpty)
-            _responsesAwaitingCommit.Add(decision, committed, decision.ClockMs + _options.CommitTimeoutMs);
+            _responsesAwaitingCommit.Add(decision, committed, decision.MonotonicMs + _options.CommitTimeoutMs);
         foreach (var callback in decision.CommitCallbacks)
             _callbacksAwaitingCommit.Enqueue((committed, callback));
     }
@@ -625,7 +632,7 @@ internal sealed class ShardHost<TShard>
             _logger,
             _options.Topic,
             _partition,
-            _options.Keys,
+            _options.KeysDescription,
             committed.IsCompletedSuccessfully ? committed.Result : ErrorCode.UnknownServerError
         );
         EndIncarnation();
@@ -654,6 +661,6 @@ internal sealed class ShardHost<TShard>
         if (dueMs == long.MaxValue || (_deadlineTimerDueMs is { } armed && armed <= dueMs))
             return;
         _deadlineTimerDueMs = dueMs;
-        _deadlineTimer.Change(TimerWait.OfMs(dueMs - ClockMs), Timeout.InfiniteTimeSpan);
+        _deadlineTimer.Change(TimerWait.OfMs(dueMs - MonotonicMs), Timeout.InfiniteTimeSpan);
     }
 }

@@ -57,7 +57,7 @@ internal sealed class ShardLoader(
     }
 
     /// <summary>Replays the next part of the log into the shard, and returns the new status.</summary>
-    public LoadStatus ReadInto(IShard shard)
+    public LoadStatus ReplayNextBatches(IShard shard)
     {
         Status = Read(shard);
         return Status;
@@ -70,7 +70,7 @@ internal sealed class ShardLoader(
         if (RecordsRead > 0)
             ShardMessages.Loaded(logger, options.Topic, partition, shard.Summary, RecordsRead, clockMs - _startedMs);
         // Loading leaves much garbage, so a large load triggers a garbage collection.
-        options.Garbage?.Add(RecordsRead);
+        options.GcTrigger?.Add(RecordsRead);
     }
 
     private LoadStatus Read(IShard shard)
@@ -119,7 +119,7 @@ internal sealed class ShardLoader(
         {
             RecordsRead++;
             // A record of an unknown type is decoded as null, and skipped.
-            if (shard.Read(record) is { } decoded)
+            if (shard.DecodeRecord(record) is { } decoded)
                 shard.Replay(offset, batch.Producer, decoded);
         }
     }
@@ -127,14 +127,14 @@ internal sealed class ShardLoader(
     private LoadStatus Pause(string reason)
     {
         if (!_hasLoggedPause)
-            ShardMessages.LoadPaused(logger, options.Topic, partition, options.Keys, reason);
+            ShardMessages.LoadPaused(logger, options.Topic, partition, options.KeysDescription, reason);
         _hasLoggedPause = true;
         return LoadStatus.Paused;
     }
 
     private LoadStatus Fail(string reason)
     {
-        ShardMessages.LoadFailed(logger, options.Topic, partition, options.Keys, reason);
+        ShardMessages.LoadFailed(logger, options.Topic, partition, options.KeysDescription, reason);
         return LoadStatus.Failed;
     }
 }

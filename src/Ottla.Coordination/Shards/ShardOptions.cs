@@ -7,19 +7,21 @@ namespace Ottla.Broker.Coordination.Shards;
 /// topic.
 /// </summary>
 /// <param name="Topic">The coordinator's internal topic.</param>
-/// <param name="Keys">The plural noun for what the shards coordinate, such as "groups", for log messages.</param>
+/// <param name="KeysDescription">
+/// The plural noun for what the shards coordinate, such as "groups", for log messages.
+/// </param>
 /// <param name="CommitTimeoutMs">How long a response waits for its records to be replicated.</param>
 /// <param name="LingerMs">
 /// How long an append waits for more records. If it is not positive, an append includes only the steps that are already
 /// queued.
 /// </param>
-/// <param name="Garbage">Counts the loaded records, and triggers a garbage collection after a large load.</param>
+/// <param name="GcTrigger">Counts the loaded records, and triggers a garbage collection after a large load.</param>
 internal sealed record ShardOptions(
     string Topic,
-    string Keys,
+    string KeysDescription,
     int CommitTimeoutMs,
     int LingerMs = -1,
-    LoadingGarbage? Garbage = null
+    LoadingGarbage? GcTrigger = null
 )
 {
     /// <summary>About 50 MB of decoded records.</summary>
@@ -28,6 +30,6 @@ internal sealed record ShardOptions(
     /// <summary>
     /// Creates the helper that collects the garbage from loading large logs, shortly after the last load.
     /// </summary>
-    public static LoadingGarbage NewGarbage(TimeProvider time) =>
+    public static LoadingGarbage CreateGcTrigger(TimeProvider time) =>
         new(time, ProcessMemory.GiveBackIfOwnProcess, RecordsMax, TimeSpan.FromSeconds(2));
 }

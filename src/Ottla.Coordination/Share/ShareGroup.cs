@@ -24,12 +24,12 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
     /// delete the group's delivery state at the share coordinators, and then retry. It borrows an error code that
     /// DeleteGroups does not otherwise use.
     /// </summary>
-    public const ErrorCode HasState = ErrorCode.OperationNotAttempted;
+    public const ErrorCode MustDeleteStateFirst = ErrorCode.OperationNotAttempted;
 
     public Dictionary<string, ShareMember> Members { get; } = [];
 
     /// <summary>The target assignment, by member ID.</summary>
-    public Dictionary<string, PartitionSet> Target { get; } = [];
+    public Dictionary<string, PartitionSet> TargetAssignment { get; } = [];
 
     /// <summary>The partitions whose delivery state exists, is being created or is being deleted.</summary>
     public StatePartitions Partitions { get; set; } = StatePartitions.None;
@@ -38,7 +38,7 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
     /// The version of the cluster's topic metadata at which a heartbeat last found the group up to date. Heartbeats
     /// skip that check while the version stays the same, and null forces it. The value is not persisted.
     /// </summary>
-    public long? CheckedVersion { get; set; }
+    public long? UpToDateAtImageVersion { get; set; }
 
     public override GroupKind Kind => GroupKind.Share;
 
@@ -54,7 +54,7 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
 
     public override Func<OffsetAndMetadata, long>? RetentionStartOf => null;
 
-    public PartitionSet TargetOf(string memberId) => Target.GetValueOrDefault(memberId, PartitionSet.None);
+    public PartitionSet TargetOf(string memberId) => TargetAssignment.GetValueOrDefault(memberId, PartitionSet.Empty);
 
     /// <summary>As in Kafka, a request that commits or deletes offsets treats a share group as not found.</summary>
     public override CommitValidation ValidateOffsetCommit(
@@ -72,15 +72,16 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
     public override ErrorCode ValidateDelete()
     {
         var hasDeliveryState = !Partitions.IsSameAs(StatePartitions.None);
-        return IsEmpty && hasDeliveryState ? HasState : base.ValidateDelete();
+        return IsEmpty && hasDeliveryState ? MustDeleteStateFirst : base.ValidateDelete();
     }
 
-    public override bool IsSubscribedTo(string topic) => Members.Values.Any(member => member.Topics.Contains(topic));
+    public override bool IsSubscribedTo(string topic) =>
+        Members.Values.Any(member => member.SubscribedTopicNames.Contains(topic));
 
     public override void TrimExcess()
     {
         Members.TrimExcess();
-        Target.TrimExcess();
+        TargetAssignment.TrimExcess();
     }
 
     /// <summary>

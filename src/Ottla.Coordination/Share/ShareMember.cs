@@ -16,19 +16,19 @@ internal sealed record ShareMember(string Id)
     public string ClientHost { get; init; } = "";
 
     /// <summary>Sorted, without duplicates.</summary>
-    public string[] Topics { get; init; } = [];
+    public string[] SubscribedTopicNames { get; init; } = [];
 
     public int Epoch { get; init; }
 
     public int PreviousEpoch { get; init; } = -1;
 
-    public PartitionSet Assigned { get; init; } = PartitionSet.None;
+    public PartitionSet Assigned { get; init; } = PartitionSet.Empty;
 
     public bool HasSameMetadataAs(ShareMember other) =>
         RackId == other.RackId
         && ClientId == other.ClientId
         && ClientHost == other.ClientHost
-        && Topics.AsSpan().SequenceEqual(other.Topics);
+        && SubscribedTopicNames.AsSpan().SequenceEqual(other.SubscribedTopicNames);
 
-    public MemberName Name => new(Id, ClientId, ClientHost);
+    public GroupMemberIdentity Identity => new(Id, ClientId, ClientHost);
 }

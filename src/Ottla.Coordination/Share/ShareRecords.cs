@@ -8,13 +8,13 @@ namespace Ottla.Broker.Coordination.Share;
 /// <summary>Builds the records that describe share groups in `__consumer_offsets`.</summary>
 internal static class ShareRecords
 {
-    public static CoordinatorRecord Epoch(string group, int epoch, long metadataHash) =>
+    public static CoordinatorRecord GroupEpoch(string group, int epoch, long metadataHash) =>
         new(
             new ShareGroupMetadataKey { GroupId = group },
             new ShareGroupMetadataValue { Epoch = epoch, MetadataHash = metadataHash }
         );
 
-    public static CoordinatorRecord Member(string group, ShareMember member) =>
+    public static CoordinatorRecord MemberMetadata(string group, ShareMember member) =>
         new(
             new ShareGroupMemberMetadataKey { GroupId = group, MemberId = member.Id },
             new ShareGroupMemberMetadataValue
@@ -22,7 +22,7 @@ internal static class ShareRecords
                 RackId = member.RackId,
                 ClientId = member.ClientId,
                 ClientHost = member.ClientHost,
-                SubscribedTopicNames = [.. member.Topics],
+                SubscribedTopicNames = [.. member.SubscribedTopicNames],
             }
         );
 
@@ -32,12 +32,12 @@ internal static class ShareRecords
             new ShareGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs }
         );
 
-    public static CoordinatorRecord Target(string group, string member, PartitionSet partitions) =>
+    public static CoordinatorRecord TargetAssignment(string group, string member, PartitionSet partitions) =>
         new(
             new ShareGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member },
             new ShareGroupTargetAssignmentMemberValue
             {
-                TopicPartitions = partitions.ByTopic(
+                TopicPartitions = partitions.GroupByTopic(
                     static (topic, numbers) =>
                         new ShareGroupTargetAssignmentMemberValue.TopicPartition
                         {
@@ -55,7 +55,7 @@ internal static class ShareRecords
             {
                 MemberEpoch = member.Epoch,
                 PreviousMemberEpoch = member.PreviousEpoch,
-                AssignedPartitions = member.Assigned.ByTopic(
+                AssignedPartitions = member.Assigned.GroupByTopic(
                     static (topic, numbers) =>
                         new ShareGroupCurrentMemberAssignmentValue.TopicPartitions
                         {
@@ -70,14 +70,18 @@ internal static class ShareRecords
     /// Builds the record that lists the partitions whose state at the share coordinators exists, is being created or is
     /// being deleted. A topic that no longer exists gets a placeholder name, because only its ID is read back.
     /// </summary>
-    public static CoordinatorRecord Partitions(string group, StatePartitions partitions, ITopicCatalog topics)
+    public static CoordinatorRecord StatePartitionMetadata(
+        string group,
+        StatePartitions partitions,
+        ITopicCatalog topics
+    )
     {
         return new(
             new ShareGroupStatePartitionMetadataKey { GroupId = group },
             new ShareGroupStatePartitionMetadataValue
             {
-                InitializingTopics = partitions.Initializing.ByTopic(Entry),
-                InitializedTopics = partitions.Initialized.ByTopic(Entry),
+                InitializingTopics = partitions.Initializing.GroupByTopic(Entry),
+                InitializedTopics = partitions.Initialized.GroupByTopic(Entry),
                 DeletingTopics =
                 [
                     .. partitions.Deleting.Select(topic => new ShareGroupStatePartitionMetadataValue.TopicInfo

@@ -41,7 +41,7 @@ internal sealed class ShareReplay(GroupTable table)
         // Every record except a member's current assignment can make the target assignment stale. Clearing this cached
         // result makes the next heartbeat check the target again.
         if (record.Key is not ShareGroupCurrentMemberAssignmentKey)
-            group.CheckedVersion = null;
+            group.UpToDateAtImageVersion = null;
         if (record.Value is null)
             ApplyTombstone(group, record.Key);
         else
@@ -62,7 +62,7 @@ internal sealed class ShareReplay(GroupTable table)
                     RackId = value.RackId,
                     ClientId = value.ClientId,
                     ClientHost = value.ClientHost,
-                    Topics = [.. value.SubscribedTopicNames.Distinct().Order(StringComparer.Ordinal)],
+                    SubscribedTopicNames = [.. value.SubscribedTopicNames.Distinct().Order(StringComparer.Ordinal)],
                 };
                 break;
             case (_, ShareGroupTargetAssignmentMetadataValue value):
@@ -72,7 +72,7 @@ internal sealed class ShareReplay(GroupTable table)
                 );
                 break;
             case (ShareGroupTargetAssignmentMemberKey key, ShareGroupTargetAssignmentMemberValue value):
-                group.Target[key.MemberId] =
+                group.TargetAssignment[key.MemberId] =
                 [
                     .. value.TopicPartitions.SelectMany(static t => ToTopicPartitions(t.TopicId, t.Partitions)),
                 ];
@@ -109,13 +109,13 @@ internal sealed class ShareReplay(GroupTable table)
                 group.Members.Remove(key.MemberId);
                 break;
             case ShareGroupTargetAssignmentMemberKey key:
-                group.Target.Remove(key.MemberId);
+                group.TargetAssignment.Remove(key.MemberId);
                 break;
             case ShareGroupCurrentMemberAssignmentKey key when group.Members.TryGetValue(key.MemberId, out var member):
                 group.Members[key.MemberId] = member with
                 {
                     Epoch = ConsumerMember.LeaveEpoch,
-                    Assigned = PartitionSet.None,
+                    Assigned = PartitionSet.Empty,
                 };
                 break;
             case ShareGroupStatePartitionMetadataKey:

@@ -27,7 +27,7 @@ internal static class SimpleAssignor
         var assigned = sortedMembers.ToDictionary(static member => member.Id, static _ => new List<TopicIdPartition>());
         var subscriptions =
             from memberIndex in Enumerable.Range(0, sortedMembers.Length)
-            from topic in sortedMembers[memberIndex].Topics
+            from topic in sortedMembers[memberIndex].SubscribedTopicNames
             select (Topic: topic, MemberIndex: memberIndex);
         var memberIndexesByTopic = subscriptions.ToLookup(static pair => pair.Topic, static pair => pair.MemberIndex);
 

@@ -13,7 +13,7 @@ namespace Ottla.Broker.Coordination.Share;
 /// <param name="Deleting">Topics whose state is being deleted.</param>
 internal sealed record StatePartitions(PartitionSet Initializing, PartitionSet Initialized, Uuid[] Deleting)
 {
-    public static readonly StatePartitions None = new(PartitionSet.None, PartitionSet.None, []);
+    public static readonly StatePartitions None = new(PartitionSet.Empty, PartitionSet.Empty, []);
 
     public bool HasPendingWork => Initializing.Count > 0 || Deleting.Length > 0;
 

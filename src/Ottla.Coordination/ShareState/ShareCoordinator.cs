@@ -65,7 +65,7 @@ internal sealed class ShareCoordinator(
         // Stop the shard of an earlier leader epoch, if there is one.
         _ = existing?.Resign();
         var currentSettings = getSettings();
-        _gcTrigger ??= ShardOptions.NewGarbage(time);
+        _gcTrigger ??= ShardOptions.CreateGcTrigger(time);
         var options = new ShardOptions(
             StateTopic,
             "share partitions",
@@ -132,7 +132,7 @@ internal sealed class ShareCoordinator(
     public async Task<(int Active, int Loading)> CountShards()
     {
         // Only the result is needed, which says whether the shard is active. All other shards count as loading.
-        var activeFlags = await Task.WhenAll(Shards.Select(static host => host.Inspect(static _ => { })))
+        var activeFlags = await Task.WhenAll(Shards.Select(static host => host.InspectIfActive(static _ => { })))
             .ConfigureAwait(false);
         var active = activeFlags.Count(static isActive => isActive);
         return (active, activeFlags.Length - active);

@@ -24,7 +24,7 @@ internal sealed record ShareStateOperation(ShareStateAction Action, SharePartiti
     public long StartOffset { get; init; } = -1;
 
     /// <summary>How many offsets at or after the start offset are acknowledged or archived; -1 if unknown.</summary>
-    public int CompleteCount { get; init; } = -1;
+    public int DeliveryCompleteCount { get; init; } = -1;
 
     public StateRange[] Ranges { get; init; } = [];
 
@@ -47,7 +47,7 @@ internal sealed record ShareStateResult(ErrorCode Error, string? Message = null)
     /// <summary>-1 until the partition leader has applied `share.auto.offset.reset`.</summary>
     public long StartOffset { get; init; } = -1;
 
-    public int CompleteCount { get; init; } = -1;
+    public int DeliveryCompleteCount { get; init; } = -1;
 
     public StateRange[] Ranges { get; init; } = [];
 

@@ -31,7 +31,7 @@ internal static class ShareStateRecords
                 StateEpoch = state.StateEpoch,
                 LeaderEpoch = state.LeaderEpoch,
                 StartOffset = state.StartOffset,
-                DeliveryCompleteCount = state.CompleteCount,
+                DeliveryCompleteCount = state.DeliveryCompleteCount,
                 CreateTimestamp = createdMs,
                 WriteTimestamp = writtenMs,
                 StateBatches =
@@ -56,7 +56,7 @@ internal static class ShareStateRecords
                 SnapshotEpoch = snapshotEpoch,
                 LeaderEpoch = write.LeaderEpoch,
                 StartOffset = write.StartOffset,
-                DeliveryCompleteCount = write.CompleteCount,
+                DeliveryCompleteCount = write.DeliveryCompleteCount,
                 StateBatches =
                 [
                     .. write.Ranges.Select(static range => new ShareUpdateValue.StateBatch

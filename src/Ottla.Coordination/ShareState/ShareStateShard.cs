@@ -65,7 +65,7 @@ internal sealed class ShareStateShard(
                 return ShareStateResult.Success;
             default:
                 // ReadSummary, which also succeeds for an uninitialized share partition.
-                return stored?.AsResult() ?? ShareStateResult.Success;
+                return stored?.ToResult() ?? ShareStateResult.Success;
         }
     }
 
@@ -75,9 +75,9 @@ internal sealed class ShareStateShard(
             decision.Append(ShareStateRecords.Tombstone(stored.Key));
     }
 
-    public CoordinatorRecord? Read(RawRecord record) => ShareStateRecords.Read(record);
+    public CoordinatorRecord? DecodeRecord(RawRecord record) => ShareStateRecords.Read(record);
 
-    public RawRecord Write(CoordinatorRecord record) => ShareStateRecords.Write(record);
+    public RawRecord EncodeRecord(CoordinatorRecord record) => ShareStateRecords.Write(record);
 
     public void Replay(Offset offset, ProducerId producer, CoordinatorRecord record)
     {
@@ -147,9 +147,9 @@ internal sealed class ShareStateShard(
             return;
         }
 
-        var fullState = stored.AsWrite() with { Ranges = stored.Ranges };
+        var fullState = stored.ToWriteWithoutRanges() with { Ranges = stored.Ranges };
         decision.Append(
-            ShareStateRecords.Snapshot(fullState, stored.SnapshotEpoch + 1, stored.CreatedMs, decision.NowMs)
+            ShareStateRecords.Snapshot(fullState, stored.SnapshotEpoch + 1, stored.SnapshotCreatedMs, decision.NowMs)
         );
     }
 
@@ -157,7 +157,7 @@ internal sealed class ShareStateShard(
     /// Schedules the next run of a periodic task. For pruning, it also does the work: it deletes the log below the
     /// oldest snapshot that is still needed.
     /// </summary>
-    public void ScheduleSweep(DeadlineKind kind, Decision decision)
+    public void ScheduleNextSweep(DeadlineKind kind, Decision decision)
     {
         SetPeriodicDeadline(kind, decision);
         if (kind == DeadlineKind.SharePruning)
@@ -167,7 +167,7 @@ internal sealed class ShareStateShard(
     private void SetPeriodicDeadline(DeadlineKind kind, Decision decision)
     {
         var intervalMs = kind == DeadlineKind.SharePruning ? settings.PruneIntervalMs : settings.ColdSnapshotIntervalMs;
-        Deadlines.Set(new DeadlineKey(kind, Key: "", Member: ""), decision.ClockMs + intervalMs);
+        Deadlines.Set(new DeadlineKey(kind, Key: "", Member: ""), decision.MonotonicMs + intervalMs);
     }
 
     private void PruneLog(Decision decision)
@@ -237,7 +237,7 @@ internal sealed class ShareStateShard(
         {
             LeaderEpoch = stored?.LeaderEpoch ?? 0,
             StartOffset = Math.Max(-1, operation.StartOffset),
-            CompleteCount = operation.StartOffset < 0 ? -1 : 0,
+            DeliveryCompleteCount = operation.StartOffset < 0 ? -1 : 0,
         };
         var snapshotEpoch = stored is null ? 0 : stored.SnapshotEpoch + 1;
         decision.Append(ShareStateRecords.Snapshot(state, snapshotEpoch, decision.NowMs, decision.NowMs));
@@ -249,11 +249,11 @@ internal sealed class ShareStateShard(
         // failover.
         if (read.LeaderEpoch > stored.LeaderEpoch)
         {
-            var epochUpdate = stored.AsWrite() with { LeaderEpoch = read.LeaderEpoch };
+            var epochUpdate = stored.ToWriteWithoutRanges() with { LeaderEpoch = read.LeaderEpoch };
             AppendUpdateOrSnapshot(epochUpdate, stored, decision);
         }
 
-        return stored.AsResult();
+        return stored.ToResult();
     }
 
     private ShareStateResult WriteState(ShareStateOperation write, StoredShareState stored, Decision decision)
@@ -263,7 +263,11 @@ internal sealed class ShareStateShard(
 
         // A write that was overtaken by a later one does not move the start offset back.
         if (write.StartOffset < stored.StartOffset)
-            write = write with { StartOffset = stored.StartOffset, CompleteCount = stored.CompleteCount };
+            write = write with
+            {
+                StartOffset = stored.StartOffset,
+                DeliveryCompleteCount = stored.DeliveryCompleteCount,
+            };
         // A written range can split a stored one, so it adds at most two. Merge only if that bound exceeds the limit.
         var mayBeTooLarge = stored.Ranges.Length + 2L * write.Ranges.Length > RangesMax;
         if (mayBeTooLarge && StateRange.Merge(stored.Ranges, write.Ranges, write.StartOffset).Length > RangesMax)

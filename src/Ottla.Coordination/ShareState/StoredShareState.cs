@@ -28,7 +28,7 @@ internal sealed class StoredShareState(SharePartitionKey key, Offset firstRecord
     /// When the snapshot was created. A periodic rewrite of idle state keeps this time, and changes only
     /// <see cref="SnapshotWrittenMs"/>.
     /// </summary>
-    public long CreatedMs { get; init; }
+    public long SnapshotCreatedMs { get; init; }
 
     public long SnapshotWrittenMs { get; init; }
 
@@ -40,7 +40,7 @@ internal sealed class StoredShareState(SharePartitionKey key, Offset firstRecord
     /// <summary>
     /// How many offsets at or after the start offset are acknowledged or archived, or -1 if that is unknown.
     /// </summary>
-    public int CompleteCount { get; private set; } = -1;
+    public int DeliveryCompleteCount { get; private set; } = -1;
 
     /// <summary>
     /// Kafka's state batches: the delivery states of the offsets from the start offset on, sorted and disjoint.
@@ -54,11 +54,11 @@ internal sealed class StoredShareState(SharePartitionKey key, Offset firstRecord
         {
             SnapshotEpoch = snapshot.SnapshotEpoch,
             StateEpoch = snapshot.StateEpoch,
-            CreatedMs = snapshot.CreateTimestamp,
+            SnapshotCreatedMs = snapshot.CreateTimestamp,
             SnapshotWrittenMs = snapshot.WriteTimestamp,
             LeaderEpoch = snapshot.LeaderEpoch,
             StartOffset = snapshot.StartOffset,
-            CompleteCount = snapshot.DeliveryCompleteCount,
+            DeliveryCompleteCount = snapshot.DeliveryCompleteCount,
             Ranges = RangesOf(snapshot),
         };
 
@@ -82,7 +82,7 @@ internal sealed class StoredShareState(SharePartitionKey key, Offset firstRecord
             LeaderEpoch = update.LeaderEpoch;
         if (update.StartOffset != -1)
             StartOffset = update.StartOffset;
-        CompleteCount = update.DeliveryCompleteCount;
+        DeliveryCompleteCount = update.DeliveryCompleteCount;
         var written = update.StateBatches.ConvertAll(static batch => new StateRange(
             batch.FirstOffset,
             batch.LastOffset,
@@ -97,22 +97,22 @@ internal sealed class StoredShareState(SharePartitionKey key, Offset firstRecord
     /// Returns a write with the current epochs and start offset, and no ranges. The caller sets the fields that it
     /// wants to change.
     /// </summary>
-    public ShareStateOperation AsWrite() =>
+    public ShareStateOperation ToWriteWithoutRanges() =>
         new(ShareStateAction.Write, key)
         {
             StateEpoch = StateEpoch,
             LeaderEpoch = LeaderEpoch,
             StartOffset = StartOffset,
-            CompleteCount = CompleteCount,
+            DeliveryCompleteCount = DeliveryCompleteCount,
         };
 
-    public ShareStateResult AsResult() =>
+    public ShareStateResult ToResult() =>
         new(ErrorCode.None)
         {
             StateEpoch = StateEpoch,
             LeaderEpoch = LeaderEpoch,
             StartOffset = StartOffset,
-            CompleteCount = CompleteCount,
+            DeliveryCompleteCount = DeliveryCompleteCount,
             Ranges = Ranges,
         };
 }

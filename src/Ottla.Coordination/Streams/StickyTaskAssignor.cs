@@ -6,9 +6,13 @@ namespace Ottla.Broker.Coordination.Streams;
 
 /// <summary>What the assignor knows about a member.</summary>
 /// <param name="Member">Its process and tags.</param>
-/// <param name="Previous">Its current target.</param>
-/// <param name="LocalState">The tasks for which it has reported state on its disk.</param>
-internal sealed record AssignorInput(StreamsMember Member, TaskSet Previous, IEnumerable<TaskId> LocalState);
+/// <param name="PreviousTarget">Its current target.</param>
+/// <param name="TasksWithLocalState">The tasks for which it has reported state on its disk.</param>
+internal sealed record AssignorInput(
+    StreamsMember Member,
+    TaskSet PreviousTarget,
+    IEnumerable<TaskId> TasksWithLocalState
+);
 
 /// <summary>The `sticky` assignor of streams groups. One instance computes one assignment.</summary>
 /// <remarks>
@@ -50,7 +54,7 @@ internal sealed class StickyTaskAssignor
             assignee.Process.Members.Add(assignee);
         var previous = _assignees
             .SelectMany(
-                static assignee => assignee.Input.Previous.All,
+                static assignee => assignee.Input.PreviousTarget.Tasks,
                 static (assignee, task) => (Owner: assignee, Task: task)
             )
             .ToList();
@@ -62,7 +66,7 @@ internal sealed class StickyTaskAssignor
             .ToLookup(static p => p.Task.Id, static p => p.Owner);
         var fromPreviousTasks = previous.Select(static p => (p.Task.Id, p.Owner.Process));
         var fromReportedState = _assignees.SelectMany(
-            static assignee => assignee.Input.LocalState,
+            static assignee => assignee.Input.TasksWithLocalState,
             static (assignee, id) => (Id: id, assignee.Process)
         );
         _processesWithState = fromPreviousTasks
@@ -204,8 +208,8 @@ internal sealed class StickyTaskAssignor
 
         int CountNewTagValues(Assignee assignee) =>
             tags.Count(tag =>
-                assignee.Input.Member.Tag(tag) is { } value
-                && !holders.Exists(holder => holder.Input.Member.Tag(tag) == value)
+                assignee.Input.Member.TagValue(tag) is { } value
+                && !holders.Exists(holder => holder.Input.Member.TagValue(tag) == value)
             );
     }
 

@@ -35,12 +35,12 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     /// The group's last metadata record. It has the topology epoch that was last validated against the topics, and
     /// fields that only Apache Kafka uses, which the next record must carry over.
     /// </summary>
-    public StreamsGroupMetadataValue Metadata { get; set; } = new();
+    public StreamsGroupMetadataValue LastMetadataRecord { get; set; } = new();
 
     public IReadOnlyDictionary<string, StreamsMember> Members => _members;
 
     /// <summary>The target assignment, by member ID.</summary>
-    public Dictionary<string, TaskSet> Target { get; } = [];
+    public Dictionary<string, TaskSet> TargetAssignment { get; } = [];
 
     /// <summary>
     /// The endpoint information epoch. It changes when a member's endpoint for interactive queries, or that member's
@@ -64,7 +64,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         {
             if (IsEmpty)
                 return "Empty";
-            if (Topology is null || Topology.Epoch != Metadata.ValidatedTopologyEpoch)
+            if (Topology is null || Topology.Epoch != LastMetadataRecord.ValidatedTopologyEpoch)
                 return "NotReady";
             if (Epoch > AssignmentEpoch)
                 return "Assigning";
@@ -88,12 +88,12 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         return _cachedConfiguredTopology;
     }
 
-    public StreamsMember? Member(string memberId) => _members.GetValueOrDefault(memberId);
+    public StreamsMember? FindMember(string memberId) => _members.GetValueOrDefault(memberId);
 
-    public StreamsMember? StaticMember(string instanceId) =>
-        _memberIdsByInstanceId.TryGetValue(instanceId, out var memberId) ? Member(memberId) : null;
+    public StreamsMember? FindStaticMember(string instanceId) =>
+        _memberIdsByInstanceId.TryGetValue(instanceId, out var memberId) ? FindMember(memberId) : null;
 
-    public TaskSet TargetOf(string memberId) => Target.GetValueOrDefault(memberId, TaskSet.None);
+    public TaskSet TargetOf(string memberId) => TargetAssignment.GetValueOrDefault(memberId, TaskSet.Empty);
 
     /// <summary>The members that have a task or have not revoked it yet.</summary>
     public IReadOnlyList<(StreamsMember Member, TaskRole Role)> HoldersOf(TaskId task) =>
@@ -101,12 +101,12 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
 
     public void PutMember(StreamsMember member)
     {
-        if (Member(member.Id) is { } former)
+        if (FindMember(member.Id) is { } former)
             RemoveFromLookups(former);
         _members[member.Id] = member;
         if (member.InstanceId is not null)
             _memberIdsByInstanceId[member.InstanceId] = member.Id;
-        foreach (var task in member.Assigned.All.Concat(member.PendingRevocation.All))
+        foreach (var task in member.Assigned.Tasks.Concat(member.PendingRevocation.Tasks))
             (CollectionsMarshal.GetValueRefOrAddDefault(_holdersByTask, task.Id, out _) ??= []).Add(
                 (member, task.Role)
             );
@@ -131,7 +131,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         // A client that is not a member, such as an admin client, may commit while the group is empty.
         if (generationOrEpoch < 0 && IsEmpty)
             return CommitValidation.Accepted;
-        if (Member(memberId) is not { } member)
+        if (FindMember(memberId) is not { } member)
             return ErrorCode.UnknownMemberId;
         // OffsetCommit carries a member epoch only from version 9.
         if (version < 9)
@@ -159,7 +159,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         var isAdminClient = memberId is null && memberEpoch < 0;
         if (isAdminClient)
             return ErrorCode.None;
-        if (Member(memberId ?? "") is not { } member)
+        if (FindMember(memberId ?? "") is not { } member)
             return ErrorCode.UnknownMemberId;
 
         return memberEpoch == member.Epoch ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
@@ -174,7 +174,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         _members.TrimExcess();
         _memberIdsByInstanceId.TrimExcess();
         _holdersByTask.TrimExcess();
-        Target.TrimExcess();
+        TargetAssignment.TrimExcess();
         ReportedOffsets.TrimExcess();
     }
 
@@ -193,7 +193,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     {
         if (member.InstanceId is not null && _memberIdsByInstanceId.GetValueOrDefault(member.InstanceId) == member.Id)
             _memberIdsByInstanceId.Remove(member.InstanceId);
-        foreach (var task in member.Assigned.All.Concat(member.PendingRevocation.All))
+        foreach (var task in member.Assigned.Tasks.Concat(member.PendingRevocation.Tasks))
         {
             if (!_holdersByTask.TryGetValue(task.Id, out var holders))
                 continue;

@@ -48,16 +48,16 @@ internal sealed record StreamsMember(string Id)
 
     public StreamsMemberState State { get; init; } = StreamsMemberState.Stable;
 
-    public TaskSet Assigned { get; init; } = TaskSet.None;
+    public TaskSet Assigned { get; init; } = TaskSet.Empty;
 
     /// <summary>Tasks that no other member gets until this one reports them revoked.</summary>
-    public TaskSet PendingRevocation { get; init; } = TaskSet.None;
+    public TaskSet PendingRevocation { get; init; } = TaskSet.Empty;
 
     public static KeyValuePair<string, string>[] SortTags(IEnumerable<KeyValuePair<string, string>> tags) =>
         [.. tags.DistinctBy(static tag => tag.Key).OrderBy(static tag => tag.Key, StringComparer.Ordinal)];
 
     /// <summary>The value of a client tag, or null if the member does not have it.</summary>
-    public string? Tag(string key) => Array.Find(Tags, tag => tag.Key == key).Value;
+    public string? TagValue(string key) => Array.Find(Tags, tag => tag.Key == key).Value;
 
     public bool IsReconciledTo(int targetEpoch) => State == StreamsMemberState.Stable && Epoch == targetEpoch;
 
@@ -65,7 +65,7 @@ internal sealed record StreamsMember(string Id)
     /// Whether the two have the same properties that affect where tasks are placed, so that no new assignment is
     /// needed.
     /// </summary>
-    public bool HasSamePlacementAs(StreamsMember other) =>
+    public bool HasSameAssignorInputsAs(StreamsMember other) =>
         TopologyEpoch == other.TopologyEpoch
         && RackId == other.RackId
         && ProcessId == other.ProcessId
@@ -79,7 +79,7 @@ internal sealed record StreamsMember(string Id)
         && ClientHost == other.ClientHost
         && RebalanceTimeoutMs == other.RebalanceTimeoutMs
         && Endpoint == other.Endpoint
-        && HasSamePlacementAs(other);
+        && HasSameAssignorInputsAs(other);
 
     public bool HasSameAssignmentAs(StreamsMember other) =>
         Epoch == other.Epoch
@@ -87,5 +87,5 @@ internal sealed record StreamsMember(string Id)
         && Assigned.IsSameAs(other.Assigned)
         && PendingRevocation.IsSameAs(other.PendingRevocation);
 
-    public MemberName Name => new(Id, ClientId, ClientHost);
+    public GroupMemberIdentity Identity => new(Id, ClientId, ClientHost);
 }

@@ -28,8 +28,8 @@ internal static class StreamsRecords
                 ValidatedTopologyEpoch = validatedTopologyEpoch,
                 LastAssignmentConfigs = configs,
                 // These two fields belong to Kafka's topology description plugin, and are only carried over.
-                StoredDescriptionTopologyEpoch = group.Metadata.StoredDescriptionTopologyEpoch,
-                FailedDescriptionTopologyEpoch = group.Metadata.FailedDescriptionTopologyEpoch,
+                StoredDescriptionTopologyEpoch = group.LastMetadataRecord.StoredDescriptionTopologyEpoch,
+                FailedDescriptionTopologyEpoch = group.LastMetadataRecord.FailedDescriptionTopologyEpoch,
             }
         );
 
@@ -49,7 +49,7 @@ internal static class StreamsRecords
         return configs;
     }
 
-    public static CoordinatorRecord Member(string group, StreamsMember member) =>
+    public static CoordinatorRecord MemberMetadata(string group, StreamsMember member) =>
         new(
             new StreamsGroupMemberMetadataKey { GroupId = group, MemberId = member.Id },
             new StreamsGroupMemberMetadataValue
@@ -81,7 +81,7 @@ internal static class StreamsRecords
             new StreamsGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs }
         );
 
-    public static CoordinatorRecord Target(string group, string member, TaskSet tasks)
+    public static CoordinatorRecord TargetAssignment(string group, string member, TaskSet tasks)
     {
         return new(
             new StreamsGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member },

@@ -46,9 +46,9 @@ internal sealed class StreamsReplay(GroupTable table)
             return;
         }
 
-        var before = group.Member(memberId);
+        var before = group.FindMember(memberId);
         ReplayMember(group, before ?? new(memberId), record);
-        var after = group.Member(memberId);
+        var after = group.FindMember(memberId);
         // The endpoint itself has changed, or the tasks behind it have.
         var hasEndpointInfoChanged =
             before?.Endpoint != after?.Endpoint
@@ -64,7 +64,7 @@ internal sealed class StreamsReplay(GroupTable table)
         switch (record.Key, record.Value)
         {
             case (_, StreamsGroupMetadataValue value):
-                (group.Metadata, group.Epoch, group.MetadataHash) = (value, value.Epoch, value.MetadataHash);
+                (group.LastMetadataRecord, group.Epoch, group.MetadataHash) = (value, value.Epoch, value.MetadataHash);
                 break;
             case (StreamsGroupMetadataKey, null):
                 table.Remove(group.Id);
@@ -105,7 +105,7 @@ internal sealed class StreamsReplay(GroupTable table)
                 group.RemoveMember(member.Id);
                 break;
             case (_, StreamsGroupTargetAssignmentMemberValue value):
-                group.Target[member.Id] = new TaskSet([
+                group.TargetAssignment[member.Id] = new TaskSet([
                     .. value.ActiveTasks.SelectMany(static t =>
                         TaskSet.Expand(TaskRole.Active, t.SubtopologyId, t.Partitions)
                     ),
@@ -118,7 +118,7 @@ internal sealed class StreamsReplay(GroupTable table)
                 ]);
                 break;
             case (StreamsGroupTargetAssignmentMemberKey, null):
-                group.Target.Remove(member.Id);
+                group.TargetAssignment.Remove(member.Id);
                 break;
             case (_, StreamsGroupCurrentMemberAssignmentValue value):
                 group.PutMember(
@@ -148,8 +148,8 @@ internal sealed class StreamsReplay(GroupTable table)
                     member with
                     {
                         Epoch = ConsumerMember.LeaveEpoch,
-                        Assigned = TaskSet.None,
-                        PendingRevocation = TaskSet.None,
+                        Assigned = TaskSet.Empty,
+                        PendingRevocation = TaskSet.Empty,
                     }
                 );
                 break;

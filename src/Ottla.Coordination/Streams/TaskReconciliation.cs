@@ -19,7 +19,7 @@ internal static class TaskReconciliation
     /// The tasks that the member reports. Null if the request omits them, in which case it is assumed to still have
     /// all.
     /// </param>
-    public static StreamsMember Next(
+    public static StreamsMember ComputeNextState(
         StreamsGroup group,
         StreamsMember member,
         string storedMemberId,
@@ -32,8 +32,8 @@ internal static class TaskReconciliation
             return member;
         if (member.State == StreamsMemberState.UnrevokedTasks && StillOwns(member.PendingRevocation))
             return member;
-        var kept = member.Assigned.All.Where(target.Contains).ToList();
-        var revoked = new TaskSet(member.Assigned.All.Where(task => !target.Contains(task)));
+        var kept = member.Assigned.Tasks.Where(target.Contains).ToList();
+        var revoked = new TaskSet(member.Assigned.Tasks.Where(task => !target.Contains(task)));
         if (!revoked.IsEmpty && StillOwns(revoked))
         {
             return member with
@@ -51,7 +51,7 @@ internal static class TaskReconciliation
         // An active task remembers the epoch in which it was assigned, against which its offset commits are validated.
         var hasUnreleased = false;
         List<AssignedTask> acquired = [];
-        foreach (var added in target.All.Where(task => !member.Assigned.Contains(task)))
+        foreach (var added in target.Tasks.Where(task => !member.Assigned.Contains(task)))
         {
             if (IsHeldByAnother(added))
                 hasUnreleased = true;
@@ -64,11 +64,11 @@ internal static class TaskReconciliation
             Epoch = targetEpoch,
             State = hasUnreleased ? StreamsMemberState.UnreleasedTasks : StreamsMemberState.Stable,
             Assigned = new([.. kept, .. acquired]),
-            PendingRevocation = TaskSet.None,
+            PendingRevocation = TaskSet.Empty,
         };
         return next.HasSameAssignmentAs(member) ? member : next;
 
-        bool StillOwns(TaskSet tasks) => owned is null || tasks.All.Any(owned.Contains);
+        bool StillOwns(TaskSet tasks) => owned is null || tasks.Tasks.Any(owned.Contains);
 
         // A task can be active in only one member. Members of one process also share a state directory, so there a
         // holder in any role blocks the task.

@@ -35,9 +35,9 @@ internal sealed class TaskSet
     public TaskSet(IEnumerable<AssignedTask> tasks) =>
         _tasks = [.. tasks.DistinctBy(static task => (task.Id, task.Role)).Order(_order)];
 
-    public static TaskSet None { get; } = new([]);
+    public static TaskSet Empty { get; } = new([]);
 
-    public IReadOnlyList<AssignedTask> All => _tasks;
+    public IReadOnlyList<AssignedTask> Tasks => _tasks;
 
     public bool IsEmpty => _tasks.Length == 0;
 

@@ -44,7 +44,7 @@ internal sealed class EndTransactionOperations(
         /// Whether the client uses transaction version 2, in which every commit or abort bumps the producer epoch
         /// (KIP-890).
         /// </summary>
-        public bool BumpsEpoch => TransactionVersion >= Transaction.EpochBumpVersion;
+        public bool BumpsEpoch => TransactionVersion >= Transaction.FirstVersionWithEpochBumps;
     }
 
     /// <summary>
@@ -81,7 +81,7 @@ internal sealed class EndTransactionOperations(
 
         // A successful response tells the producer its next epoch, which must not be the one that is reserved for
         // fencing.
-        var hasUnusableEpoch = response is { Error: ErrorCode.None, Epoch: Transaction.FencingEpochMax };
+        var hasUnusableEpoch = response is { Error: ErrorCode.None, Epoch: Transaction.ReservedFencingEpoch };
         if (hasUnusableEpoch)
             ReplaceProducerId(transaction, newProducerId, reply, decision);
         else
@@ -279,7 +279,7 @@ internal sealed class EndTransactionOperations(
     private static Transaction ToPrepareAbort(Transaction ongoing, Decision decision)
     {
         Invariant.That(ongoing.Status == TransactionStatus.Ongoing);
-        var epoch = (short)Math.Min(Transaction.FencingEpochMax, ongoing.Epoch + 1);
+        var epoch = (short)Math.Min(Transaction.ReservedFencingEpoch, ongoing.Epoch + 1);
         return ongoing.ToPrepared(
             commits: false,
             epoch,

@@ -66,7 +66,7 @@ internal sealed class ProducerInitializer(TransactionTable table, EndTransaction
 
         // If the epoch was already bumped for this client, return it without another bump, unless it is the reserved
         // epoch.
-        if (HasPreviousEpoch(request, current) && current.Epoch != Transaction.FencingEpochMax)
+        if (HasPreviousEpoch(request, current) && current.Epoch != Transaction.ReservedFencingEpoch)
         {
             decision.Respond(reply, ProducerIdResult.Of(current));
             return;

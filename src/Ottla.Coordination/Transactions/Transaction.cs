@@ -17,10 +17,10 @@ internal sealed record Transaction(string Id)
     /// The highest epoch. It is never given to a producer, so that one at <see cref="ExhaustedEpoch"/> can still be
     /// fenced.
     /// </summary>
-    public const short FencingEpochMax = short.MaxValue;
+    public const short ReservedFencingEpoch = short.MaxValue;
 
     /// <summary>The transaction version from which every transaction bumps the producer epoch (KIP-890).</summary>
-    public const short EpochBumpVersion = 2;
+    public const short FirstVersionWithEpochBumps = 2;
 
     public const short NoEpoch = -1;
 
@@ -61,9 +61,9 @@ internal sealed record Transaction(string Id)
     /// <summary>The <c>transaction.version</c> of the client's request that began or ended the transaction.</summary>
     public short ClientTransactionVersion { get; init; }
 
-    public bool BumpsEpochPerTransaction => ClientTransactionVersion >= EpochBumpVersion;
+    public bool BumpsEpochPerTransaction => ClientTransactionVersion >= FirstVersionWithEpochBumps;
 
-    public bool IsCurrentEpoch(short epoch) => epoch == Epoch && epoch != FencingEpochMax;
+    public bool IsCurrentEpoch(short epoch) => epoch == Epoch && epoch != ReservedFencingEpoch;
 
     /// <summary>
     /// Whether the producer already uses the ID that takes effect when this transaction completes. Its next transaction
@@ -157,7 +157,7 @@ internal sealed record Transaction(string Id)
     /// <param name="flexible">
     /// Whether to include the tagged fields, which requires <c>transaction.version</c> 1 or later.
     /// </param>
-    public TransactionLogValue ToValue(bool flexible) =>
+    public TransactionLogValue ToLogValue(bool flexible) =>
         new()
         {
             ProducerId = Producer.Value,

@@ -59,7 +59,7 @@ internal sealed class TransactionCoordinator(
         StateTopic,
         "transactional ids",
         settings.CommitTimeoutMs,
-        Garbage: ShardOptions.NewGarbage(time)
+        GcTrigger: ShardOptions.CreateGcTrigger(time)
     );
     private volatile bool _isStopped;
     private int _completionRetries;
@@ -204,7 +204,7 @@ internal sealed class TransactionCoordinator(
 
         var shardRequests = Shards.Select(host =>
             host.Submit<ListTransactionsResponse>(
-                OperationKey.All,
+                StepScope.All,
                 caller,
                 static error => new() { ErrorCode = error },
                 ListOnShard
@@ -237,7 +237,7 @@ internal sealed class TransactionCoordinator(
             if (!_shards.TryGetValue(command.StatePartition, out var host) || host.Epoch != command.CoordinatorEpoch)
                 return;
             var result = await host.Submit<CompletionResult>(
-                    new OperationKey(command.Id),
+                    new StepScope(command.Id),
                     caller: default,
                     static error => new CompletionResult(error),
                     (shard, reply, decision) =>
@@ -329,7 +329,7 @@ internal sealed class TransactionCoordinator(
         if (id.Length == 0)
             return Task.FromResult(errorResponse(ErrorCode.InvalidRequest));
         return _shards.TryGetValue(PartitionOf(id), out var host)
-            ? host.Submit(new OperationKey(id), caller, errorResponse, step)
+            ? host.Submit(new StepScope(id), caller, errorResponse, step)
             : Task.FromResult(errorResponse(ErrorCode.NotCoordinator));
     }
 }

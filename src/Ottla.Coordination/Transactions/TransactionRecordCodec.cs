@@ -21,7 +21,7 @@ internal static class TransactionRecordCodec
         StoredRecords.WriteKey(writer, new TransactionLogKey { TransactionalId = (string)record.Key });
         var keyLength = writer.Length;
         if (record.Value is Transaction transaction)
-            StoredRecords.WriteValue(writer, transaction.ToValue(flexible), flexible ? (short)1 : (short)0);
+            StoredRecords.WriteValue(writer, transaction.ToLogValue(flexible), flexible ? (short)1 : (short)0);
         var bytes = writer.WrittenSpan.ToArray();
         return new RawRecord(
             bytes.AsMemory(0, keyLength),

@@ -16,7 +16,7 @@ internal sealed class TransactionShard : IShard
 {
     private readonly TransactionRules _settings;
     private readonly TransactionTable _table;
-    private readonly ShardUsage _memoryUsage;
+    private readonly ShardMemoryUsage _memoryUsage;
     private readonly IMarkerSink _markers;
     private readonly int _partition;
     private readonly LeaderEpoch _coordinatorEpoch;
@@ -30,7 +30,7 @@ internal sealed class TransactionShard : IShard
     )
     {
         (_partition, _coordinatorEpoch, _settings, _markers) = (partition, epoch, settings, markers);
-        _memoryUsage = new ShardUsage(limits);
+        _memoryUsage = new ShardMemoryUsage(limits);
         _table = new TransactionTable(_memoryUsage);
         EndTransaction = new EndTransactionOperations(_table, partition, epoch, markers);
         ProducerInitializer = new ProducerInitializer(_table, EndTransaction);
@@ -54,10 +54,10 @@ internal sealed class TransactionShard : IShard
 
     public Transaction? Find(string id) => _table.Find(id);
 
-    public CoordinatorRecord? Read(RawRecord record) => TransactionRecordCodec.Read(record);
+    public CoordinatorRecord? DecodeRecord(RawRecord record) => TransactionRecordCodec.Read(record);
 
     /// <summary>Serializes a record. Tagged fields need the feature `transaction.version` 1 or later.</summary>
-    public RawRecord Write(CoordinatorRecord record) =>
+    public RawRecord EncodeRecord(CoordinatorRecord record) =>
         TransactionRecordCodec.Write(record, flexible: _settings.Version() >= 1);
 
     public void Replay(Offset offset, ProducerId producer, CoordinatorRecord record) => _table.Replay(record);
@@ -70,8 +70,8 @@ internal sealed class TransactionShard : IShard
     /// <summary>Starts both sweeps. Called once after the partition is loaded.</summary>
     public void OnLoaded(Decision decision)
     {
-        ScheduleSweep(DeadlineKind.TransactionTimeouts, decision);
-        ScheduleSweep(DeadlineKind.TransactionalIdsExpiry, decision);
+        ScheduleNextSweep(DeadlineKind.TransactionTimeouts, decision);
+        ScheduleNextSweep(DeadlineKind.TransactionalIdsExpiry, decision);
     }
 
     /// <summary>
@@ -100,11 +100,11 @@ internal sealed class TransactionShard : IShard
     /// <summary>
     /// Schedules the next periodic check. The deadline is for the whole shard, so its key and member are empty.
     /// </summary>
-    public void ScheduleSweep(DeadlineKind kind, Decision decision)
+    public void ScheduleNextSweep(DeadlineKind kind, Decision decision)
     {
         var intervalMs =
             kind == DeadlineKind.TransactionTimeouts ? _settings.TimeoutsCheckMs : _settings.IdExpirationCheckMs;
-        Deadlines.Set(new DeadlineKey(kind, "", ""), decision.ClockMs + intervalMs);
+        Deadlines.Set(new DeadlineKey(kind, "", ""), decision.MonotonicMs + intervalMs);
     }
 
     public void OnDeadline(DeadlineKey deadline, Decision decision) =>
@@ -115,7 +115,7 @@ internal sealed class TransactionShard : IShard
         // There is nothing to undo: an operation changes no state before its records are in the log.
     }
 
-    public void UpdateUsage(string? key, Decision decision) => _table.UpdateUsage(decision);
+    public void UpdateMemoryUsage(string? key, Decision decision) => _table.UpdateUsage(decision);
 
     /// <summary>Releases the accounted memory and drops the unsent markers, which the next coordinator sends.</summary>
     public void Resign()

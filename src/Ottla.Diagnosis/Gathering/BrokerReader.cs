@@ -65,21 +65,21 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         "transaction.state.log.replication.factor",
     ];
 
-    public Task Probe() => scope.Require($"broker {broker.Id}", NeededRight.DescribeCluster, async () =>
+    public Task Probe() => scope.RunRequiredRead($"broker {broker.Id}", RequiredPermission.DescribeCluster, async () =>
         {
             (string, int)? expected = scope.Cluster.Metadata.ClusterId is { } clusterId ? (clusterId, broker.Id) : null;
             broker.Probe = await AddressProber.Probe(broker.Node.Address, expected, scope.Platform, scope.Deadline);
             if (!broker.IsReachable)
-                scope.Omit(
+                scope.SkipCheck(
                     $"the disks, clients and groups of broker {broker.Id}",
                     $"broker {broker.Id} is unreachable"
                 );
         });
 
     public Task ReadConfigs() =>
-        scope.Require(
+        scope.RunRequiredRead(
             "damaged logs, demotions, the brokers' limits and the topic policy",
-            NeededRight.DescribeClusterConfigs,
+            RequiredPermission.DescribeClusterConfigs,
             async () =>
             {
                 var resource = new ConfigResource(ConfigResourceType.Broker, $"{broker.Id}");
@@ -89,7 +89,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
             }
         );
 
-    public Task ReadDirectories() => scope.Require("log directories", NeededRight.DescribeCluster, async () =>
+    public Task ReadDirectories() =>
+        scope.RunRequiredRead("log directories", RequiredPermission.DescribeCluster, async () =>
         {
             var directoriesByBroker = await scope.Admin.Replicas.DescribeLogDirs([broker.Id], of: null, scope.Deadline);
             var directories = directoriesByBroker[broker.Id];
@@ -109,15 +110,15 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         // Do not send the request if earlier reads show that it would fail. Kafka would log an error for the unknown
         // request, and Ottla would write a denial to its audit log.
         var isKafka = !broker.Configs.IsEmpty && broker.Configs.Entry(OttlaOnlyConfigName) is null;
-        var isDenied = scope.Cluster.Omissions.Any(skipped =>
-            skipped.Reason.EndsWith(NeededRight.DescribeCluster, StringComparison.Ordinal)
+        var isDenied = scope.Cluster.SkippedChecks.Any(skipped =>
+            skipped.Reason.EndsWith(RequiredPermission.DescribeCluster, StringComparison.Ordinal)
         );
         if (isKafka)
-            scope.Omit(ActivityCheckName, "Apache Kafka's brokers do not record them");
+            scope.SkipCheck(ActivityCheckName, "Apache Kafka's brokers do not record them");
         else if (isDenied)
-            scope.OmitDenied(ActivityCheckName, NeededRight.DescribeCluster);
+            scope.SkipCheckAsDenied(ActivityCheckName, RequiredPermission.DescribeCluster);
         else
-            await scope.Try(ActivityCheckName, NeededRight.DescribeCluster, RequestActivity);
+            await scope.RunOptionalRead(ActivityCheckName, RequiredPermission.DescribeCluster, RequestActivity);
     }
 
     /// <summary>
@@ -187,7 +188,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
             // A broker without the service closes the connection, so the request must not share one with others.
             var connection = await scope.Admin.Calls.Cluster.ConnectToNode(
                 broker.Id,
-                Purpose.Coordination,
+                ConnectionPurpose.Coordination,
                 scope.Deadline
             );
             var response = await ActivityRequest.Envelope.Send(connection, body, scope.Deadline);
@@ -196,7 +197,10 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         catch (BrokerException failed) when (ServiceEnvelope.WasClosed(failed) || failed.Code.IsDenial())
         {
             // An older Ottla requires ClusterAction for any request that it does not know.
-            scope.Omit(ActivityCheckName, "a broker runs Apache Kafka or an older Ottla, which do not record them");
+            scope.SkipCheck(
+                ActivityCheckName,
+                "a broker runs Apache Kafka or an older Ottla, which do not record them"
+            );
         }
 
         foreach (var activity in broker.Activity?.Groups ?? [])

@@ -33,8 +33,8 @@ internal sealed class ClusterReader(ReadScope scope)
     /// </summary>
     public async Task ReadFromController()
     {
-        await scope.Require("the controller quorum", NeededRight.DescribeCluster, ReadQuorum);
-        await scope.Try("reassignments", NeededRight.DescribeCluster, async () =>
+        await scope.RunRequiredRead("the controller quorum", RequiredPermission.DescribeCluster, ReadQuorum);
+        await scope.RunOptionalRead("reassignments", RequiredPermission.DescribeCluster, async () =>
             Cluster.Reassignments = await Admin.ListReassignments(scope.Deadline)
         );
     }
@@ -42,14 +42,14 @@ internal sealed class ClusterReader(ReadScope scope)
     /// <summary>
     /// Reads what the metadata leaves out: fenced brokers, and hidden topics, which the user may not describe.
     /// </summary>
-    public Task ReadUnlisted() =>
-        scope.Require("offline brokers and hidden topics", NeededRight.DescribeTopics, async () =>
+    public Task ReadFencedBrokersAndHiddenTopics() =>
+        scope.RunRequiredRead("offline brokers and hidden topics", RequiredPermission.DescribeTopics, async () =>
         {
             Cluster.FencedBrokers = await Admin.Nodes.ListFenced(scope.Deadline);
             var hidden = await HiddenTopics.Find(Admin, Cluster.Metadata.Topics.Keys, [], scope.Deadline);
             Cluster.SeesAllTopics = hidden is { IsComplete: true, Names: [] };
             if (hidden.Names.Count > 0)
-                scope.OmitDenied(Phrases.Named("topic", hidden.Names), NeededRight.DescribeTopics);
+                scope.SkipCheckAsDenied(Phrases.Named("topic", hidden.Names), RequiredPermission.DescribeTopics);
         });
 
     /// <summary>
@@ -60,16 +60,20 @@ internal sealed class ClusterReader(ReadScope scope)
     {
         if (!Cluster.Brokers.Values.All(broker => broker.IsReachable))
         {
-            scope.Omit("internal topics, mirrors and dead letters", BrokerUnreachable);
+            scope.SkipCheck("internal topics, mirrors and dead letters", BrokerUnreachable);
             return;
         }
 
         await Task.WhenAll(
-            scope.Require("internal topics", NeededRight.DescribeClusterConfigs, ReadInternalTopics),
-            scope.Require("mirrors", NeededRight.DescribeCluster, async () =>
+            scope.RunRequiredRead("internal topics", RequiredPermission.DescribeClusterConfigs, ReadInternalTopics),
+            scope.RunRequiredRead("mirrors", RequiredPermission.DescribeCluster, async () =>
                 Cluster.Mirrors = await new MirrorClient(Admin).DescribeIfDefined(scope.Deadline)
             ),
-            scope.Require("dead letters", "DescribeConfigs on the share groups and their topics", ReadDeadLetterTopics)
+            scope.RunRequiredRead(
+                "dead letters",
+                "DescribeConfigs on the share groups and their topics",
+                ReadDeadLetterTopics
+            )
         );
     }
 

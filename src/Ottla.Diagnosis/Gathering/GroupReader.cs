@@ -18,18 +18,19 @@ namespace Ottla.Diagnosis.Gathering;
 /// <param name="deniedGroups">
 /// The groups that the user may not describe. They are not requested again, because brokers audit each denial.
 /// </param>
-internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames deniedGroups)
+internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials deniedGroups)
 {
     private const int GroupsPerRequest = 250;
 
-    public Task Read() => scope.Require($"the groups of broker {broker}", NeededRight.DescribeGroups, ReadAll);
+    public Task Read() =>
+        scope.RunRequiredRead($"the groups of broker {broker}", RequiredPermission.DescribeGroups, ReadAll);
 
     /// <summary>
     /// Reads the known groups' states and committed offsets a second time, so that the diagnosis can see whether they
     /// make progress.
     /// </summary>
     public Task Resample(OffsetSample sample) =>
-        scope.Try(Omission.GroupProgress, NeededRight.DescribeGroups, async () =>
+        scope.RunOptionalRead(SkippedCheck.GroupProgress, RequiredPermission.DescribeGroups, async () =>
         {
             var known = (await List()).Where(listing => scope.Cluster.Offsets.Groups.ContainsKey(listing.Id));
             foreach (var chunk in known.Chunk(GroupsPerRequest))
@@ -59,7 +60,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
 
         var denied = listings.Select(listing => listing.Id).Where(deniedGroups.Contains).ToList();
         if (denied.Count > 0)
-            scope.OmitDenied(Phrases.Named("group", denied), NeededRight.DescribeGroups);
+            scope.SkipCheckAsDenied(Phrases.Named("group", denied), RequiredPermission.DescribeGroups);
     }
 
     private async Task ReadMembers(GroupListing[] listings)
@@ -120,7 +121,10 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
             else if (result.ErrorCode.IsDenial())
                 deniedGroups.Record(result.GroupId, isDenied: true);
             else
-                scope.Omit($"group {result.GroupId}", $"the coordinator returned {result.ErrorCode.ProtocolName()}");
+                scope.SkipCheck(
+                    $"group {result.GroupId}",
+                    $"the coordinator returned {result.ErrorCode.ProtocolName()}"
+                );
         }
     }
 
@@ -141,7 +145,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, DeniedNames denie
             }
             catch (MalformedMessageException)
             {
-                scope.Omit(
+                scope.SkipCheck(
                     $"the members of group {described.GroupId}",
                     "they do not use the standard consumer protocol"
                 );

@@ -28,10 +28,10 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     private ClusterSnapshot Cluster => scope.Cluster;
 
     public Task ReadWaitingRecords() =>
-        scope.Try($"{WaitingTimesCheckName} of some groups", NeededRight.ReadTopics, async () =>
+        scope.RunOptionalRead($"{WaitingTimesCheckName} of some groups", RequiredPermission.ReadTopics, async () =>
         {
             var positions = ChoosePositionsToLookUp();
-            var readable = await new TopicRights(scope).Filter(
+            var readable = await new TopicPermissions(scope).FilterAuthorized(
                 positions.Select(position => position.Partition.Topic),
                 AclOperation.Read,
                 WaitingTimesCheckName
@@ -44,7 +44,8 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         });
 
     /// <summary>Finds the open transactions that hold a partition's last stable offset below its end offset.</summary>
-    public Task ReadOpenTransactions() => scope.Try("open transactions", NeededRight.ReadTopics, async () =>
+    public Task ReadOpenTransactions() =>
+        scope.RunOptionalRead("open transactions", RequiredPermission.ReadTopics, async () =>
         {
             var blockers = await FindBlockingProducers();
             var producerIds = blockers.Select(entry => entry.Producer.Id).Distinct().Take(TransactionsMax).ToHashSet();
@@ -86,7 +87,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
             .ToList();
 
         // DescribeProducers requires Read on the topic.
-        var readable = await new TopicRights(scope).Filter(
+        var readable = await new TopicPermissions(scope).FilterAuthorized(
             blocked.Select(partition => partition.Topic),
             AclOperation.Read,
             "the open transactions"
@@ -127,7 +128,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         // marker.
         var idlest = lags.OrderBy(lag => lag.Owner is null)
             .ThenBy(lag => lag.Lag == 1)
-            .ThenByDescending(lag => lag.Progress?.UnchangedMs)
+            .ThenByDescending(lag => lag.CommitHistory?.UnchangedMs)
             .ThenByDescending(lag => lag.Lag);
 
         // The limit per group does not apply to a group or topic that the user asked about.

@@ -20,14 +20,14 @@ internal sealed class OffsetReader(ReadScope scope, int broker)
     /// and traffic" as a skipped check.
     /// </summary>
     public Task ReadRanges(IEnumerable<TopicPartition> partitions, OffsetSample sample) =>
-        scope.Try("lag and traffic", NeededRight.DescribeTopics, async () =>
+        scope.RunOptionalRead("lag and traffic", RequiredPermission.DescribeTopics, async () =>
         {
             foreach (var chunk in partitions.Chunk(PartitionsPerRequest))
                 await ReadChunk(chunk, sample);
         });
 
     /// <summary>Sends one ListOffsets request. Partitions with an error are left out.</summary>
-    public async Task<Dictionary<TopicPartition, FoundOffset>> List(
+    public async Task<Dictionary<TopicPartition, FoundOffset>> ListOffsets(
         IReadOnlyList<TopicPartition> partitions,
         long timestamp,
         IsolationLevel isolation = IsolationLevel.ReadUncommitted
@@ -37,26 +37,26 @@ internal sealed class OffsetReader(ReadScope scope, int broker)
             return [];
 
         var client = scope.Admin.Calls.Cluster;
-        var send = OffsetFinder.CreateRequest(
+        var send = OffsetFinder.CreateLeaderRequest(
             client,
             partitions.ToDictionary(partition => partition, _ => timestamp),
             isolation
         );
-        var connection = await client.ConnectToNode(broker, Purpose.Control, scope.Deadline);
+        var connection = await client.ConnectToNode(broker, ConnectionPurpose.Control, scope.Deadline);
         var results = await send(connection, partitions, scope.Cluster.Metadata, scope.Deadline);
         return OffsetFinder.ToFoundOffsets(results.Where(result => result.Error == ErrorCode.None));
     }
 
     private async Task ReadChunk(TopicPartition[] partitions, OffsetSample sample)
     {
-        var ends = await List(partitions, Latest);
+        var ends = await ListOffsets(partitions, Latest);
         var atMs = scope.NowMs;
 
         // If the end offset is 0, the other offsets are 0 too, and need no request.
         var writtenPartitions = ends.Where(end => end.Value.Offset.Value > 0).Select(end => end.Key).ToList();
-        var starts = await List(writtenPartitions, Earliest);
+        var starts = await ListOffsets(writtenPartitions, Earliest);
         // This is read after the end, so a last stable offset below that end proves an open transaction.
-        var lastStable = await List(writtenPartitions, Latest, IsolationLevel.ReadCommitted);
+        var lastStable = await ListOffsets(writtenPartitions, Latest, IsolationLevel.ReadCommitted);
 
         // The other offsets were read later than the end offset and may have passed it, so they are capped.
         foreach (var (partition, found) in ends)
@@ -75,7 +75,7 @@ internal sealed class OffsetReader(ReadScope scope, int broker)
 
         var failed = partitions.Where(partition => !sample.Partitions.ContainsKey(partition)).ToList();
         if (failed.Count > 0)
-            scope.Omit(
+            scope.SkipCheck(
                 $"lag and traffic in {NameList.Of(failed)}",
                 "the leader returned no offsets, as during an election"
             );

@@ -33,23 +33,25 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
     /// </summary>
     /// <param name="checkName">Names the read in the list of skipped checks.</param>
     /// <param name="permission">The ACL that the read needs, for the message after a denial.</param>
-    public Task Require(string checkName, string permission, Func<Task> read) =>
+    public Task RunRequiredRead(string checkName, string permission, Func<Task> read) =>
         Run(checkName, permission, read, isRequired: true);
 
-    /// <summary>Like <see cref="Require"/>, but a failure is only a warning.</summary>
-    public Task Try(string checkName, string permission, Func<Task> read) =>
+    /// <summary>Like <see cref="RunRequiredRead"/>, but a failure is only a warning.</summary>
+    public Task RunOptionalRead(string checkName, string permission, Func<Task> read) =>
         Run(checkName, permission, read, isRequired: false);
 
-    public void Omit(string checkName, string reason) => Cluster.Omissions.Enqueue(new Omission(checkName, reason));
+    public void SkipCheck(string checkName, string reason) =>
+        Cluster.SkippedChecks.Enqueue(new SkippedCheck(checkName, reason));
 
-    public void OmitDenied(string checkName, string permission) => Omit(checkName, $"this user lacks {permission}");
+    public void SkipCheckAsDenied(string checkName, string permission) =>
+        SkipCheck(checkName, $"this user lacks {permission}");
 
     /// <summary>Sends one request to a broker, without retries.</summary>
     public async Task<TResponse> Send<TRequest, TResponse>(int broker, Api<TRequest, TResponse> api, TRequest request)
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
-        var connection = await Admin.Calls.Cluster.ConnectToNode(broker, Purpose.Control, Deadline);
+        var connection = await Admin.Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Control, Deadline);
         return await connection.SendRequest(api, request, Deadline);
     }
 
@@ -61,27 +63,29 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
         }
         catch (BrokerException denied) when (denied.Code.IsDenial())
         {
-            OmitDenied(checkName, permission);
+            SkipCheckAsDenied(checkName, permission);
         }
         catch (BrokerException unsupported) when (unsupported.Code == ErrorCode.UnsupportedVersion)
         {
-            Omit(checkName, "the brokers are too old to report it");
+            SkipCheck(checkName, "the brokers are too old to report it");
         }
         catch (Exception failed) when (failed is BrokerException or MalformedMessageException or JsonException)
         {
-            Cluster.Omissions.Enqueue(
-                new Omission(checkName, $"a request failed: {failed.Message.TrimEnd('.')}", isRequired)
+            Cluster.SkippedChecks.Enqueue(
+                new SkippedCheck(checkName, $"a request failed: {failed.Message.TrimEnd('.')}", isRequired)
             );
         }
         catch (OperationCanceledException)
         {
-            Cluster.Omissions.Enqueue(new Omission(checkName, "the cluster did not respond in time", isRequired));
+            Cluster.SkippedChecks.Enqueue(
+                new SkippedCheck(checkName, "the cluster did not respond in time", isRequired)
+            );
         }
     }
 }
 
 /// <summary>The rights that a diagnosis needs, as its messages name them.</summary>
-internal static class NeededRight
+internal static class RequiredPermission
 {
     public const string DescribeCluster = "Describe on the cluster";
     public const string DescribeClusterConfigs = "DescribeConfigs on the cluster";

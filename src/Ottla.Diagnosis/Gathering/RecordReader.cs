@@ -28,7 +28,7 @@ internal sealed class RecordReader(ReadScope scope)
 
     private long _bytesRead;
 
-    public bool IsExhausted => Volatile.Read(ref _bytesRead) > BytesPerRunMax;
+    public bool IsByteBudgetUsedUp => Volatile.Read(ref _bytesRead) > BytesPerRunMax;
 
     /// <summary>Finds the first record that a read_committed consumer would get from this position.</summary>
     /// <returns>
@@ -97,13 +97,17 @@ internal sealed class RecordReader(ReadScope scope)
     /// </summary>
     private async Task<FetchResponse.PartitionData?> Fetch(Position position, int bytesMax)
     {
-        if (IsExhausted || scope.Cluster.LeaderOf(position.Partition) is not { IsReachable: true } leader)
+        if (IsByteBudgetUsedUp || scope.Cluster.LeaderOf(position.Partition) is not { IsReachable: true } leader)
             return null;
 
         var from = new Dictionary<TopicPartition, Offset> { [position.Partition] = new(position.Offset) };
         var request = ReplicaReads.Request(scope.Cluster.Metadata, from, bytesMax, WaitMs);
         request.IsolationLevel = (sbyte)IsolationLevel.ReadCommitted;
-        var connection = await scope.Admin.Calls.Cluster.ConnectToNode(leader.Id, Purpose.Data, scope.Deadline);
+        var connection = await scope.Admin.Calls.Cluster.ConnectToNode(
+            leader.Id,
+            ConnectionPurpose.Data,
+            scope.Deadline
+        );
         var response = await connection.SendRequest(Apis.Fetch, request, scope.Deadline);
         if (response.Responses is not [{ Partitions: [{ ErrorCode: ErrorCode.None } fetched] }])
             return null;

@@ -46,7 +46,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         platform
     );
 
-    private readonly DeniedNames _deniedGroups = new(platform.Time);
+    private readonly RecentDenials _deniedGroups = new(platform.Time);
     private ClusterSnapshot? _previous;
     private long _lastExpensiveReadMs;
 
@@ -84,7 +84,9 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         var dueMs = Math.Max(NowMs, cluster.Offsets.CompletedAtMs() + OffsetSample.IntervalMs);
         if (dueMs >= deadlineMs)
         {
-            cluster.Omissions.Enqueue(new Omission(Omission.GroupProgress, "the cluster did not respond in time"));
+            cluster.SkippedChecks.Enqueue(
+                new SkippedCheck(SkippedCheck.GroupProgress, "the cluster did not respond in time")
+            );
             return;
         }
 
@@ -128,7 +130,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         var partitions = PartitionsByLeader(scope.Cluster);
         return Task.WhenAll([
             new ClusterReader(scope with { Admin = _controllerAdmin }).ReadFromController(),
-            new ClusterReader(scope).ReadUnlisted(),
+            new ClusterReader(scope).ReadFencedBrokersAndHiddenTopics(),
             .. scope.Cluster.Brokers.Values.Select(broker => ReadBroker(scope, broker, partitions[broker.Id])),
         ]);
     }

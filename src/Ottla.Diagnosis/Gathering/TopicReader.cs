@@ -31,7 +31,7 @@ internal sealed class TopicReader(ReadScope scope)
 
     private static readonly string[] _configNames =
     [
-        .. TopicValues.ConfigNames.Union([
+        .. TopicPolicyInput.ConfigNames.Union([
             ImportState.OwnerName,
             "cleanup.policy",
             "delete.retention.ms",
@@ -58,10 +58,14 @@ internal sealed class TopicReader(ReadScope scope)
     public async Task Read(IReadOnlyDictionary<string, LogSample>? recentSamples)
     {
         var largest = FindLargestPartitions();
-        await scope.Try("the configs of topics", NeededRight.DescribeTopicConfigs, () => ReadConfigs(largest));
+        await scope.RunOptionalRead("the configs of topics", RequiredPermission.DescribeTopicConfigs, () =>
+            ReadConfigs(largest)
+        );
         if (recentSamples is null)
         {
-            await scope.Try("retention and compaction", NeededRight.ReadTopics, () => SampleLogs(largest));
+            await scope.RunOptionalRead("retention and compaction", RequiredPermission.ReadTopics, () =>
+                SampleLogs(largest)
+            );
             return;
         }
 
@@ -109,7 +113,11 @@ internal sealed class TopicReader(ReadScope scope)
     {
         foreach (var chunk in TopicsWhoseConfigsAreNeeded(largest).Chunk(TopicsPerRequest))
         {
-            var allowed = await new TopicRights(scope).Filter(chunk, AclOperation.DescribeConfigs, "the configs");
+            var allowed = await new TopicPermissions(scope).FilterAuthorized(
+                chunk,
+                AclOperation.DescribeConfigs,
+                "the configs"
+            );
             if (allowed.Count == 0)
                 continue;
             var resources = allowed.Select(name => new ConfigResource(ConfigResourceType.Topic, name)).ToList();
@@ -143,7 +151,7 @@ internal sealed class TopicReader(ReadScope scope)
 
     private async Task SampleKeys(List<TopicPartition> compacted)
     {
-        var readable = await new TopicRights(scope).Filter(
+        var readable = await new TopicPermissions(scope).FilterAuthorized(
             compacted.Select(partition => partition.Topic),
             AclOperation.Read,
             "the compaction"
@@ -165,8 +173,8 @@ internal sealed class TopicReader(ReadScope scope)
     private async Task ReadTimestamps(int leader, List<TopicPartition> partitions)
     {
         var offsets = new OffsetReader(scope, leader);
-        var oldest = await offsets.List(partitions, FirstRecordTimestamp);
-        var newest = await offsets.List(partitions, MaxTimestamp);
+        var oldest = await offsets.ListOffsets(partitions, FirstRecordTimestamp);
+        var newest = await offsets.ListOffsets(partitions, MaxTimestamp);
         foreach (var partition in partitions)
             Cluster.LogSamples[partition.Topic] = new LogSample(
                 partition,

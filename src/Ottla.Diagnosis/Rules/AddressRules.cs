@@ -16,7 +16,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
     private static readonly TimeSpan _certificateWarningPeriod = TimeSpan.FromDays(30);
 
     /// <summary>A bootstrap address that fails is only a warning if another one responds.</summary>
-    public static IEnumerable<Finding> OfBootstrap(
+    public static IEnumerable<Finding> CheckBootstrapAddresses(
         AddressProbe[] probes,
         DateTimeOffset? clientCertificateExpiry,
         DateTimeOffset now
@@ -44,7 +44,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         }
     }
 
-    public static Finding OfMissingMetadata(NodeAddress address, string error) =>
+    public static Finding MissingMetadataFinding(NodeAddress address, string error) =>
         new(Severity.Failure, "no-metadata", $"{address} accepts connections, but returned no metadata")
         {
             Effect = "Clients cannot find the brokers, and nothing else was checked.",

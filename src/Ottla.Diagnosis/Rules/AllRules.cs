@@ -11,7 +11,7 @@ namespace Ottla.Diagnosis.Rules;
 /// </summary>
 internal static class AllRules
 {
-    public const string OmissionRule = "not-checked";
+    public const string SkippedChecksRule = "not-checked";
 
     /// <summary>
     /// Whether the offsets must be read again a few seconds later. For example, one reading shows that a group lags,
@@ -46,7 +46,7 @@ internal static class AllRules
 
         // If the user asked about one topic or group, keep only what concerns it. Within each severity, findings about
         // internal topics come last.
-        var selected = new Explanations(cluster).Select(findings).OrderBy(IsAboutInternalTopic);
+        var selected = new TopicAndGroupReport(cluster).FilterAndDescribe(findings).OrderBy(IsAboutInternalTopic);
         return [.. selected.Concat(ReportSkippedChecks(cluster)).OrderByDescending(finding => finding.Severity)];
     }
 
@@ -66,15 +66,15 @@ internal static class AllRules
     /// </summary>
     private static IEnumerable<Finding> ReportSkippedChecks(ClusterSnapshot cluster)
     {
-        if (cluster.Omissions.IsEmpty)
+        if (cluster.SkippedChecks.IsEmpty)
             yield break;
 
-        var checksByReason = cluster.Omissions.GroupBy(skipped => skipped.Reason, skipped => skipped.What);
+        var checksByReason = cluster.SkippedChecks.GroupBy(skipped => skipped.Reason, skipped => skipped.CheckName);
         var lines = checksByReason.Select(checks => DescribeSkippedChecks(checks.Key, checks));
-        var hasFailed = cluster.Omissions.Any(skipped => skipped.IsFailure);
+        var hasFailed = cluster.SkippedChecks.Any(skipped => skipped.IsFailure);
         yield return new Finding(
             hasFailed ? Severity.Failure : Severity.Warning,
-            OmissionRule,
+            SkippedChecksRule,
             "some checks were skipped"
         )
         {

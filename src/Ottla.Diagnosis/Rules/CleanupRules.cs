@@ -101,8 +101,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     private Finding RetentionExceededFinding(string rule)
     {
         var excess = ExceedsRetentionBytes
-            ? $"holds {Size(Bytes)} despite {_configs.Setting("retention.bytes")}"
-            : $"holds records that are {Duration(OldestAgeMs)} old despite {_configs.Setting("retention.ms")}";
+            ? $"holds {Size(Bytes)} despite {_configs.NameAndValue("retention.bytes")}"
+            : $"holds records that are {Duration(OldestAgeMs)} old despite {_configs.NameAndValue("retention.ms")}";
         return new Finding(Severity.Warning, rule, $"{log.Partition} {excess}")
         {
             Subjects = [Subject.Topic(Topic)],
@@ -124,7 +124,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         )
         {
             Subjects = [Subject.Topic(Topic)],
-            Effect = $"They are older than {_configs.Setting("retention.ms")}, so each retention check deletes them.",
+            Effect =
+                $"They are older than {_configs.NameAndValue("retention.ms")}, so each retention check deletes them.",
             Cause =
                 $"The newest timestamp is {log.NewestTimestampMs}, which looks like seconds instead of milliseconds.",
             Remedy = "Let the producer send milliseconds, or let the broker set the timestamps.",
@@ -150,7 +151,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         )
         {
             Subjects = [Subject.Topic(Topic)],
-            Effect = $"Until then, {_configs.Setting("retention.ms")} deletes neither its segment nor any later one.",
+            Effect =
+                $"Until then, {_configs.NameAndValue("retention.ms")} deletes neither its segment nor any later one.",
             Cause = "A producer has a wrong clock, or sets timestamps in another unit than milliseconds.",
             Remedy =
                 "Correct the producer, or set message.timestamp.type=LogAppendTime. "
@@ -169,7 +171,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         {
             Cause =
                 "Retention deletes only whole segments, "
-                + $"and the active segment grows up to {_configs.Setting("segment.bytes")}.",
+                + $"and the active segment grows up to {_configs.NameAndValue("segment.bytes")}.",
             Remedy =
                 $"Use smaller segments. The large one is deleted once {Size(RetentionBytes!.Value)} of "
                 + "newer records follow it.",
@@ -195,7 +197,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         {
             Cause =
                 "A segment is deleted only when its newest record has expired, "
-                + $"and the active segment takes new records for {_configs.Setting("segment.ms")}.",
+                + $"and the active segment takes new records for {_configs.NameAndValue("segment.ms")}.",
             Remedy = "Close segments sooner.",
             Command = cluster.Commands.SetTopicConfigs(Topic, $"segment.ms={Math.Max(1_000, RetentionMs!.Value / 2)}"),
         };
@@ -226,7 +228,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 
         return RetentionExceededFinding("retention-ignored") with
         {
-            Cause = $"Retention has no effect with {_configs.Setting("cleanup.policy")}.",
+            Cause = $"Retention has no effect with {_configs.NameAndValue("cleanup.policy")}.",
             Remedy = "Remove that config. If old keys should disappear entirely, add delete to cleanup.policy instead.",
             Command = cluster.Commands.Of(
                 "configs",
@@ -274,7 +276,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         if (OldestAgeMs < _configs.Number("min.compaction.lag.ms"))
             return finding with
             {
-                Cause = $"The records are younger than {_configs.Setting("min.compaction.lag.ms")}.",
+                Cause = $"The records are younger than {_configs.NameAndValue("min.compaction.lag.ms")}.",
                 Remedy = "Wait, or lower that config.",
             };
 
@@ -284,7 +286,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         if (hasShortMaxLag && IsTopicRequestedByUser)
             return finding with
             {
-                Cause = $"Compaction may wait for {_configs.Setting("max.compaction.lag.ms")}.",
+                Cause = $"Compaction may wait for {_configs.NameAndValue("max.compaction.lag.ms")}.",
                 Remedy = "Wait, or lower that config.",
             };
         if (!hasOneSegment || hasShortMaxLag)
@@ -294,8 +296,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         {
             Cause =
                 "The active segment is never compacted. "
-                + $"It is closed only by a write beyond {_configs.Setting("segment.bytes")} or "
-                + $"{_configs.Setting("segment.ms")}.",
+                + $"It is closed only by a write beyond {_configs.NameAndValue("segment.bytes")} or "
+                + $"{_configs.NameAndValue("segment.ms")}.",
             Remedy = "Limit how long a record may stay uncompacted, here to an hour.",
             Command = cluster.Commands.SetTopicConfigs(Topic, "max.compaction.lag.ms=3600000"),
         };

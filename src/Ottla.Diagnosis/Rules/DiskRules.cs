@@ -171,7 +171,7 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
                 + "In the command, replace KEEP_MS with the age of the records to keep. "
                 + "A segment, also the active one, is deleted once its newest record is that old, "
                 + "at the next retention check "
-                + $"({cluster.BrokerConfigs.Setting("log.retention.check.interval.ms")}).",
+                + $"({cluster.BrokerConfigs.NameAndValue("log.retention.check.interval.ms")}).",
             Command = cluster.Commands.SetTopicConfigs(
                 topic,
                 "retention.ms=KEEP_MS,segment.ms=KEEP_MS,file.delete.delay.ms=0"

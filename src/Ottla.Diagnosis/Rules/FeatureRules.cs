@@ -84,7 +84,9 @@ internal sealed class FeatureRules(ClusterSnapshot cluster)
                 continue;
 
             var replicationFactor = topic.Partitions.Min(partition => partition.Replicas.Count);
-            var values = TopicValues.OfConfigs(configs.Text).WithNameAndSize(topic.Partitions.Count, replicationFactor);
+            var values = TopicPolicyInput
+                .OfConfigs(configs.Text)
+                .WithNameAndSize(topic.Partitions.Count, replicationFactor);
             var violations = string.Join("; ", policy.Violations(topic.Name, values));
             if (violations.Length == 0)
                 continue;

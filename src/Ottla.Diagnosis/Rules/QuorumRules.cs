@@ -15,7 +15,7 @@ internal static class QuorumRules
     /// <summary>The clock skew that timeouts and time-based retention can tolerate.</summary>
     private const int ClockSkewMsMax = 2_000;
 
-    public static Finding OfOutage(QuorumOutage outage) =>
+    public static Finding OutageFinding(QuorumOutage outage) =>
         new(Severity.Failure, OutageRule, outage.Summary)
         {
             Subjects = [.. outage.DownNodes.Select(Subject.Broker)],

@@ -18,7 +18,7 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
     /// </summary>
     private const int OpenMsMin = 65_000;
 
-    public bool NeedSecondSample => cluster.OpenTransactions.Any(open => open.Transaction is null && IsOld(open));
+    public bool NeedSecondSample => cluster.OpenTransactions.Any(open => open.AtCoordinator is null && IsOld(open));
 
     public IEnumerable<Finding> Find() =>
         cluster
@@ -27,7 +27,7 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
             .Select(ofProducer => OpenTransactionFinding([.. ofProducer]));
 
     private long AgeMsOf(OpenTransaction open) =>
-        cluster.NowMs - (open.Transaction?.StartMs ?? open.Producer.LastTimestampMs);
+        cluster.NowMs - (open.AtCoordinator?.StartMs ?? open.Producer.LastTimestampMs);
 
     private bool IsOld(OpenTransaction open) => AgeMsOf(open) >= OpenMsMin;
 
@@ -35,7 +35,7 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
     /// A transaction that no coordinator lists may just have ended, so it must block in both samples.
     /// </summary>
     private bool IsConfirmed(OpenTransaction open) =>
-        open.Transaction is not null
+        open.AtCoordinator is not null
         || cluster.EarlierOffsets?.RangeOf(open.Partition)?.LastStable
             == cluster.Offsets.RangeOf(open.Partition)?.LastStable;
 
@@ -49,9 +49,9 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
             .Select(group => group.Key)
             .Order(StringComparer.Ordinal)
             .ToList();
-        var name = first.Transaction is null
+        var name = first.AtCoordinator is null
             ? $"a transaction of producer {first.Producer.Id}"
-            : $"transaction {first.Transaction.Id}";
+            : $"transaction {first.AtCoordinator.Id}";
         var finding = new Finding(
             Severity.Warning,
             "transaction-open",
@@ -65,7 +65,7 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
                 waiting.Count > 0 ? $"That holds up {Named("group", waiting)}." : null
             ),
         };
-        if (first.Transaction is not { } transaction)
+        if (first.AtCoordinator is not { } transaction)
         {
             return finding with
             {

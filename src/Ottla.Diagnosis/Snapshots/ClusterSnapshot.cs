@@ -13,7 +13,7 @@ namespace Ottla.Diagnosis.Snapshots;
 /// <param name="IsFailure">
 /// Whether a request about the cluster's own health has failed, and was not just denied.
 /// </param>
-internal sealed record Omission(string What, string Reason, bool IsFailure = false)
+internal sealed record SkippedCheck(string CheckName, string Reason, bool IsFailure = false)
 {
     public const string GroupProgress = "the progress of groups";
 }
@@ -22,11 +22,11 @@ internal sealed record Omission(string What, string Reason, bool IsFailure = fal
 internal sealed record QuorumSnapshot(QuorumDescription Description, long ClockSkewMs);
 
 /// <summary>The transaction that holds back a partition's last stable offset.</summary>
-/// <param name="Transaction">Null if no coordinator lists it for this user.</param>
+/// <param name="AtCoordinator">Null if no coordinator lists it for this user.</param>
 internal sealed record OpenTransaction(
     TopicPartition Partition,
     ProducerDescription Producer,
-    TransactionDescription? Transaction
+    TransactionDescription? AtCoordinator
 );
 
 /// <summary>Facts about the largest partition of a topic, which show whether retention and compaction work.</summary>
@@ -42,7 +42,8 @@ internal sealed record LogSample(
 
 /// <summary>Everything that a diagnosis has read from a cluster. The rules work on this alone.</summary>
 /// <remarks>
-/// Several readers fill it concurrently. What they cannot read stays empty, and is listed in <see cref="Omissions"/>.
+/// Several readers fill it concurrently. What they cannot read stays empty, and is listed in
+/// <see cref="SkippedChecks"/>.
 /// </remarks>
 internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata metadata, long nowMs)
 {
@@ -98,7 +99,7 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     /// <summary>The first record at or after each position at which a group lags, as far as it was looked up.</summary>
     public SharedTable<Position, WaitingRecord> WaitingRecords { get; } = [];
 
-    public ConcurrentQueue<Omission> Omissions { get; } = [];
+    public ConcurrentQueue<SkippedCheck> SkippedChecks { get; } = [];
 
     /// <summary>The user's topics by name, followed by the internal ones.</summary>
     public IReadOnlyList<TopicMetadata> Topics =>

@@ -24,5 +24,5 @@ internal sealed class ConfigValues(IReadOnlyList<ConfigEntry> entries)
         Text("cleanup.policy")?.Contains(policy, StringComparison.Ordinal) == true;
 
     /// <summary>Returns "name=value", or only the name if the value is unknown.</summary>
-    public string Setting(string name) => Text(name) is { } value ? $"{name}={value}" : name;
+    public string NameAndValue(string name) => Text(name) is { } value ? $"{name}={value}" : name;
 }

@@ -26,7 +26,7 @@ internal sealed class GroupSnapshot(GroupListing listing, int coordinator)
     public bool IsShareGroup => HasType("share");
 
     /// <summary>The console consumer makes up a group for each run, and does not commit its offsets.</summary>
-    public bool IsOfConsoleConsumer => Id.StartsWith("console-consumer-", StringComparison.Ordinal);
+    public bool IsConsoleConsumerGroup => Id.StartsWith("console-consumer-", StringComparison.Ordinal);
 
     /// <summary>Only consumer groups are described, so this is empty for share, Streams and Connect groups.</summary>
     public IReadOnlyList<MemberSnapshot> Members { get; set; } = [];
@@ -40,7 +40,7 @@ internal sealed class GroupSnapshot(GroupListing listing, int coordinator)
     public GroupActivity? Activity { get; set; }
 
     /// <summary>The latest joins and departures, the oldest first.</summary>
-    public IReadOnlyList<MemberEvent> Events => Activity?.Events ?? [];
+    public IReadOnlyList<MemberEvent> MembershipEvents => Activity?.Events ?? [];
 
     public bool HasType(string type) => listing.Type.Equals(type, StringComparison.OrdinalIgnoreCase);
 }

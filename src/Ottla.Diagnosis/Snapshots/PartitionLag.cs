@@ -11,36 +11,36 @@ namespace Ottla.Diagnosis.Snapshots;
 /// A sample is one reading of the committed offsets and the log's offsets. A diagnosis may take two, a few seconds
 /// apart. With only one, the earlier values and the differences are null.
 /// </remarks>
-internal sealed record PartitionLag(TopicPartition Partition, long Committed, OffsetRange Range)
+internal sealed record PartitionLag(TopicPartition Partition, long Committed, OffsetRange LogOffsets)
 {
     /// <summary>The member to which the partition is assigned, if any.</summary>
     public MemberSnapshot? Owner { get; private init; }
 
     /// <summary>When the offset last changed. Only Ottla's coordinators report it.</summary>
-    public OffsetProgress? Progress { get; private init; }
+    public OffsetProgress? CommitHistory { get; private init; }
 
     public long? EarlierCommitted { get; private init; }
 
-    public OffsetRange? EarlierRange { get; private init; }
+    public OffsetRange? EarlierLogOffsets { get; private init; }
 
     /// <summary>The group's next record; null if it was not looked up.</summary>
-    public WaitingRecord? Next { get; private init; }
+    public WaitingRecord? NextRecord { get; private init; }
 
     /// <summary>The age of that record by its timestamp; null if it is unknown.</summary>
-    public long? WaitingMs { get; private init; }
+    public long? NextRecordAgeMs { get; private init; }
 
     /// <summary>The time between the two samples.</summary>
-    public long? SampledMs { get; private init; }
+    public long? SampleIntervalMs { get; private init; }
 
-    public Position Position => new(Partition, Math.Max(Committed, Range.Start));
+    public Position Position => new(Partition, Math.Max(Committed, LogOffsets.Start));
 
-    public long Lag => Math.Max(0, Range.End - Position.Offset);
+    public long Lag => Math.Max(0, LogOffsets.End - Position.Offset);
 
     /// <summary>How many records the group has committed between the two samples.</summary>
-    public long? Consumed => Committed - EarlierCommitted;
+    public long? ConsumedBetweenSamples => Committed - EarlierCommitted;
 
     /// <summary>How many records were appended between the two samples.</summary>
-    public long? Produced => Range.End - EarlierRange?.End;
+    public long? ProducedBetweenSamples => LogOffsets.End - EarlierLogOffsets?.End;
 
     /// <summary>Returns an entry for each of the group's committed offsets whose partition could be read.</summary>
     public static List<PartitionLag> Of(GroupSnapshot group, ClusterSnapshot cluster)
@@ -63,10 +63,10 @@ internal sealed record PartitionLag(TopicPartition Partition, long Committed, Of
             var lag = new PartitionLag(partition, committed, range)
             {
                 Owner = owners.GetValueOrDefault(partition),
-                Progress = progress?.GetValueOrDefault(partition),
+                CommitHistory = progress?.GetValueOrDefault(partition),
                 EarlierCommitted = earlier?.Committed.TryGetValue(partition, out var offset) == true ? offset : null,
-                EarlierRange = cluster.EarlierOffsets?.RangeOf(partition),
-                SampledMs = sample.AtMs - earlier?.AtMs,
+                EarlierLogOffsets = cluster.EarlierOffsets?.RangeOf(partition),
+                SampleIntervalMs = sample.AtMs - earlier?.AtMs,
             };
             lags.Add(lag.Lag > 0 ? lag.WithNextRecord(cluster) : lag);
         }
@@ -101,6 +101,6 @@ internal sealed record PartitionLag(TopicPartition Partition, long Committed, Of
         // counts as 0. A timestamp further in the future cannot be right, so the age is unknown.
         var ageMs = cluster.NowMs - next?.TimestampMs;
         long? waitingMs = ageMs > -OffsetSample.IntervalMs ? Math.Max(0, ageMs.Value) : null;
-        return this with { Next = next, WaitingMs = waitingMs };
+        return this with { NextRecord = next, NextRecordAgeMs = waitingMs };
     }
 }

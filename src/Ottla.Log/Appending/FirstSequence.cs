@@ -12,8 +12,8 @@ namespace Ottla.Log.Appending;
 /// retried. If the log accepted the second batch, it would refuse that retry forever.
 /// - The earlier batches were written to a topic that was deleted, or to a replica that was lost. The producer must
 /// then start a new epoch, which OUT_OF_ORDER_SEQUENCE_NUMBER prompts.
-/// Some clients treat that error as fatal (`KeepsSequence`). They get a retriable error instead, and their batch is
-/// accepted once a retry shows that it is the oldest one that they still have (`IsOldestRetry`).
+/// Some clients treat that error as fatal (`IsSequenceErrorFatal`). They get a retriable error instead, and their batch
+/// is accepted once a retry shows that it is the oldest one that they still have (`IsOldestRetry`).
 /// </remarks>
 internal static class FirstSequence
 {
@@ -22,12 +22,12 @@ internal static class FirstSequence
     {
         if (logEndOffset > 0 || batch.Header.BaseSequence <= 0)
             return true;
-        if (batch.KeepsSequence && batch.IsOldestRetry)
+        if (batch.IsSequenceErrorFatal && batch.IsOldestRetry)
             return true;
         batch.MayLackPredecessor = true;
 
         // NOT_ENOUGH_REPLICAS is retriable, and guarantees to the producer that nothing was written.
-        batch.Error = batch.KeepsSequence ? ErrorCode.NotEnoughReplicas : ErrorCode.OutOfOrderSequenceNumber;
+        batch.Error = batch.IsSequenceErrorFatal ? ErrorCode.NotEnoughReplicas : ErrorCode.OutOfOrderSequenceNumber;
         return false;
     }
 }

@@ -58,7 +58,7 @@ internal static class LogAppender
             catch (IOException fault) when (DiskFault.IsFull(fault))
             {
                 // Batches that were written before a segment roll must not be written twice.
-                if (log.LogEndOffset != endOffsetBefore || !loan.TryExtend())
+                if (log.LogEndOffset != endOffsetBefore || !loan.TryBorrowMore())
                     throw;
             }
         }
@@ -76,7 +76,7 @@ internal static class LogAppender
             // producer snapshot without them.
             if (origin == AppendOrigin.Replication)
             {
-                var hasEvictedProducers = ProducerShedding.EvictIfOverThreshold(log);
+                var hasEvictedProducers = FollowerProducerEviction.EvictIfOverThreshold(log);
                 if (hasEvictedProducers)
                     SegmentRolling.Roll(log, log.LogEndOffset);
             }
@@ -346,7 +346,7 @@ internal static class LogAppender
             log.EnsureDirectory();
             // The indexes and the producer state change, so a clean shutdown must write them.
             log.NeedsSealOnClose = true;
-            var createsLogFile = (segment.Parts & SegmentParts.Log) == 0;
+            var createsLogFile = (segment.ExistingFiles & SegmentParts.Log) == 0;
             if (createsLogFile)
                 log.Durability.MarkDirectoryDirty();
             segment.Write(staged.Buffers, staged.Bytes);
@@ -362,7 +362,7 @@ internal static class LogAppender
             throw;
         }
 
-        log.AddReadHintForAppend(staged.Batches[0].BaseOffset);
+        log.CacheAppendPosition(staged.Batches[0].BaseOffset);
         segment.PublishEnd(new(staged.NextOffset, endPosition));
         log.AdvanceLogEndOffset(staged.NextOffset);
         if (log.Epochs.TakeUnsavedChange())

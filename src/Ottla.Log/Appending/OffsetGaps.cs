@@ -26,7 +26,7 @@ internal static class OffsetGaps
     /// Whether the log that the batches come from is known to have been compacted. If false, the evidence must come
     /// from the batches themselves.
     /// </param>
-    public static int TrustedBytes(ReadOnlySpan<byte> records, Offset logEnd, bool sourceMayHaveGaps)
+    public static int CountAppendableBytes(ReadOnlySpan<byte> records, Offset logEnd, bool sourceMayHaveGaps)
     {
         var reader = new BatchReader(records);
         var isCompacted = sourceMayHaveGaps;
@@ -57,7 +57,7 @@ internal static class OffsetGaps
             }
 
             // Missing records inside a batch prove compaction too.
-            if (!isCompacted && VerifyingScanner.LacksRecords(header))
+            if (!isCompacted && VerifyingScanner.HasRecordsRemovedByCompaction(header))
                 isCompacted = true;
             var followsGap = header.Magic == BatchHeader.MagicLatest && header.BaseOffset > expectedOffset;
             previousGapPosition = followsGap ? reader.CurrentPosition : null;

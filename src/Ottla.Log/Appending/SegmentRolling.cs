@@ -67,7 +67,7 @@ internal static class SegmentRolling
     {
         log.EnsureDirectory();
         log.Durability.MarkDirectoryDirty();
-        var hasLogFile = (active.Parts & SegmentParts.Log) != 0;
+        var hasLogFile = (active.ExistingFiles & SegmentParts.Log) != 0;
         if (!hasLogFile)
             active.CreateFiles();
         // The start file records the base offset of the log's first segment, so that startup can detect the loss of

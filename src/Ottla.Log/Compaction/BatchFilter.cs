@@ -12,16 +12,17 @@ namespace Ottla.Log.Compaction;
 /// <param name="IsKept">Whether a batch was appended to the target buffer.</param>
 /// <param name="MaxTimestamp">The largest timestamp of the retained batch.</param>
 /// <param name="Aborted">The transaction index entry to retain with an abort marker.</param>
-internal readonly record struct FilteredOutcome(bool IsKept, long MaxTimestamp, AbortedTransaction? Aborted)
+internal readonly record struct BatchFilterResult(bool IsKept, long MaxTimestamp, AbortedTransaction? Aborted)
 {
-    public static FilteredOutcome Removed => default;
+    public static BatchFilterResult Removed => default;
 }
 
 /// <summary>Decides which records and markers compaction retains. Batches must be passed in log order.</summary>
 /// <remarks>
 /// Owned by one compaction; does no I/O. A record is removed if its key has a later record, it has no key, its
 /// transaction was aborted, or it is a tombstone past its delete horizon. A marker is removed once its transaction has
-/// no records left and its delete horizon has passed. <see cref="RemovalRules"/> decides about delete horizons.
+/// no records left and its delete horizon has passed. <see cref="TombstoneRemovalRules"/> decides about delete
+/// horizons.
 /// </remarks>
 /// <param name="mapLatestOffset">The last offset that the offset map covers. Later records are always retained.</param>
 internal sealed class BatchFilter(
@@ -29,7 +30,7 @@ internal sealed class BatchFilter(
     long mapLatestOffset,
     CleanedTransactions transactions,
     LastRecords lastRecords,
-    RemovalRules removals,
+    TombstoneRemovalRules removals,
     int decompressedBytesMax
 ) : IDisposable
 {
@@ -41,10 +42,17 @@ internal sealed class BatchFilter(
 
     /// <summary>Appends what is left of the batch to <paramref name="target"/>.</summary>
     /// <exception cref="MalformedMessageException">The batch can't be opened.</exception>
-    public FilteredOutcome Filter(in BatchHeader header, ReadOnlySpan<byte> batch, PooledBytes target)
+    public BatchFilterResult Filter(in BatchHeader header, ReadOnlySpan<byte> batch, PooledBytes target)
     {
         if (header.Magic < BatchHeader.MagicLatest)
-            return LegacyFilter.Filter(header, batch, ShouldRetain, removals.HorizonMs, decompressedBytesMax, target);
+            return LegacyFilter.Filter(
+                header,
+                batch,
+                ShouldRetain,
+                removals.NewDeleteHorizonMs,
+                decompressedBytesMax,
+                target
+            );
         _isFirstBatchOfEpoch = header.PartitionLeaderEpoch != _lastLeaderEpoch;
         _lastLeaderEpoch = header.PartitionLeaderEpoch;
         if (header.IsControl)
@@ -58,7 +66,7 @@ internal sealed class BatchFilter(
 
     public void Dispose() => _retained.Dispose();
 
-    private FilteredOutcome FilterMarker(in BatchHeader header, ReadOnlySpan<byte> batch, PooledBytes target)
+    private BatchFilterResult FilterMarker(in BatchHeader header, ReadOnlySpan<byte> batch, PooledBytes target)
     {
         TransactionMarker? marker = TransactionMarker.TryRead(batch, out var parsedMarker) ? parsedMarker : null;
         // "Empty" means that no record of the marker's transaction is left. Until then, the marker must stay.
@@ -69,16 +77,16 @@ internal sealed class BatchFilter(
         if (header.RecordCount == 0)
             return DropBatchOrKeepHeader(header, target);
         // TryRemove refuses while a replica is out of sync, and otherwise records the removal.
-        if (removals.HasExpired(header) && removals.TryRemove(header.LastOffset.Value))
+        if (removals.IsPastDeleteHorizon(header) && removals.TryRemove(header.LastOffset.Value))
             return DropBatchOrKeepHeader(header, target);
         // The marker stays for now. The batch is rewritten only if it gets a new delete horizon.
-        if (removals.Keep(header) is not { } newDeleteHorizon)
+        if (removals.RetainAndGetNewHorizon(header) is not { } newDeleteHorizon)
             return RetainUnchanged(header, batch, target);
         using var records = BatchRecords.Open(batch, decompressedBytesMax);
         return Rewrite(header, records.Encoded, header.RecordCount, header.MaxTimestamp, newDeleteHorizon, target);
     }
 
-    private FilteredOutcome FilterRecords(
+    private BatchFilterResult FilterRecords(
         in BatchHeader header,
         ReadOnlySpan<byte> batch,
         in BatchRecords records,
@@ -94,7 +102,7 @@ internal sealed class BatchFilter(
             retainedRunStart = 0;
         var maxTimestamp = BatchHeader.NoTimestamp;
         var hasTombstones = false;
-        var isPastDeleteHorizon = removals.HasExpired(header);
+        var isPastDeleteHorizon = removals.IsPastDeleteHorizon(header);
         foreach (var record in records)
         {
             if (ShouldRetain(record.Offset.Value, record.Key, record.Value.IsNull, isPastDeleteHorizon))
@@ -115,7 +123,7 @@ internal sealed class BatchFilter(
         if (retainedCount == 0)
             return DropBatchOrKeepHeader(header, target);
         // Null means that the batch needs no new delete horizon.
-        var newDeleteHorizon = hasTombstones ? removals.Keep(header) : null;
+        var newDeleteHorizon = hasTombstones ? removals.RetainAndGetNewHorizon(header) : null;
         if (retainedCount == header.RecordCount && newDeleteHorizon is null)
             return RetainUnchanged(header, batch, target);
         var hasRemovedRecords = retainedRunStart > 0;
@@ -146,27 +154,31 @@ internal sealed class BatchFilter(
     /// Handles a batch with no retained records. Its header is kept if it carries a producer's last sequence or epoch,
     /// or lets readers advance to the end of the compacted range.
     /// </summary>
-    private FilteredOutcome DropBatchOrKeepHeader(in BatchHeader header, PooledBytes target)
+    private BatchFilterResult DropBatchOrKeepHeader(in BatchHeader header, PooledBytes target)
     {
         // The first batch of each leader epoch keeps its header while some replica is out of sync. That way, a new
         // replica that fetches this log learns where each epoch begins. If it becomes leader, the out-of-sync replica
         // needs those offsets to truncate correctly.
-        var marksEpoch = _isFirstBatchOfEpoch && !removals.IsAllowed;
+        var marksEpoch = _isFirstBatchOfEpoch && !removals.AreAllReplicasInSync;
         var keepsHeader =
             marksEpoch || lastRecords.IsLastOfProducer(header) || header.LastOffset.Value == mapLatestOffset;
         if (!keepsHeader)
-            return FilteredOutcome.Removed;
+            return BatchFilterResult.Removed;
         target.Write(BatchBuilder.EmptyBatch(header));
-        return new FilteredOutcome(IsKept: true, header.MaxTimestamp, Aborted: null);
+        return new BatchFilterResult(IsKept: true, header.MaxTimestamp, Aborted: null);
     }
 
-    private static FilteredOutcome RetainUnchanged(in BatchHeader header, ReadOnlySpan<byte> batch, PooledBytes target)
+    private static BatchFilterResult RetainUnchanged(
+        in BatchHeader header,
+        ReadOnlySpan<byte> batch,
+        PooledBytes target
+    )
     {
         target.Write(batch);
-        return new FilteredOutcome(IsKept: true, header.MaxTimestamp, Aborted: null);
+        return new BatchFilterResult(IsKept: true, header.MaxTimestamp, Aborted: null);
     }
 
-    private static FilteredOutcome Rewrite(
+    private static BatchFilterResult Rewrite(
         in BatchHeader header,
         ReadOnlySpan<byte> records,
         int count,
@@ -176,7 +188,7 @@ internal sealed class BatchFilter(
     )
     {
         if (FilteredBatch.Write(header, records, count, maxTimestamp, newDeleteHorizon, target) == CodecOutcome.Done)
-            return new FilteredOutcome(IsKept: true, maxTimestamp, Aborted: null);
+            return new BatchFilterResult(IsKept: true, maxTimestamp, Aborted: null);
         throw new MalformedMessageException(
             $"Cannot recompress the batch at offset {header.BaseOffset}: {Codec.For(header.Compression)?.UnavailableBecause}"
         );

@@ -38,7 +38,7 @@ internal sealed record CompactionCandidate(
             if (!MayRemove)
                 return false;
 
-            var earliestDeleteHorizonMs = Log.RemovalsOrNull?.Deferred?.FirstMs;
+            var earliestDeleteHorizonMs = Log.TombstoneRemovalsOrNull?.Deferred?.FirstMs;
             var hasExpiredRecords = earliestDeleteHorizonMs <= Log.Context.NowMs;
 
             // The kept records are in the part that was compacted before, so that whole part must be cleanable now.

@@ -36,7 +36,7 @@ internal sealed class CompactionRun : IDisposable
     private readonly LastRecords _lastRecordsOfProducers;
     private readonly CompactionLimits _limits;
     private readonly LogSettings _settingsAtStart;
-    private readonly RemovalRules _tombstoneRules;
+    private readonly TombstoneRemovalRules _tombstoneRules;
 
     /// <summary>
     /// The log's truncation count when it was chosen. Another value means that it was truncated since.
@@ -46,7 +46,7 @@ internal sealed class CompactionRun : IDisposable
     private readonly OffsetMap _map;
     private OffsetMapBuilder? _mapBuilder;
     private BatchFilter? _filter;
-    private GroupCleaning? _groupCleaner;
+    private SegmentGroupCleaner? _groupCleaner;
 
     /// <summary>The size of each segment that this run compacts. Set once the offset map is complete.</summary>
     private SegmentSize[] _segmentSizes = [];
@@ -187,7 +187,7 @@ internal sealed class CompactionRun : IDisposable
         // Store how far tombstones and markers are removed before they disappear, so that a replica that has missed
         // them can be detected even after a crash.
         if (RemovesTombstonesOrMarkers)
-            _log.Removals.RecordRemoval(_tombstoneRules.RemovedUpTo, _truncationGeneration);
+            _log.TombstoneRemovals.RecordRemoval(_tombstoneRules.RemovedUpTo, _truncationGeneration);
         _log.Integrity.HasOffsetGaps = true;
         // The log stores a list of its segments and their lengths to detect lost or truncated files at startup. Take
         // the originals off that list, so that their replacement is not reported as damage.
@@ -195,19 +195,19 @@ internal sealed class CompactionRun : IDisposable
         Stage = CompactionStage.Replacing;
     }
 
-    private bool TryReplace(GroupCleaning group)
+    private bool TryReplace(SegmentGroupCleaner group)
     {
         // The removal history tracks below which offset the log may lack tombstones or markers, which a lagging replica
         // would miss.
-        var removalHistory = RemovesTombstonesOrMarkers ? _log.Removals : null;
-        removalHistory?.BeginRemoval();
+        var removalHistory = RemovesTombstonesOrMarkers ? _log.TombstoneRemovals : null;
+        removalHistory?.BeginSegmentSwap();
         try
         {
             return SegmentReplacement.TryReplace(_log, group.Originals, group.Cleaned);
         }
         finally
         {
-            removalHistory?.EndRemoval();
+            removalHistory?.EndSegmentSwap();
         }
     }
 
@@ -247,16 +247,16 @@ internal sealed class CompactionRun : IDisposable
         {
             // All groups are done. Tombstones and markers that could not be removed yet, for example because a replica
             // is out of sync, are "deferred". Record their delete horizons, so that the log is compacted again then.
-            var deferred = _log.RemovalsOrNull?.Deferred;
-            var remaining = _tombstoneRules.Remaining(deferred);
+            var deferred = _log.TombstoneRemovalsOrNull?.Deferred;
+            var remaining = _tombstoneRules.MergeDeferredRemovals(deferred);
             if (remaining != deferred)
-                _log.Removals.Defer(remaining);
+                _log.TombstoneRemovals.Defer(remaining);
             Stage = CompactionStage.Done;
             return;
         }
 
         var settings = _log.Settings;
-        var segmentsInGroup = SegmentGroups.Length(
+        var segmentsInGroup = SegmentGroups.CountSegmentsInGroup(
             _segmentSizes,
             _groupStartIndex,
             settings.SegmentBytes,
@@ -265,7 +265,7 @@ internal sealed class CompactionRun : IDisposable
         // A length marker is a file that records the size of a rolled segment until that segment is flushed.
         foreach (var original in _segments.AsSpan(_groupStartIndex, segmentsInGroup))
             original.FlushIfHasLengthMarker();
-        _groupCleaner = new GroupCleaning(
+        _groupCleaner = new SegmentGroupCleaner(
             _log,
             _segments.AsMemory(_groupStartIndex, segmentsInGroup),
             _segments[_groupStartIndex + segmentsInGroup].BaseOffset,

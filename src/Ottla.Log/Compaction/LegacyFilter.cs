@@ -15,7 +15,7 @@ internal static class LegacyFilter
 {
     public delegate bool RetainPredicate(long offset, NullableBytes key, bool isTombstone, bool isPastDeleteHorizon);
 
-    public static FilteredOutcome Filter(
+    public static BatchFilterResult Filter(
         in BatchHeader header,
         ReadOnlySpan<byte> message,
         RetainPredicate shouldRetain,
@@ -31,13 +31,13 @@ internal static class LegacyFilter
             )
             .ToList();
         if (retained.Count == 0)
-            return FilteredOutcome.Removed;
+            return BatchFilterResult.Removed;
         var maxTimestamp = retained.Max(record => record.Timestamp);
         var hasTombstones = retained.Exists(record => record.Value is null);
         if (retained.Count == records.Count && !hasTombstones)
         {
             target.Write(message);
-            return new FilteredOutcome(IsKept: true, header.MaxTimestamp, Aborted: null);
+            return new BatchFilterResult(IsKept: true, header.MaxTimestamp, Aborted: null);
         }
 
         var hasAppendTime = header.TimestampType == TimestampType.LogAppendTime;
@@ -57,6 +57,6 @@ internal static class LegacyFilter
                 $"Cannot recompress the message at offset {header.LastOffset}: {Codec.For(header.Compression)?.UnavailableBecause}"
             );
         target.Write(batch.Span);
-        return new FilteredOutcome(IsKept: true, maxTimestamp, Aborted: null);
+        return new BatchFilterResult(IsKept: true, maxTimestamp, Aborted: null);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class OffsetMapBuilder : IDisposable
     private readonly KeyScan _keys;
     private readonly CleanedTransactions _transactions = new();
     private readonly int _bufferBytes;
-    private SegmentBatches? _reader;
+    private SegmentBatchReader? _reader;
     private int _segmentIndex;
 
     /// <param name="log">The log.</param>
@@ -75,7 +75,7 @@ internal sealed class OffsetMapBuilder : IDisposable
             )
         );
         var position = _range.FirstDirty > segment.BaseOffset ? segment.PositionBefore(_range.FirstDirty) : 0;
-        _reader = new SegmentBatches(segment, position, _bufferBytes);
+        _reader = new SegmentBatchReader(segment, position, _bufferBytes);
     }
 
     private void CloseSegment()

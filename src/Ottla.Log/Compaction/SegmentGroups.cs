@@ -22,7 +22,12 @@ internal static class SegmentGroups
     /// <summary>
     /// Returns the number of segments in the group that starts at <paramref name="first"/>, at least 1.
     /// </summary>
-    public static int Length(ReadOnlySpan<SegmentSize> segments, int first, int segmentBytesMax, int indexBytesMax)
+    public static int CountSegmentsInGroup(
+        ReadOnlySpan<SegmentSize> segments,
+        int first,
+        int segmentBytesMax,
+        int indexBytesMax
+    )
     {
         long bytes = 0,
             offsetIndexBytes = 0,

@@ -37,7 +37,7 @@ internal static class SegmentReplacement
             replacements[i].RenameToStage(SegmentFiles.Swap);
         log.ReplaceSegments(first, originals.Length, replacements);
         // Readers' cached file positions refer to the originals.
-        log.InvalidateHints();
+        log.InvalidatePositionCache();
         foreach (var original in originals)
             original.Delete(log.Settings.FileDeleteDelayMs);
         // An empty suffix gives the files their final names.

@@ -20,7 +20,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
     /// The most files of one directory that are flushed individually. With more, the whole volume is flushed, which is
     /// ten times faster for thousands of files.
     /// </summary>
-    public const int FlushedOneByOneMax = 64;
+    public const int IndividualFlushesMax = 64;
 
     /// <summary>Writes the recovery points and log start offsets. A failure is reported to the directory.</summary>
     public void TryWrite(LogDirectory directory) => RunIfServing(directory, "writing its checkpoints", Write);
@@ -32,7 +32,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
     /// Writes the checkpoints if records were deleted or a log was truncated. It also waits for another thread that is
     /// doing so.
     /// </summary>
-    public void TryWriteUrgent(LogDirectory directory)
+    public void TryWriteAfterDeletionOrTruncation(LogDirectory directory)
     {
         lock (directory.CheckpointLock)
         {
@@ -83,7 +83,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
     {
         // These are the deleted logs whose entries may still be in the checkpoints. Read the list first: a log that is
         // deleted during this write may still be written below, and must stay on the list for the next write.
-        var removedPartitions = directory.RemovedLogs();
+        var removedPartitions = directory.GetLogsRemovedSinceCheckpoint();
         var recoveryPoints = new List<KeyValuePair<TopicPartition, Offset>>(directory.PartitionCount);
         var logStarts = new List<KeyValuePair<TopicPartition, Offset>>();
         foreach (var hostedLog in directories.Logs.All)
@@ -98,7 +98,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
                 continue;
 
             logStarts.Add(new(hostedLog.Partition, log.LogStartOffset));
-            if (log.State.HasUnflushedStart)
+            if (log.State.HasStartMovedSinceEpochFlush)
                 FlushLeaderEpochCheckpoint(log.State);
         }
 
@@ -122,7 +122,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
     /// </summary>
     private static void FlushLeaderEpochCheckpoint(LogState log)
     {
-        log.HasUnflushedStart = false;
+        log.HasStartMovedSinceEpochFlush = false;
         try
         {
             if (!log.Folder.IsClosed)
@@ -130,7 +130,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         }
         catch (IOException fault)
         {
-            log.HasUnflushedStart = true;
+            log.HasStartMovedSinceEpochFlush = true;
 
             // A missing folder means that the log was deleted or moved meanwhile, which is not an error.
             if (fault is not (FileNotFoundException or DirectoryNotFoundException))
@@ -156,7 +156,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         {
             var entries = directories
                 .Logs.All.Where(log => log.Directory == directory)
-                .Select(log => KeyValuePair.Create(log.Partition, log.HighWatermarkToStore));
+                .Select(log => KeyValuePair.Create(log.Partition, log.HighWatermarkToCheckpoint));
             directory.WriteCheckpoint(OffsetCheckpoint.HighWatermarkFile, [.. entries]);
         }
         catch (IOException)
@@ -172,13 +172,13 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
     public void FlushDirectoryEntries(LogDirectory directory)
     {
         using var locked = directory.CheckpointLock.EnterScope();
-        var createdPaths = directory.TakeCreated();
+        var createdPaths = directory.TakeFoldersToFlush();
         if (createdPaths.Count == 0 && !directory.HasUnflushedRenames)
             return;
         directory.HasUnflushedRenames = false;
         try
         {
-            if (createdPaths.Count > FlushedOneByOneMax && directories.Context.Files.TryFlushVolume(directory.Path))
+            if (createdPaths.Count > IndividualFlushesMax && directories.Context.Files.TryFlushVolume(directory.Path))
                 return;
             foreach (var path in createdPaths)
                 FlushNewPartitionFolder(path);
@@ -189,7 +189,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
             // If the disk is full, the next tick retries.
             directory.HasUnflushedRenames = true;
             foreach (var path in createdPaths)
-                directory.MarkCreated(path);
+                directory.ScheduleFolderFlush(path);
             throw;
         }
     }

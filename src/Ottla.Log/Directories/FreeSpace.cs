@@ -39,7 +39,7 @@ internal sealed class FreeSpace(IFileSystem files, string directory, DiskReserve
     /// Restores the disk reserve, and clears the full state if there is enough space. It does I/O only while the disk
     /// is full.
     /// </summary>
-    public void Check()
+    public void Refresh()
     {
         if (reserve?.TryRestore() == false)
             _isFull = true;

@@ -88,7 +88,7 @@ internal sealed class HostedDirectories
     /// Each log has a segment list, a file that records which segments should exist. Apache Kafka does not update those
     /// lists, but it deletes this marker at startup. So if the marker is missing, the lists are discarded as stale.
     /// </remarks>
-    public string OwnerFileOf(LogDirectory directory) =>
+    public string OwnerMarkerPath(LogDirectory directory) =>
         Path.Combine(_metadataLogDir, "__cluster_metadata-0", OwnerFile.Name($"lists-{directory.Id}"));
 
     public string NewPartitionDirectoryName(TopicPartition partition, DirectoryKind kind)
@@ -101,7 +101,7 @@ internal sealed class HostedDirectories
     /// Whether work should skip this directory for now, because its disk is stalled and would delay the other
     /// directories.
     /// </summary>
-    public bool ShouldAvoid(LogDirectory directory) => All.Count > 1 && directory.IsStalled;
+    public bool ShouldSkipAsStalled(LogDirectory directory) => All.Count > 1 && directory.IsStalled;
 
     /// <summary>
     /// Reports the failures that were queued during startup. Later failures are reported immediately.

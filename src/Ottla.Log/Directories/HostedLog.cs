@@ -76,7 +76,7 @@ public sealed class HostedLog
     /// The value to checkpoint. While the end is lost, the former high watermark is kept, so that a restart detects the
     /// loss again.
     /// </summary>
-    internal Offset HighWatermarkToStore => Offset.Max(HighWatermark, _lostEnd?.HighWatermark ?? Offset.Zero);
+    internal Offset HighWatermarkToCheckpoint => Offset.Max(HighWatermark, _lostEnd?.HighWatermark ?? Offset.Zero);
 
     /// <summary>
     /// Sets <see cref="LostEnd"/> if the log ends below the given offsets, which are its high watermark and flushed
@@ -132,7 +132,7 @@ public sealed class HostedLog
             return;
 
         HighWatermark = offset;
-        Directory.StoreHighWatermarks();
+        Directory.WriteHighWatermarkCheckpoint();
     }
 
     /// <summary>

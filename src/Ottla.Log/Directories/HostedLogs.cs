@@ -50,7 +50,7 @@ internal sealed class HostedLogs
     public void Unregister(HostedLog hosted)
     {
         if (TryRemove(hosted))
-            Release(hosted);
+            DetachFromDirectory(hosted);
     }
 
     /// <summary>
@@ -69,7 +69,7 @@ internal sealed class HostedLogs
     /// The second half of <see cref="Unregister"/>. The caller must hold the writer lock, so that the log stays in its
     /// directory.
     /// </summary>
-    public static void Release(HostedLog hosted)
+    public static void DetachFromDirectory(HostedLog hosted)
     {
         hosted.Directory.AdjustPartitionCount(-1);
         hosted.Directory.MarkLogRemoved(hosted.Partition);

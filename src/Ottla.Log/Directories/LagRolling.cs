@@ -27,7 +27,7 @@ internal static class LagRolling
         var lagMs = log.Settings.MaxCompactionLagMs;
         // The reserve is disk space set aside for emergencies. While it is short, the disk is full, and a roll would
         // need space for new files.
-        if (active.Bytes == 0 || log.Context.Reserve?.IsShort == true)
+        if (active.Bytes == 0 || log.Context.Reserve?.IsBelowFullSize == true)
             return;
 
         // Roll at most once per lag period. Records with old timestamps are overdue on arrival, and each would

@@ -98,7 +98,7 @@ public sealed class LogCleaner
         if (!_directories.IsServing)
             return null;
 
-        var stalledDirectories = _directories.All.FindAll(_directories.ShouldAvoid);
+        var stalledDirectories = _directories.All.FindAll(_directories.ShouldSkipAsStalled);
         // The active segment is never compacted, so first roll those that have exceeded max.compaction.lag.ms.
         foreach (var hosted in _directories.Logs.All)
         {
@@ -172,7 +172,7 @@ public sealed class LogCleaner
     /// Reserves a log for a repair of its corrupt segments, and clears its uncleanable mark. It is not compacted until
     /// <see cref="Release"/>, because both use the same temporary file names. Returns false if the log is in use.
     /// </summary>
-    internal bool TryReserve(PartitionLog log)
+    internal bool TryReserveForRepair(PartitionLog log)
     {
         lock (_lock)
         {
@@ -210,7 +210,7 @@ public sealed class LogCleaner
         CompactionMessages.SetAside(_directories.Context.Logger, log.Directory, reason);
     }
 
-    internal string WhyUncleanable(TopicPartition partition)
+    internal string GetUncleanableReason(TopicPartition partition)
     {
         lock (_lock)
             return _uncleanable.GetValueOrDefault(partition)?.Reason ?? "";

@@ -7,8 +7,8 @@ namespace Ottla.Log.Directories;
 /// Performs a clean shutdown: flushes all logs, writes the checkpoints, and writes the clean shutdown marker last.
 /// </summary>
 /// <remarks>
-/// It also records each partition folder's final state (a <see cref="ClosedFolder"/>). If the folder is unchanged at
-/// the next startup, the log is opened without listing the folder or reading its files.
+/// It also records each partition folder's final state (a <see cref="FolderAtShutdown"/>). If the folder is unchanged
+/// at the next startup, the log is opened without listing the folder or reading its files.
 /// </remarks>
 internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpoints checkpoints)
 {
@@ -58,13 +58,13 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
     /// <paramref name="cleanDirectories"/>.
     /// </summary>
     /// <returns>The final state of each log's folder, at the log's index; null where none could be recorded.</returns>
-    private ClosedFolder?[] CloseLogsInParallel(
+    private FolderAtShutdown?[] CloseLogsInParallel(
         HostedLog[] logs,
         HashSet<LogDirectory> flushedByVolume,
         HashSet<LogDirectory> cleanDirectories
     )
     {
-        var closedFolders = new ClosedFolder?[logs.Length];
+        var closedFolders = new FolderAtShutdown?[logs.Length];
         directories.Options.Loops.Share(logs.Length, directories.Options.Workers, CloseAt);
         return closedFolders;
 
@@ -80,12 +80,12 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
                 // lose them.
                 var operation = $"checking {hosted.Partition}";
                 HostedDirectories.TryRun(hosted.Directory, operation, _ =>
-                    DeletedFiles.RestoreBeforeClosing(hosted.Log.State)
+                    DeletedFileRestorer.RestoreBeforeClosing(hosted.Log.State)
                 );
 
                 CloseLog(hosted.Place, flushedByVolume, cleanDirectories);
                 HostedDirectories.TryRun(hosted.Directory, operation, _ =>
-                    closedFolders[index] = ClosedFolder.Of(hosted.Log.State)
+                    closedFolders[index] = FolderAtShutdown.Of(hosted.Log.State)
                 );
             }
         }
@@ -99,7 +99,7 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
         LogDirectory directory,
         BrokerEpoch epoch,
         HostedLog[] logs,
-        ClosedFolder?[] closedFolders
+        FolderAtShutdown?[] closedFolders
     )
     {
         checkpoints.FlushDirectoryEntries(directory);
@@ -117,21 +117,21 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
         LogDirectory directory,
         BrokerEpoch epoch,
         HostedLog[] logs,
-        ClosedFolder?[] closedFolders
+        FolderAtShutdown?[] closedFolders
     )
     {
         var foldersWithPendingDeletions = directory.Deletions.Folders();
-        var entries = new List<KeyValuePair<string, ClosedFolder>>(directory.PartitionCount);
+        var entries = new List<KeyValuePair<string, FolderAtShutdown>>(directory.PartitionCount);
         for (var i = 0; i < logs.Length; i++)
         {
             if (logs[i].Directory != directory || closedFolders[i] is not { } folder)
                 continue;
             if (foldersWithPendingDeletions.Contains(logs[i].Log.Directory))
-                folder = folder.ToBeListed();
+                folder = folder.WithListingRequired();
             entries.Add(new(DirectoryName.Current(logs[i].Partition), folder));
         }
 
-        directory.WriteClosedFolders(epoch, entries);
+        directory.WriteFoldersAtShutdown(epoch, entries);
     }
 
     /// <summary>
@@ -146,7 +146,7 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
             var dirtyLogCount = directories.Logs.All.Count(log =>
                 log.Directory == directory && log.Log.UnflushedMessages > 0
             );
-            if (dirtyLogCount <= DirectoryCheckpoints.FlushedOneByOneMax)
+            if (dirtyLogCount <= DirectoryCheckpoints.IndividualFlushesMax)
                 continue;
             HostedDirectories.TryRun(directory, "flushing its logs", d =>
             {

@@ -9,7 +9,7 @@ namespace Ottla.Log.Directories;
 /// Thread-safe. The pending set is bounded by the number of logs on the stalled disk. After a crash, startup finds them
 /// as stray logs.
 /// </remarks>
-internal sealed class LogDeletion(HostedDirectories directories, LogMoving moving)
+internal sealed class LogDeletion(HostedDirectories directories, LogMover moving)
 {
     /// <summary>The logs that are out of service, but whose folders are not renamed yet.</summary>
     private readonly HashSet<HostedLog> _awaitingRename = [];
@@ -42,7 +42,7 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
     /// Completes any pending deletion of this partition in the directory, so that a new log can use the folder name.
     /// Returns false if one is still pending.
     /// </summary>
-    public bool TryFreeName(LogDirectory directory, TopicPartition partition)
+    public bool TryFreeFolderName(LogDirectory directory, TopicPartition partition)
     {
         foreach (var log in PendingIn(directory))
         {
@@ -68,7 +68,8 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
     }
 
     private bool IsOnStalledDisk(HostedLog log) =>
-        directories.ShouldAvoid(log.Directory) || (log.Future is { } copy && directories.ShouldAvoid(copy.Directory));
+        directories.ShouldSkipAsStalled(log.Directory)
+        || (log.Future is { } copy && directories.ShouldSkipAsStalled(copy.Directory));
 
     private HostedLog[] PendingIn(LogDirectory directory)
     {
@@ -89,7 +90,7 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMoving movin
                 return ErrorCode.None;
         }
 
-        HostedLogs.Release(log);
+        HostedLogs.DetachFromDirectory(log);
         moving.Cancel(log);
         var error = directories.CloseAndRename(log.Place, DirectoryKind.Deleted);
         lock (_awaitingRename)

@@ -42,7 +42,7 @@ public sealed class LogDirectories
     private readonly HostedDirectories _directories;
     private readonly DirectoryCheckpoints _checkpoints;
     private readonly LogLoading _loading;
-    private readonly LogMoving _moving;
+    private readonly LogMover _moving;
     private readonly LogDeletion _deletion;
     private readonly List<LogMaintenance> _maintenance;
     private readonly EventLoop _diskLoop;
@@ -85,12 +85,12 @@ public sealed class LogDirectories
         foreach (var (path, id) in directories)
             _directories.Add(path, id, unusable?.GetValueOrDefault(path));
         Invariant.That(_directories.All.Count > 0);
-        var hasMissingPartitions = MissingLogs.Report(_directories);
-        var hasShortenedLogs = MissingLogs.HasLostEnds(_directories);
+        var hasMissingPartitions = MissingLogDetector.ReportMissingPartitions(_directories);
+        var hasShortenedLogs = MissingLogDetector.HasLostEnds(_directories);
         _hasMissingLogs = hasMissingPartitions || hasShortenedLogs;
         _checkpoints = new(_directories);
         foreach (var directory in _directories.All)
-            directory.StoreHighWatermarks = () => _checkpoints.TryWriteHighWatermarks(directory);
+            directory.WriteHighWatermarkCheckpoint = () => _checkpoints.TryWriteHighWatermarks(directory);
         _loading = new(_directories, _checkpoints);
         _moving = new(_directories, _checkpoints);
         _deletion = new(_directories, _moving);
@@ -103,7 +103,7 @@ public sealed class LogDirectories
         var directoryTasks = _maintenance.Select(maintenance => AsMaintenanceTask(maintenance.Tick));
         var evictIdleProducers = AsMaintenanceTask(new ProducerEviction(_directories).Tick);
         var closeIdleFiles = AsMaintenanceTask(() => context.Handles.CloseIdle(context.ElapsedMs));
-        Func<bool> copyMovingLogs = () => _directories.IsServing && _moving.CopySome(MoveMsPerTickMax);
+        Func<bool> copyMovingLogs = () => _directories.IsServing && _moving.AdvanceMoves(MoveMsPerTickMax);
         MaintenanceTasks = [.. directoryTasks, evictIdleProducers, closeIdleFiles, copyMovingLogs];
         Cleaner = new(_directories, _checkpoints, random);
         _diskLoop = new("log-directories", options.Fault, options.Loops);
@@ -213,9 +213,9 @@ public sealed class LogDirectories
         foreach (var directory in _directories.All)
         {
             var cleanShutdownEpoch = directory.EpochAtCleanStop;
-            directory.IsOutdated =
+            directory.IsRestoredFromOldCopy =
                 cleanShutdownEpoch != BrokerEpoch.None && cleanShutdownEpoch.Value < lastRunEpoch.Value;
-            if (directory.IsOutdated)
+            if (directory.IsRestoredFromOldCopy)
                 LogMessages.DirectoryOutdated(
                     _directories.Context.Logger,
                     directory.Path,
@@ -293,7 +293,7 @@ public sealed class LogDirectories
                 continue;
 
             // A deleted log of the same name may still be waiting for its folder to be renamed.
-            if (!_deletion.TryFreeName(directory, partition))
+            if (!_deletion.TryFreeFolderName(directory, partition))
                 continue;
             try
             {
@@ -436,7 +436,7 @@ public sealed class LogDirectories
                 .CheckpointLoop(directory)
                 .Run(() =>
                 {
-                    _checkpoints.TryWriteUrgent(directory);
+                    _checkpoints.TryWriteAfterDeletionOrTruncation(directory);
                     return true;
                 });
 
@@ -496,7 +496,7 @@ public sealed class LogDirectories
         if (directory.MayHaveStaleCheckpoints(partition))
             _checkpoints.Write(directory);
         var log = Create(directory, partition, topicId, settings);
-        directory.MarkCreated(log.Directory);
+        directory.ScheduleFolderFlush(log.Directory);
         return new HostedLog(log, directory, log.LogStartOffset);
     }
 
@@ -508,7 +508,7 @@ public sealed class LogDirectories
         _loading.MissingLogHighWatermarks.Remove(partition, out var checkpointedHighWatermark);
         if (!isNew)
         {
-            var formerHighWatermark = directory.IsOutdated ? LostEnd.Unknown : checkpointedHighWatermark;
+            var formerHighWatermark = directory.IsRestoredFromOldCopy ? LostEnd.Unknown : checkpointedHighWatermark;
             hosted.DetectLostEnd(formerHighWatermark, flushedEnd: Offset.Zero);
         }
     }
@@ -642,7 +642,7 @@ public sealed class LogDirectories
         // Stalled and full directories sort last.
         return _directories
             .All.Where(d => d is { IsOnline: true, IsCordoned: false })
-            .OrderBy(d => _directories.ShouldAvoid(d) || d.FreeSpace.IsFull)
+            .OrderBy(d => _directories.ShouldSkipAsStalled(d) || d.FreeSpace.IsFull)
             .ThenBy(d => d.PartitionCount);
     }
 }

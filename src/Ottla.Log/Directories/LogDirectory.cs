@@ -83,7 +83,7 @@ public sealed class LogDirectory
 
         // A single stuck maintenance operation counts as a stall. One operation can include many fsyncs, so its timer
         // restarts at each.
-        MaintenanceIo = new(context.Time, stalledMax: 1) { RestartsAtEachFsync = true };
+        MaintenanceIo = new(context.Time, stalledMax: 1) { ResetsAgeAtEachFsync = true };
         FreeSpace = new(context.Files, path, context.Reserve);
         _diskCallDescriptions = (
             $"a write to {path}",
@@ -132,7 +132,7 @@ public sealed class LogDirectory
                 MaintenanceIo.OldestPendingMs,
                 PendingCall.BackgroundLimitMs
             );
-            return write.Worse(read).Worse(other);
+            return write.MoreOverdue(read).MoreOverdue(other);
         }
     }
 
@@ -185,7 +185,7 @@ public sealed class LogDirectory
     /// Whether the clean shutdown marker is older than the broker's last run, so that the directory was probably
     /// restored from a copy.
     /// </summary>
-    internal bool IsOutdated { get; set; }
+    internal bool IsRestoredFromOldCopy { get; set; }
 
     /// <summary>
     /// Whether the high watermark checkpoint must be rewritten at the next maintenance tick, because a log that lacked
@@ -195,7 +195,7 @@ public sealed class LogDirectory
     internal bool HasResolvedLostEnds { get; set; }
 
     /// <summary>Writes the checkpoint of the high watermarks now. A failure is reported to this directory.</summary>
-    internal Action StoreHighWatermarks { get; set; } = static () => { };
+    internal Action WriteHighWatermarkCheckpoint { get; set; } = static () => { };
 
     /// <summary>Whether a log was truncated, so that the checkpointed recovery point may be too high.</summary>
     internal bool HasLoweredRecoveryPoints
@@ -235,7 +235,7 @@ public sealed class LogDirectory
     /// The state of each partition folder at the last clean shutdown, by folder name, from the file
     /// `ottla-closed-logs`. It lets startup skip reading unchanged folders, and is emptied once the logs are loaded.
     /// </summary>
-    internal Dictionary<string, ClosedFolder> ClosedFolders { get; set; } = [];
+    internal Dictionary<string, FolderAtShutdown> FoldersAtShutdown { get; set; } = [];
 
     /// <summary>Whether partition directories were renamed since this directory was last flushed.</summary>
     internal bool HasUnflushedRenames { get; set; }
@@ -332,7 +332,7 @@ public sealed class LogDirectory
         if (!WasClean)
             return;
         _files.DeleteFile(PathOf(CleanShutdownFile.FileName));
-        _files.DeleteFile(PathOf(ClosedFoldersFile.FileName));
+        _files.DeleteFile(PathOf(FoldersAtShutdownFile.FileName));
         _files.FlushDirectory(Path);
     }
 
@@ -340,29 +340,29 @@ public sealed class LogDirectory
     /// Reads the state of each partition directory at the last clean shutdown, by name. The result is empty if none was
     /// recorded.
     /// </summary>
-    internal Dictionary<string, ClosedFolder> ReadClosedFolders()
+    internal Dictionary<string, FolderAtShutdown> ReadFoldersAtShutdown()
     {
-        var path = PathOf(ClosedFoldersFile.FileName);
+        var path = PathOf(FoldersAtShutdownFile.FileName);
         if (!WasClean || EpochAtCleanStop == BrokerEpoch.None)
             return [];
 
-        var existsWithinSizeLimit = _files.Status(path) is { Length: <= ClosedFoldersFile.FileBytesMax };
+        var existsWithinSizeLimit = _files.Status(path) is { Length: <= FoldersAtShutdownFile.FileBytesMax };
         if (!existsWithinSizeLimit)
             return [];
-        return ClosedFoldersFile.Parse(_files.ReadAll(path, ClosedFoldersFile.FileBytesMax), EpochAtCleanStop);
+        return FoldersAtShutdownFile.Parse(_files.ReadAll(path, FoldersAtShutdownFile.FileBytesMax), EpochAtCleanStop);
     }
 
     /// <summary>
     /// Stores the state of each partition directory for the next startup. Call it before writing the clean shutdown
     /// marker.
     /// </summary>
-    internal void WriteClosedFolders(BrokerEpoch epoch, List<KeyValuePair<string, ClosedFolder>> folders)
+    internal void WriteFoldersAtShutdown(BrokerEpoch epoch, List<KeyValuePair<string, FolderAtShutdown>> folders)
     {
         if (epoch == BrokerEpoch.None)
             return;
-        var text = ClosedFoldersFile.Format(epoch, folders);
-        if (text.Length <= ClosedFoldersFile.FileBytesMax)
-            _files.Replace(PathOf(ClosedFoldersFile.FileName), text.Span);
+        var text = FoldersAtShutdownFile.Format(epoch, folders);
+        if (text.Length <= FoldersAtShutdownFile.FileBytesMax)
+            _files.Replace(PathOf(FoldersAtShutdownFile.FileName), text.Span);
     }
 
     internal void WriteCleanShutdownMarker(BrokerEpoch epoch)
@@ -399,21 +399,21 @@ public sealed class LogDirectory
     }
 
     /// <summary>The logs that are gone, but may still be in the checkpoints on the disk.</summary>
-    internal TopicPartition[] RemovedLogs()
+    internal TopicPartition[] GetLogsRemovedSinceCheckpoint()
     {
         lock (_pendingLock)
             return [.. _removedSinceCheckpoint];
     }
 
     /// <summary>Records that a partition's directory was created and still needs a flush.</summary>
-    internal void MarkCreated(string path)
+    internal void ScheduleFolderFlush(string path)
     {
         lock (_pendingLock)
             _unflushedPartitionPaths.Add(path);
     }
 
-    /// <summary>Returns and clears the paths that were passed to <see cref="MarkCreated"/>.</summary>
-    internal IReadOnlyCollection<string> TakeCreated()
+    /// <summary>Returns and clears the paths that were passed to <see cref="ScheduleFolderFlush"/>.</summary>
+    internal IReadOnlyCollection<string> TakeFoldersToFlush()
     {
         lock (_pendingLock)
         {

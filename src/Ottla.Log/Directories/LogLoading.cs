@@ -47,7 +47,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         Offset LogStart,
         Offset HighWatermark,
         Offset CleanedUpTo,
-        ClosedFolder? Closed
+        FolderAtShutdown? Closed
     );
 
     /// <summary>An opened log, with its high watermark and first dirty offset.</summary>
@@ -99,7 +99,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                 continue;
             // A killed process may have left data only in the page cache. Schedule a flush of the
             // folder and its topic id. Records that flush.messages requires on disk are flushed now.
-            directory.MarkCreated(log.Directory);
+            directory.ScheduleFolderFlush(log.Directory);
             if (log.IsFlushDue)
                 HostedDirectories.TryRun(directory, $"flushing {log.Partition}", _ => log.Flush());
         }
@@ -110,7 +110,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         // A directory that was restored from an old copy is recognized only by the old epoch in its clean
         // shutdown marker. So before the marker is removed, write the high watermark checkpoint, which now marks
         // its logs as possibly lacking records.
-        foreach (var directory in directories.All.Where(directory => directory.IsOutdated))
+        foreach (var directory in directories.All.Where(directory => directory.IsRestoredFromOldCopy))
             HostedDirectories.TryRun(directory, "writing its high watermarks", checkpoints.WriteHighWatermarks);
         foreach (var directory in directories.All)
             HostedDirectories.TryRun(directory, "removing the clean shutdown marker", d =>
@@ -129,7 +129,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
     /// </summary>
     private void CreateOwnerMarker(LogDirectory directory)
     {
-        var path = directories.OwnerFileOf(directory);
+        var path = directories.OwnerMarkerPath(directory);
         var files = directories.Context.Files;
         if (files.DirectoryExists(Path.GetDirectoryName(path)!))
             files.Open(path, OpenFor.WritingOrCreating).Dispose();
@@ -230,16 +230,16 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         return logsToOpen;
     }
 
-    private Dictionary<string, ClosedFolder> TakeClosedFolders(LogDirectory directory)
+    private Dictionary<string, FolderAtShutdown> TakeClosedFolders(LogDirectory directory)
     {
         // These record each folder's state at the last clean shutdown, so that an unchanged folder need not be read.
-        var closedFolders = directory.ClosedFolders;
-        directory.ClosedFolders = [];
+        var closedFolders = directory.FoldersAtShutdown;
+        directory.FoldersAtShutdown = [];
         // Without the owner marker, the segment lists may be stale, so every partition's folder is listed again.
-        if (directories.Context.Files.FileExists(directories.OwnerFileOf(directory)))
+        if (directories.Context.Files.FileExists(directories.OwnerMarkerPath(directory)))
             _directoriesWithCurrentSegmentLists.Add(directory);
         else
-            closedFolders = closedFolders.ToDictionary(entry => entry.Key, entry => entry.Value.ToBeListed());
+            closedFolders = closedFolders.ToDictionary(entry => entry.Key, entry => entry.Value.WithListingRequired());
         return closedFolders;
     }
 
@@ -393,7 +393,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         var hostedLog = new HostedLog(log, directory, opened.HighWatermark);
 
         // The checkpoint of a directory that was restored from an old copy does not show how far the log had got.
-        var formerHighWatermark = directory.IsOutdated
+        var formerHighWatermark = directory.IsRestoredFromOldCopy
             ? LostEnd.Unknown
             : new Offset(opened.Checkpointed.HighWatermark);
         hostedLog.DetectLostEnd(formerHighWatermark, new Offset(opened.Checkpointed.FlushedEnd));

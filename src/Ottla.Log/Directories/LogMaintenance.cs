@@ -58,7 +58,7 @@ internal sealed class LogMaintenance
         FlushRolledSegments();
         HostedDirectories.TryRun(_directory, "flushing the directory", _checkpoints.FlushDirectoryEntries);
         RemoveDueFiles();
-        HostedDirectories.TryRun(_directory, "reserving space", static directory => directory.FreeSpace.Check());
+        HostedDirectories.TryRun(_directory, "reserving space", static directory => directory.FreeSpace.Refresh());
         var now = _directories.Context.NowMs;
         if (_flushSchedule.IsDue(now))
             FlushDueLogs();
@@ -79,7 +79,7 @@ internal sealed class LogMaintenance
         if (areRecoveryPointsDue || areLogStartsDue)
             _checkpoints.TryWrite(_directory);
         else
-            _checkpoints.TryWriteUrgent(_directory);
+            _checkpoints.TryWriteAfterDeletionOrTruncation(_directory);
         if (_retentionSchedule.IsDue(now))
             ApplyRetention();
         if (_producerExpirySchedule.IsDue(now))

@@ -18,5 +18,5 @@ internal readonly record struct PendingCall(string Description, long AgeMs, int 
     private double ShareOfLimit => AgeMs == 0 ? 0 : (double)AgeMs / LimitMs;
 
     /// <summary>Returns the call that is further toward its limit.</summary>
-    public PendingCall Worse(PendingCall other) => other.ShareOfLimit > ShareOfLimit ? other : this;
+    public PendingCall MoreOverdue(PendingCall other) => other.ShareOfLimit > ShareOfLimit ? other : this;
 }

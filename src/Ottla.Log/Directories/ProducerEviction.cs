@@ -98,7 +98,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         if (HasReached(limit, TrackIdlePercent))
             ForEachLog(log => replayed += log.Producers.StateOrNull?.Entries.Count(IsOldAndReplayed) ?? 0);
         // The limit is accounted in bytes, with a fixed size for each producer.
-        limit.ExemptBytes = Math.Min(replayed, ProducerShedding.Threshold(limit)) * limit.Kind.ItemBytes;
+        limit.ExemptBytes = Math.Min(replayed, FollowerProducerEviction.Threshold(limit)) * limit.Kind.TypicalItemBytes;
 
         bool IsOldAndReplayed(ProducerEntry entry) => !entry.WasAdmittedAsLeader && entry.LastTimestamp <= idleCutoffMs;
     }
@@ -128,7 +128,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         {
             if (excess <= 0 || RemovedProducerCount(hosted) == 0)
                 return;
-            if (directories.ShouldAvoid(hosted.Directory))
+            if (directories.ShouldSkipAsStalled(hosted.Directory))
                 continue;
             excess -= RemovedProducerCount(hosted);
             HostedDirectories.TryRun(hosted.Directory, $"rolling {hosted.Log.Partition}", _ =>
@@ -143,9 +143,11 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     /// </summary>
     private void RemoveExpiredFences()
     {
-        foreach (var hosted in directories.Logs.All.Where(hosted => hosted.Log.State.Producers.Fence is not null))
+        foreach (
+            var hosted in directories.Logs.All.Where(hosted => hosted.Log.State.Producers.EvictionFence is not null)
+        )
         {
-            if (directories.ShouldAvoid(hosted.Directory))
+            if (directories.ShouldSkipAsStalled(hosted.Directory))
                 continue;
             HostedDirectories.TryRun(hosted.Directory, $"removing the producer fence of {hosted.Log.Partition}", _ =>
             {

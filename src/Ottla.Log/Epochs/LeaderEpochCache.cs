@@ -49,10 +49,10 @@ internal sealed class LeaderEpochCache
     /// </summary>
     public string? Load(LogContext context, LogFolder folder)
     {
-        if (!context.Files.FileExists(folder.File(LeaderEpochCheckpoint.FileName)))
+        if (!context.Files.FileExists(folder.PathOf(LeaderEpochCheckpoint.FileName)))
             return "it was deleted";
         var bytes = context.Files.ReadAll(
-            folder.File(LeaderEpochCheckpoint.FileName),
+            folder.PathOf(LeaderEpochCheckpoint.FileName),
             LeaderEpochCheckpoint.FileBytesMax
         );
         if (!LeaderEpochCheckpoint.TryParse(bytes, out var epochs, out var problem))
@@ -249,7 +249,7 @@ internal sealed class LeaderEpochCache
             var mustFlush = durable && _needsFlush;
             if (ReferenceEquals(entries, _entriesInFile) && !mustFlush)
                 return;
-            var (path, bytes) = (folder.File(LeaderEpochCheckpoint.FileName), LeaderEpochCheckpoint.Format(entries));
+            var (path, bytes) = (folder.PathOf(LeaderEpochCheckpoint.FileName), LeaderEpochCheckpoint.Format(entries));
             if (!durable && !HasStaleFileEntries)
                 context.Files.Overwrite(path, bytes);
             else

@@ -70,9 +70,9 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
             {
                 var slot = next;
                 next = slot.Newer;
-                if (!slot.WasUsed)
+                if (!slot.WasRecentlyUsed)
                     idle.Add(Unlink(slot));
-                slot.WasUsed = false;
+                slot.WasRecentlyUsed = false;
             }
         }
 
@@ -85,12 +85,12 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     /// </summary>
     internal FileLease Acquire(FileSlot slot, OpenFor mode = OpenFor.Writing)
     {
-        var cachedLease = Volatile.Read(ref slot.Open)?.TryLease() ?? default;
+        var cachedLease = Volatile.Read(ref slot.CachedHandle)?.TryLease() ?? default;
         if (cachedLease.IsHeld)
         {
             // Write the flag only if it changes, because many threads read this slot.
-            if (!slot.WasUsed)
-                slot.WasUsed = true;
+            if (!slot.WasRecentlyUsed)
+                slot.WasRecentlyUsed = true;
             return cachedLease;
         }
 
@@ -101,7 +101,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
         FileLease lease;
         lock (_lock)
         {
-            if (slot.Open is { } other)
+            if (slot.CachedHandle is { } other)
             {
                 // Another thread opened the file first.
                 toRelease = opened;
@@ -146,8 +146,8 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
         // The count is a byte, so it stops at the threshold instead of overflowing.
         if (!isBusy)
             slot.OpenCount++;
-        Volatile.Write(ref slot.Open, opened);
-        slot.WasUsed = false;
+        Volatile.Write(ref slot.CachedHandle, opened);
+        slot.WasRecentlyUsed = false;
         Link(slot);
         return evicted;
     }
@@ -172,7 +172,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     {
         OpenFile? open;
         lock (_lock)
-            open = slot.Open is null ? null : Unlink(slot);
+            open = slot.CachedHandle is null ? null : Unlink(slot);
         open?.Release();
     }
 
@@ -198,12 +198,12 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     /// </summary>
     private FileSlot SelectEvictionCandidate()
     {
-        for (var remaining = _count; remaining > 0 && _oldest is { WasUsed: true } used; remaining--)
+        for (var remaining = _count; remaining > 0 && _oldest is { WasRecentlyUsed: true } used; remaining--)
         {
-            used.WasUsed = false;
+            used.WasRecentlyUsed = false;
             // Move the slot to the newest end. Unlink clears its handle, so that is put back.
             var handle = Unlink(used);
-            Volatile.Write(ref used.Open, handle);
+            Volatile.Write(ref used.CachedHandle, handle);
             Link(used);
         }
 
@@ -236,8 +236,8 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
             slot.Older.Newer = slot.Newer;
         slot.Newer = slot.Older = null;
         _count--;
-        var open = slot.Open!;
-        slot.Open = null;
+        var open = slot.CachedHandle!;
+        slot.CachedHandle = null;
         return open;
     }
 }

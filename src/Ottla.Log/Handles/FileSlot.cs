@@ -20,7 +20,7 @@ internal sealed class LogFolder(string path)
         set => _isClosed = value;
     }
 
-    public string File(string name) => System.IO.Path.Combine(Path, name);
+    public string PathOf(string name) => System.IO.Path.Combine(Path, name);
 }
 
 /// <summary>
@@ -30,10 +30,10 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
 {
     // The cache's bookkeeping: the handle (null unless cached), the neighbors in its eviction list, whether the file
     // was used since the last sweep, and how often it was opened.
-    internal OpenFile? Open;
+    internal OpenFile? CachedHandle;
     internal FileSlot? Newer;
     internal FileSlot? Older;
-    internal bool WasUsed;
+    internal bool WasRecentlyUsed;
     internal byte OpenCount;
     private volatile bool _isDeleted;
     private volatile bool _mayNameBeReused;
@@ -57,7 +57,7 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     /// Whether another file may now have this file's name. The slot must then not be opened again, because it could
     /// open that other file.
     /// </summary>
-    public bool IsNameReleased
+    public bool MayNameBeReused
     {
         get => _mayNameBeReused;
         set => _mayNameBeReused = value;
@@ -68,13 +68,13 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     {
         lock (folder)
         {
-            if (IsNameReleased)
+            if (MayNameBeReused)
                 throw new FileNotFoundException($"{Path} is being deleted");
             return new OpenFile(files.Open(Path, mode));
         }
     }
 
-    public string Path => folder.File(SegmentFiles.Name(baseOffset, Suffix));
+    public string Path => folder.PathOf(SegmentFiles.Name(baseOffset, Suffix));
 }
 
 /// <summary>A reference-counted file handle. The cache holds one reference, and each lease another.</summary>

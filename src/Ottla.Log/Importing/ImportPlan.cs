@@ -33,13 +33,13 @@ internal sealed class ImportPlan(Offset logEnd)
     public List<PendingBatch> Batches { get; } = [];
 
     /// <summary>The end offset of the log after the append.</summary>
-    public Offset End { get; private set; } = logEnd;
+    public Offset EndOffset { get; private set; } = logEnd;
 
     public ErrorCode Error { get; private set; }
 
     public string? ErrorMessage { get; private set; }
 
-    /// <summary>Adds complete batches, skipping the records below <see cref="End"/>.</summary>
+    /// <summary>Adds complete batches, skipping the records below <see cref="EndOffset"/>.</summary>
     public void Add(Memory<byte> batches)
     {
         var reader = new BatchReader(batches.Span, checkCrc: true);
@@ -50,41 +50,41 @@ internal sealed class ImportPlan(Offset logEnd)
             if (!Validate(header, previousEnd))
                 return;
             previousEnd = header.NextOffset;
-            if (header.NextOffset <= End)
+            if (header.NextOffset <= EndOffset)
                 continue;
             PadTo(header.BaseOffset, header.PartitionLeaderEpoch);
-            if (header.BaseOffset < End)
+            if (header.BaseOffset < EndOffset)
                 AddRemainder(reader.Current, header);
             else
                 AddSourceBatch(batches[reader.CurrentPosition..reader.Position], header);
         }
 
         if (reader.End != BatchesEnd.Whole)
-            Fail(ErrorCode.InvalidRecord, $"The batch at or after offset {End} is damaged ({reader.End}).");
+            Fail(ErrorCode.InvalidRecord, $"The batch at or after offset {EndOffset} is damaged ({reader.End}).");
     }
 
-    /// <summary>Fills the offsets from <see cref="End"/> up to this one with empty batches.</summary>
+    /// <summary>Fills the offsets from <see cref="EndOffset"/> up to this one with empty batches.</summary>
     public void PadTo(Offset offset, LeaderEpoch sourceEpoch)
     {
         if (offset > _maxEndOffset)
             FailAsTooFar(offset);
-        while (Error == ErrorCode.None && End < offset)
-            AddToPlan(ImportBatches.CreateGapBatch((int)Math.Min(offset - End, int.MaxValue), sourceEpoch));
+        while (Error == ErrorCode.None && EndOffset < offset)
+            AddToPlan(ImportBatches.CreateGapBatch((int)Math.Min(offset - EndOffset, int.MaxValue), sourceEpoch));
     }
 
     /// <summary>
     /// Skips the offsets of lost records, up to this one. The lost records may have included markers, so the open
     /// transactions are aborted in the gap.
     /// </summary>
-    public void SkipTo(Offset offset, IReadOnlyList<ActiveProducer> openTransactions, long nowMs)
+    public void SkipLostRecordsTo(Offset offset, IReadOnlyList<ActiveProducer> openTransactions, long nowMs)
     {
-        if (offset <= End)
+        if (offset <= EndOffset)
             return;
         // Each abort marker takes one offset of the gap.
-        if (openTransactions.Count > offset - End)
+        if (openTransactions.Count > offset - EndOffset)
             Fail(
                 ErrorCode.InvalidTxnState,
-                $"The gap from offset {End} to {offset} is too small to abort {openTransactions.Count} open transactions."
+                $"The gap from offset {EndOffset} to {offset} is too small to abort {openTransactions.Count} open transactions."
             );
         AddAbortMarkers(openTransactions, nowMs);
         PadTo(offset, LeaderEpoch.None);
@@ -134,13 +134,13 @@ internal sealed class ImportPlan(Offset logEnd)
     }
 
     /// <summary>
-    /// Adds the part of a batch from <see cref="End"/> on, because the log already has its first records.
+    /// Adds the part of a batch from <see cref="EndOffset"/> on, because the log already has its first records.
     /// </summary>
     private void AddRemainder(ReadOnlySpan<byte> batch, in BatchHeader header)
     {
         try
         {
-            if (ImportBatches.Slice(batch, End, header.NextOffset) is { } rest)
+            if (ImportBatches.Slice(batch, EndOffset, header.NextOffset) is { } rest)
                 AddSourceBatch(rest, header);
             // Compaction may have removed the batch's last records, so the slice can end early.
             PadTo(header.NextOffset, header.PartitionLeaderEpoch);
@@ -149,7 +149,7 @@ internal sealed class ImportPlan(Offset logEnd)
         {
             Fail(
                 ErrorCode.InvalidRecord,
-                $"The batch at offset {header.BaseOffset} cannot be cut at offset {End}: {damaged.Message.TrimEnd('.')}. "
+                $"The batch at offset {header.BaseOffset} cannot be cut at offset {EndOffset}: {damaged.Message.TrimEnd('.')}. "
                     + $"To copy the partition without it, delete the source's records up to offset {header.NextOffset}."
             );
         }
@@ -159,7 +159,7 @@ internal sealed class ImportPlan(Offset logEnd)
     {
         ImportBatches.RewriteHeader(batch.Span, header);
         AddToPlan(batch);
-        Invariant.That(End <= header.NextOffset && End > header.BaseOffset);
+        Invariant.That(EndOffset <= header.NextOffset && EndOffset > header.BaseOffset);
     }
 
     private void AddToPlan(Memory<byte> batch)
@@ -167,7 +167,7 @@ internal sealed class ImportPlan(Offset logEnd)
         var hasHeader = BatchHeader.TryRead(batch.Span, out var header);
         Invariant.That(hasHeader);
         Batches.Add(new(batch, header));
-        End += header.LastOffsetDelta + 1L;
+        EndOffset += header.LastOffsetDelta + 1L;
     }
 
     private void FailAsTooFar(Offset offset) =>

@@ -51,7 +51,7 @@ internal sealed class ProducerEntry(long producerId)
     /// <summary>
     /// The id of the last append that saved a copy of this entry for rollback, so that each append saves it only once.
     /// </summary>
-    public long SavedInAppend { get; set; }
+    public long LastUndoAppendId { get; set; }
 
     /// <summary>
     /// When idle tracking began, by the monotonic clock: the first eviction check after the producer's last batch. Null

@@ -27,9 +27,9 @@ internal sealed class ProducerUndo
     /// <summary>Saves a copy of the entry, once per append.</summary>
     public void Save(ProducerEntry entry, bool isNew)
     {
-        if (entry.SavedInAppend == _appendId)
+        if (entry.LastUndoAppendId == _appendId)
             return;
-        entry.SavedInAppend = _appendId;
+        entry.LastUndoAppendId = _appendId;
         if (_copies.Count == _saved.Count)
             _copies.Add(new ProducerEntry(-1));
         _copies[_saved.Count].CopyFrom(entry);

@@ -15,12 +15,12 @@ internal static class AbortedLookup
         // search continues until an index shows that no later transaction overlaps the range.
         for (var i = LogState.FloorSegmentIndex(segments, from); i < segments.Length; i++)
         {
-            if ((segments[i].Parts & SegmentParts.TransactionIndex) == 0)
+            if ((segments[i].ExistingFiles & SegmentParts.TransactionIndex) == 0)
                 continue;
             try
             {
                 found ??= [];
-                var isComplete = segments[i].Transactions.Collect(from, upTo, found);
+                var isComplete = segments[i].AbortedTransactionIndex.Collect(from, upTo, found);
                 if (isComplete)
                     break;
             }

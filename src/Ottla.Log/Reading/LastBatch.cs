@@ -28,6 +28,6 @@ internal static class LastBatch
         BatchHeader? last = null;
         while (walk.Next())
             last = walk.Header;
-        return walk.End == BatchesEnd.Whole ? last : null;
+        return walk.StopReason == BatchesEnd.Whole ? last : null;
     }
 }

@@ -80,7 +80,7 @@ internal static class LogReader
         aborted = [];
         // After disk damage, the transaction indexes can be incomplete for an offset range, in which aborted records
         // would look committed. A read may only go up to that range.
-        if (log.Integrity.UnknownAborts is { } unindexedRange && from.Value < unindexedRange.To)
+        if (log.Integrity.UnindexedAbortRange is { } unindexedRange && from.Value < unindexedRange.To)
         {
             // Fail if the read starts inside the range, or if the range begins in remote storage and so affects all
             // reads from there.
@@ -127,7 +127,7 @@ internal static class LogReader
         BatchListing? listing
     )
     {
-        var request = new Request(from.Value, maxBytes, upTo.Value, atLeastOneBatch, log.HintsVersion, listing);
+        var request = new Request(from.Value, maxBytes, upTo.Value, atLeastOneBatch, log.PositionCacheVersion, listing);
         var logEnd = log.LogEndOffset;
         if (request.From < log.LocalLogStartOffset || request.From > logEnd)
             return LogSlice.Failed(ErrorCode.OffsetOutOfRange);
@@ -199,7 +199,7 @@ internal static class LogReader
     /// <summary>Schedules the segment for verification by the scrubber, and returns a retriable error.</summary>
     private static LogSlice RequestScrubAndFail(Segment segment)
     {
-        segment.MarkSuspect();
+        segment.RequestScrub();
         return LogSlice.Failed(ErrorCode.KafkaStorageError);
     }
 
@@ -235,7 +235,7 @@ internal static class LogReader
         try
         {
             var firstOffset = request.From;
-            if (!log.Hints.TryFind(segment, request.From, out var startPosition))
+            if (!log.PositionCache.TryFind(segment, request.From, out var startPosition))
             {
                 if (!segment.TryLocate(lease.File, request.From, end, out startPosition, out var header))
                     return null;
@@ -264,7 +264,7 @@ internal static class LogReader
 
             // The reader's next fetch probably starts where this one ends.
             if (nextOffset >= 0)
-                log.Hints.AddAfterRead(segment, request.From, nextOffset, endPosition, request.HintsVersion);
+                log.PositionCache.AddAfterRead(segment, request.From, nextOffset, endPosition, request.HintsVersion);
             var range = new FileRange(lease, startPosition, endPosition - startPosition);
             // The range now owns the lease.
             lease = default;
@@ -296,7 +296,7 @@ internal static class LogReader
 
         // Cut the range back to the last batch boundary within MaxBytes.
         var positionMax = (int)Math.Min(int.MaxValue, startPosition + (long)request.MaxBytes);
-        var (endPosition, nextOffset) = segment.LastBoundary(file, startPosition, positionMax, end);
+        var (endPosition, nextOffset) = segment.FindLastBatchBoundary(file, startPosition, positionMax, end);
 
         var isFirstBatchTooLarge = endPosition <= startPosition;
         if (isFirstBatchTooLarge && request.AtLeastOneBatch)
@@ -320,7 +320,7 @@ internal static class LogReader
     {
         if (upTo >= end.NextOffset)
             return (end.Bytes, end.NextOffset);
-        if (log.Hints.TryFind(segment, upTo, out var cachedPosition))
+        if (log.PositionCache.TryFind(segment, upTo, out var cachedPosition))
             return (cachedPosition, upTo);
         try
         {
@@ -330,7 +330,7 @@ internal static class LogReader
         }
         catch (CorruptBatchException corrupt) when (corrupt.Position > startPosition)
         {
-            return segment.LastBoundary(file, startPosition, corrupt.Position, end);
+            return segment.FindLastBatchBoundary(file, startPosition, corrupt.Position, end);
         }
     }
 
@@ -363,9 +363,9 @@ internal static class LogReader
             if (!scanner.Next())
             {
                 // Valid batches before corrupt data are still returned. The read that starts at the corrupt data fails.
-                var isCorrupt = scanner.End != BatchesEnd.Whole;
+                var isCorrupt = scanner.StopReason != BatchesEnd.Whole;
                 if (isCorrupt && isFirstBatch)
-                    throw new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.End);
+                    throw new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.StopReason);
                 break;
             }
 
@@ -390,7 +390,7 @@ internal static class LogReader
     {
         var scanner = new HeaderScanner(file, startPosition, end.Bytes, stackalloc byte[BatchHeader.Size]);
         if (!scanner.Next())
-            throw new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.End);
+            throw new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.StopReason);
         return (scanner.NextPosition, scanner.Header.NextOffset.Value);
     }
 

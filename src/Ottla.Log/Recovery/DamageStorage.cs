@@ -15,7 +15,7 @@ internal static class DamageStorage
     /// Saves the segment list now, or schedules that if the disk is full. A damaged active segment is rolled first,
     /// because only closed segments can be listed and repaired.
     /// </summary>
-    public static void Store(LogState log)
+    public static void PersistDamage(LogState log)
     {
         var listStore = log.Integrity.SegmentListStore!;
         try

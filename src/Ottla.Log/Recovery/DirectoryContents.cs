@@ -8,7 +8,7 @@ namespace Ottla.Log.Recovery;
 
 /// <summary>The files in a partition's directory.</summary>
 /// <remarks>
-/// They come from the record of a clean shutdown (<see cref="ClosedFolder"/>), or from one listing while the log is
+/// They come from the record of a clean shutdown (<see cref="FolderAtShutdown"/>), or from one listing while the log is
 /// opened and not yet shared. The listing also removes or completes what a crash left behind.
 /// </remarks>
 internal sealed class DirectoryContents
@@ -18,7 +18,7 @@ internal sealed class DirectoryContents
     public IReadOnlyList<SegmentFile> Segments { get; set; } = [];
 
     /// <summary>The offsets of the producer snapshots, in ascending order.</summary>
-    public List<long> Snapshots { get; init; } = [];
+    public List<long> ProducerSnapshotOffsets { get; init; } = [];
 
     public bool HasEpochFile { get; set; }
 
@@ -54,7 +54,7 @@ internal sealed class DirectoryContents
             contents.RecordOrDeleteEntry(context, directory, entry);
         contents.DeleteOrphanedFiles(context, directory);
         contents.Segments = [.. contents._segments.Values];
-        contents.Snapshots.Sort();
+        contents.ProducerSnapshotOffsets.Sort();
         return contents;
     }
 
@@ -76,9 +76,11 @@ internal sealed class DirectoryContents
                     context.Files.DeleteFile(Path.Combine(directory, SegmentFiles.Name(offset, suffix)));
             }
 
-            var hasLengthMarker = file.RecordedBytes > 0;
+            var hasLengthMarker = file.LengthMarkerBytes > 0;
             if (hasLengthMarker)
-                context.Files.DeleteFile(Path.Combine(directory, SegmentLengthMarker.Name(offset, file.RecordedBytes)));
+                context.Files.DeleteFile(
+                    Path.Combine(directory, SegmentLengthMarker.Name(offset, file.LengthMarkerBytes))
+                );
 
             _segments.Remove(offset);
         }
@@ -108,7 +110,7 @@ internal sealed class DirectoryContents
         else if (SegmentListStore.ParseStartFileName(entry.Name) is { } start)
             AddStartFile(context, directory, start);
         else if (SegmentLengthMarker.TryParse(entry.Name, out var markerOffset, out var bytes))
-            _segments[markerOffset] = _segments.GetValueOrDefault(markerOffset) with { RecordedBytes = bytes };
+            _segments[markerOffset] = _segments.GetValueOrDefault(markerOffset) with { LengthMarkerBytes = bytes };
         else if (IsLeftover(entry.Name))
             context.Files.DeleteFile(Path.Combine(directory, entry.Name));
         else if (SegmentFiles.TryParse(entry.Name, out var offset, out var suffix))
@@ -130,7 +132,7 @@ internal sealed class DirectoryContents
     {
         if (suffix.SequenceEqual(SegmentFiles.ProducerSnapshot))
         {
-            Snapshots.Add(offset);
+            ProducerSnapshotOffsets.Add(offset);
             return;
         }
 
@@ -155,14 +157,16 @@ internal sealed class DirectoryContents
 }
 
 /// <summary>A segment as the listing shows it.</summary>
-/// <param name="RecordedBytes">
+/// <param name="LengthMarkerBytes">
 /// The size that the segment's length marker recorded when it was rolled; 0 if it has no marker.
 /// </param>
-/// <param name="AbortIndexBytes">The size of the transaction index. Only the record of a clean shutdown has it.</param>
+/// <param name="TransactionIndexBytes">
+/// The size of the transaction index. Only the record of a clean shutdown has it.
+/// </param>
 internal readonly record struct SegmentFile(
     long BaseOffset,
     SegmentParts Parts,
     long LogBytes,
-    int RecordedBytes = 0,
-    int AbortIndexBytes = 0
+    int LengthMarkerBytes = 0,
+    int TransactionIndexBytes = 0
 );

@@ -8,13 +8,13 @@ using Ottla.Runtime.Files;
 namespace Ottla.Log.Recovery;
 
 /// <summary>A log's state according to the checkpoints of its log directory.</summary>
-/// <param name="Closed">The directory contents recorded at the clean shutdown; null if there are none.</param>
+/// <param name="ShutdownRecord">The directory contents recorded at the clean shutdown; null if there are none.</param>
 internal readonly record struct LogCheckpointState(
     long LogStart,
     long RecoveryPoint,
-    bool IsClean,
+    bool WasCleanShutdown,
     long CleanedUpTo,
-    ClosedFolder? Closed
+    FolderAtShutdown? ShutdownRecord
 )
 {
     public long HighWatermark { get; init; }
@@ -29,7 +29,7 @@ internal readonly record struct LogCheckpointState(
     /// The offset up to which the log must exist on disk. After a crash, the recovery point may predate a truncation,
     /// so it is capped at the high watermark, below which only an unclean election truncates.
     /// </summary>
-    public long FlushedEnd => IsClean ? RecoveryPoint : Math.Min(RecoveryPoint, HighWatermark);
+    public long FlushedEnd => WasCleanShutdown ? RecoveryPoint : Math.Min(RecoveryPoint, HighWatermark);
 }
 
 /// <summary>Creates a log, or loads one from its directory. The log is not shared yet.</summary>
@@ -70,7 +70,7 @@ internal static class LogOpening
         else
             LoadTopicId(log, contents, topicId);
 
-        if (!checkpointed.IsClean)
+        if (!checkpointed.WasCleanShutdown)
         {
             // A killed process may have left the topic id and the directory entries unflushed.
             if (contents.HasPartitionMetadata)
@@ -79,14 +79,14 @@ internal static class LogOpening
             log.Durability.MarkParentDirectoryDirty();
         }
 
-        log.Producers.SetExistingSnapshots(contents.Snapshots);
+        log.Producers.SetExistingSnapshots(contents.ProducerSnapshotOffsets);
 
         // The producer fence rejects unknown producers for a while after an eviction. The removal file records which
         // tombstones and markers compaction has removed.
         if (contents.HasProducerFenceFile)
-            log.Producers.Fence = ProducerFence.Load(log);
+            log.Producers.EvictionFence = ProducerFence.Load(log);
         if (contents.HasRemovalFile)
-            log.Removals.Load();
+            log.TombstoneRemovals.Load();
         // The inventory compares the segments on disk with those that the log should have, and marks missing ones for
         // repair.
         var inventory = new SegmentInventory(log, contents, checkpointed);
@@ -100,9 +100,9 @@ internal static class LogOpening
         return default;
     }
 
-    private static ClosedFolder? GetShutdownRecordIfUnchanged(LogState log, in LogCheckpointState checkpointed)
+    private static FolderAtShutdown? GetShutdownRecordIfUnchanged(LogState log, in LogCheckpointState checkpointed)
     {
-        if (checkpointed.Closed is not { } shutdownRecord)
+        if (checkpointed.ShutdownRecord is not { } shutdownRecord)
             return null;
 
         return shutdownRecord.IsUnchanged(log.Context.Files, log.Folder.Path) ? shutdownRecord : null;
@@ -113,7 +113,7 @@ internal static class LogOpening
         if (contents.HasPartitionMetadata)
         {
             var bytes = log.Context.Files.ReadAll(
-                log.Folder.File(PartitionMetadataFile.FileName),
+                log.Folder.PathOf(PartitionMetadataFile.FileName),
                 PartitionMetadataFile.FileBytesMax
             );
             if (PartitionMetadataFile.TryParse(bytes, out var id, out var problem))
@@ -133,7 +133,7 @@ internal static class LogOpening
         log.Durability.MarkTopicIdDirty();
         log.Durability.MarkDirectoryDirty();
         log.Context.Files.Replace(
-            log.Folder.File(PartitionMetadataFile.FileName),
+            log.Folder.PathOf(PartitionMetadataFile.FileName),
             PartitionMetadataFile.Format(topicId),
             flush: false
         );
@@ -146,7 +146,7 @@ internal static class LogOpening
         log.Durability.MarkTopicIdDirty();
         log.Durability.MarkDirectoryDirty();
         log.Context.Files.Overwrite(
-            log.Folder.File(PartitionMetadataFile.FileName),
+            log.Folder.PathOf(PartitionMetadataFile.FileName),
             PartitionMetadataFile.Format(topicId)
         );
     }
@@ -168,7 +168,7 @@ internal static class LogOpening
             )
             {
                 HasDurableIndexes = true,
-                LengthMarkerBytes = file.RecordedBytes,
+                LengthMarkerBytes = file.LengthMarkerBytes,
             };
         }
 
@@ -199,19 +199,19 @@ internal static class LogOpening
 
         // After a crash, the inventory also verifies the batches of the flushed segments that end after the recovery
         // point. After a clean shutdown, it trusts every segment that has its expected size.
-        var verifyFrom = checkpointed.IsClean ? long.MaxValue : checkpointed.RecoveryPoint;
+        var verifyFrom = checkpointed.WasCleanShutdown ? long.MaxValue : checkpointed.RecoveryPoint;
         segments = inventory.Reconcile(segments, verifyFrom);
         // The segments that the inventory expects were flushed, even if the checkpoint does not show that yet.
-        var recoveryPoint = Math.Max(checkpointed.RecoveryPoint, inventory.ListedEnd);
+        var recoveryPoint = Math.Max(checkpointed.RecoveryPoint, inventory.FlushedSegmentsEnd);
         var earlierStart = StartEvidence.FindEarlierStart(log, segments, checkpointed) ?? LogState.NoEarlierStart;
         log.SetSuspectedEarlierStart(earlierStart);
-        if (!checkpointed.IsClean)
+        if (!checkpointed.WasCleanShutdown)
             segments = DeleteSegmentsBelowStart(log, segments, Math.Min(checkpointed.LogStart, earlierStart));
         if (log.Settings.IsTiered)
             log.SetRemoteLogStartOffset(checkpointed.LogStart);
         log.InitializeSegments(segments, Math.Max(checkpointed.LogStart, segments[0].BaseOffset));
 
-        var recovery = RecoverLogEnd(log, segments, checkpointed, recoveryPoint, inventory.ListedEnd);
+        var recovery = RecoverLogEnd(log, segments, checkpointed, recoveryPoint, inventory.FlushedSegmentsEnd);
 
         // A log start offset beyond the log's end would delete all records below. If it is unconfirmed, fall back to
         // the earlier start instead.
@@ -230,11 +230,11 @@ internal static class LogOpening
         }
 
         log.Durability.InitializeRecoveryPoint(
-            checkpointed.IsClean ? log.LogEndOffset : Math.Min(recoveryPoint, log.LogEndOffset)
+            checkpointed.WasCleanShutdown ? log.LogEndOffset : Math.Min(recoveryPoint, log.LogEndOffset)
         );
-        log.Producers.LoadedCount = log.Producers.StateOrNull?.Count ?? 0;
+        log.Producers.ProducerCountAtStartup = log.Producers.StateOrNull?.Count ?? 0;
         DeleteStraySnapshots(log);
-        inventory.Complete();
+        inventory.FinishAfterRecovery();
         return recovery;
     }
 
@@ -248,15 +248,15 @@ internal static class LogOpening
         long flushedSegmentsEnd
     )
     {
-        if (checkpointed.IsClean)
+        if (checkpointed.WasCleanShutdown)
         {
-            TransactionIndexRepair.Run(log, segments, segments.Length);
-            return CleanEnd.Load(log, checkpointed);
+            TransactionIndexRepair.RebuildDeletedIndexes(log, segments, segments.Length);
+            return CleanShutdownLoader.Load(log, checkpointed);
         }
 
         // From the recovery point on, crash recovery rebuilds all indexes anyway.
         var segmentsBeforeRecoveryPoint = LogState.FloorSegmentIndex(segments, recoveryPoint);
-        TransactionIndexRepair.Run(log, segments, segmentsBeforeRecoveryPoint);
+        TransactionIndexRepair.RebuildDeletedIndexes(log, segments, segmentsBeforeRecoveryPoint);
         return CrashRecovery.Run(
             log,
             checkpointed.RecoveryPoint,

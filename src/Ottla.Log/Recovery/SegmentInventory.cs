@@ -41,7 +41,7 @@ internal sealed class SegmentInventory
         // Logs without damage monitoring, such as the metadata log, record no segments.
         if (log.Context.DamageMonitor is null)
             return;
-        if (checkpointed.Closed is { } shutdownRecord && shutdownRecord.TopicId == log.TopicId)
+        if (checkpointed.ShutdownRecord is { } shutdownRecord && shutdownRecord.TopicId == log.TopicId)
             LoadCleanShutdownRecord(shutdownRecord);
 
         // The segment list is not current if Apache Kafka has used the directory since, because Kafka does not update
@@ -57,7 +57,7 @@ internal sealed class SegmentInventory
     /// <summary>
     /// The end offset of the expected closed segments. They were flushed, so recovery must not truncate below it.
     /// </summary>
-    public long ListedEnd { get; private set; }
+    public long FlushedSegmentsEnd { get; private set; }
 
     /// <summary>
     /// Compares the segments on disk with the expected ones. Returns the log's segments, with shortened ones marked as
@@ -67,7 +67,7 @@ internal sealed class SegmentInventory
     public Segment[] Reconcile(Segment[] found, long verifyFrom)
     {
         if (_activeSegmentAtShutdown is { } active && active.BaseOffset == found[^1].BaseOffset)
-            NoteIfTransactionIndexIsShort(found[^1], active.AbortIndexBytes);
+            NoteIfTransactionIndexIsShort(found[^1], active.TransactionIndexBytes);
         var hasNothingToCompare =
             _expectedStart is null || (_expectedByBaseOffset.Count == 0 && _expectedStart >= found[0].BaseOffset);
         if (hasNothingToCompare)
@@ -75,9 +75,9 @@ internal sealed class SegmentInventory
         var segments = found.ToDictionary(segment => segment.BaseOffset);
         foreach (var listed in ExpectedClosedSegments(found))
         {
-            ListedEnd = listed.End.NextOffset;
+            FlushedSegmentsEnd = listed.End.NextOffset;
             if (segments.TryGetValue(listed.BaseOffset, out var segment))
-                CompareAndMarkDamage(segment, listed, mustVerify: ListedEnd > verifyFrom);
+                CompareAndMarkDamage(segment, listed, mustVerify: FlushedSegmentsEnd > verifyFrom);
             else if (listed.BaseOffset < found[0].BaseOffset && !_log.Integrity.HasOtherReplicas)
                 ReportLoss(listed);
             else
@@ -86,8 +86,8 @@ internal sealed class SegmentInventory
 
         // Crash recovery may truncate the last segment. Add an empty one after the listed segments, so that no listed
         // segment is truncated.
-        if (ListedEnd > found[^1].BaseOffset)
-            segments[ListedEnd] = CreateEmpty(ListedEnd);
+        if (FlushedSegmentsEnd > found[^1].BaseOffset)
+            segments[FlushedSegmentsEnd] = CreateEmpty(FlushedSegmentsEnd);
         Segment[] all = [.. segments.Values.OrderBy(segment => segment.BaseOffset)];
         for (var i = 1; i < all.Length; i++)
             all[i - 1].PublishEnd(all[i - 1].End with { NextOffset = all[i].BaseOffset });
@@ -98,18 +98,18 @@ internal sealed class SegmentInventory
     /// Rebuilds lost transaction indexes, and updates the start file and the segment list. Call it once the log is
     /// recovered.
     /// </summary>
-    public void Complete()
+    public void FinishAfterRecovery()
     {
         var integrity = _log.Integrity;
 
         // Aborted records would look committed in these segments, so block read_committed fetches until their
         // transaction indexes are rebuilt.
         foreach (var segment in _withLostTransactionIndex.Where(segment => !segment.IsDeleted))
-            integrity.MarkUnknownAborts(segment, segment.End.NextOffset);
+            integrity.MarkUnindexedAbortRange(segment, segment.End.NextOffset);
         // The log is not shared yet, so a private lock serves as its writer lock.
-        if (integrity.UnknownAborts is not null)
+        if (integrity.UnindexedAbortRange is not null)
         {
-            var areIndexesRebuilt = AbortIndexRebuild.TryRun(_log, new Lock());
+            var areIndexesRebuilt = TransactionIndexRebuilder.TryRun(_log, new Lock());
             if (!areIndexesRebuilt)
                 _log.Context.DamageMonitor?.RequestRepair();
         }
@@ -128,7 +128,7 @@ internal sealed class SegmentInventory
         if (_expectedByBaseOffset.Keys.Any(baseOffset => baseOffset >= _log.ActiveSegment.BaseOffset))
             listStore.SaveOrDelete();
         if (integrity.WasDamaged)
-            DamageStorage.Store(_log);
+            DamageStorage.PersistDamage(_log);
         else
             listStore.ScheduleSave();
     }
@@ -145,7 +145,7 @@ internal sealed class SegmentInventory
     }
 
     /// <summary>Expects the segments that the log had at the clean shutdown.</summary>
-    private void LoadCleanShutdownRecord(ClosedFolder shutdownRecord)
+    private void LoadCleanShutdownRecord(FolderAtShutdown shutdownRecord)
     {
         var segments = shutdownRecord.Contents.Segments;
         if (segments.Count == 0)
@@ -159,7 +159,7 @@ internal sealed class SegmentInventory
         {
             var file = segments[i];
             var end = new SegmentEnd(segments[i + 1].BaseOffset, (int)file.LogBytes);
-            _expectedByBaseOffset[file.BaseOffset] = new(file.BaseOffset, end, file.AbortIndexBytes);
+            _expectedByBaseOffset[file.BaseOffset] = new(file.BaseOffset, end, file.TransactionIndexBytes);
         }
     }
 
@@ -176,7 +176,7 @@ internal sealed class SegmentInventory
             ?? Math.Min(found.Segments[0].BaseOffset, InferStart(segmentList, found));
         listStore.UpdateStartFile(_expectedStart.Value);
         _log.Integrity.HasOffsetGaps = segmentList.HasGaps;
-        _log.Integrity.UnknownAborts = segmentList.UnknownAborts;
+        _log.Integrity.UnindexedAbortRange = segmentList.UnindexedAbortRange;
 
         // If the folder matches its own list but not the clean shutdown record, it was copied here from another
         // replica, and that record does not apply to it.
@@ -256,9 +256,9 @@ internal sealed class SegmentInventory
         if (found is { StartFileOffset: null, HasSegmentList: false })
             return;
         var files = _log.Context.Files;
-        files.DeleteFile(_log.Folder.File(SegmentListFile.Name));
+        files.DeleteFile(_log.Folder.PathOf(SegmentListFile.Name));
         if (found.StartFileOffset is { } start)
-            files.DeleteFile(_log.Folder.File(SegmentListStore.StartFileName(start)));
+            files.DeleteFile(_log.Folder.PathOf(SegmentListStore.StartFileName(start)));
         files.FlushDirectory(_log.Folder.Path);
     }
 
@@ -332,11 +332,11 @@ internal sealed class SegmentInventory
         // restored by hand or padded. The background scrubber must verify it.
         if (segment.Bytes > listed.End.Bytes)
         {
-            segment.MarkSuspect();
+            segment.RequestScrub();
             return;
         }
 
-        NoteIfTransactionIndexIsShort(segment, listed.AbortIndexBytes);
+        NoteIfTransactionIndexIsShort(segment, listed.TransactionIndexBytes);
         var isShort = segment.Bytes < listed.End.Bytes;
         segment.PublishEnd(listed.End);
         var needsScan = isShort || (mustVerify && listed.Damage.Length == 0);
@@ -347,12 +347,15 @@ internal sealed class SegmentInventory
 
         // Verify recorded damage again, because the operator may have replaced the file with a good one.
         if (listed.Damage.Length > 0)
-            segment.MarkSuspect();
+            segment.RequestScrub();
     }
 
     private void NoteIfTransactionIndexIsShort(Segment segment, int expectedBytes)
     {
-        if (expectedBytes == 0 || SegmentListStore.AbortIndexBytesOf(_log.Context.Files, segment) >= expectedBytes)
+        if (
+            expectedBytes == 0
+            || SegmentListStore.TransactionIndexBytesOf(_log.Context.Files, segment) >= expectedBytes
+        )
             return;
         _log.Integrity.Report(
             DamageEventKind.Found,
@@ -368,10 +371,11 @@ internal sealed class SegmentInventory
         // The scanner collects the damaged ranges as it advances.
         while (scan.NextSkippingDamage()) { }
 
-        return [.. scan.Damage];
+        return [.. scan.DamagedRanges];
     }
 
-    private static bool WasEmpty(ListedSegment listed) => listed is { End.Bytes: 0, AbortIndexBytes: 0, Damage: [] };
+    private static bool WasEmpty(ListedSegment listed) =>
+        listed is { End.Bytes: 0, TransactionIndexBytes: 0, Damage: [] };
 
     private static DamagedRange MissingRangeOf(ListedSegment listed) =>
         DamagedRange.Covering(listed.BaseOffset, listed.End, DamageKind.Missing);
@@ -384,7 +388,7 @@ internal sealed class SegmentInventory
         placeholder.HasDurableIndexes = true;
         if (!WasEmpty(listed))
             _log.Integrity.SetDamage(placeholder, [MissingRangeOf(listed)]);
-        if (listed.AbortIndexBytes > 0)
+        if (listed.TransactionIndexBytes > 0)
             _withLostTransactionIndex.Add(placeholder);
         return placeholder;
     }
@@ -395,7 +399,7 @@ internal sealed class SegmentInventory
             return;
 
         var description = MissingRangeOf(listed)
-            .Describe(_log.Folder.File(SegmentFiles.Name(listed.BaseOffset, SegmentFiles.Log)));
+            .Describe(_log.Folder.PathOf(SegmentFiles.Name(listed.BaseOffset, SegmentFiles.Log)));
         if (_log.Settings.IsTiered)
             _log.Integrity.Report(DamageEventKind.Found, $"{description}, and only remote storage may still have them");
         else

@@ -61,10 +61,10 @@ internal static class SegmentRecovery
     private static void ClearIndexes(Segment segment)
     {
         segment.ResetIndexes();
-        if ((segment.Parts & SegmentParts.TransactionIndex) != 0)
+        if ((segment.ExistingFiles & SegmentParts.TransactionIndex) != 0)
         {
-            segment.Transactions.Truncate();
-            segment.Parts &= ~SegmentParts.TransactionIndex;
+            segment.AbortedTransactionIndex.Truncate();
+            segment.ExistingFiles &= ~SegmentParts.TransactionIndex;
         }
     }
 
@@ -83,12 +83,12 @@ internal static class SegmentRecovery
 
     private static void RecordDamage(LogState log, Segment segment, VerifyingScanner scan)
     {
-        if (scan.Damage.Count > 0)
-            log.Integrity.SetDamage(segment, scan.Damage);
+        if (scan.DamagedRanges.Count > 0)
+            log.Integrity.SetDamage(segment, scan.DamagedRanges);
         // The skipped batches may include markers, so all later transaction indexes are unreliable. This blocks
         // read_committed fetches from here on until the log is repaired.
         if (log.Integrity.AwaitsRepair(segment))
-            log.Integrity.MarkUnknownAborts(segment, long.MaxValue);
+            log.Integrity.MarkUnindexedAbortRange(segment, long.MaxValue);
     }
 
     /// <summary>

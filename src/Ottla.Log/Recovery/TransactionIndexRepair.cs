@@ -19,7 +19,7 @@ internal static class TransactionIndexRepair
     /// <summary>
     /// Repairs the first <paramref name="count"/> segments. It must run before anything rebuilds their offset indexes.
     /// </summary>
-    public static void Run(LogState log, Segment[] segments, int count)
+    public static void RebuildDeletedIndexes(LogState log, Segment[] segments, int count)
     {
         var first = Array.FindIndex(segments, 0, count, MayHaveLostIndex);
         if (first < 0)
@@ -33,11 +33,11 @@ internal static class TransactionIndexRepair
             // This blocks read_committed fetches from here on until the log is repaired. A log without other replicas
             // is exempt, because it could never be repaired.
             if (!isIntact && log.Integrity.HasOtherReplicas)
-                log.Integrity.MarkUnknownAborts(segment, long.MaxValue);
+                log.Integrity.MarkUnindexedAbortRange(segment, long.MaxValue);
             // A segment in between that still has its indexes was replayed only for the producer state.
             if (!MayHaveLostIndex(segment))
                 continue;
-            Install(log, segment, entries);
+            ReplaceIndexFile(log, segment, entries);
             RebuildOtherIndexes(segment);
         }
     }
@@ -46,25 +46,25 @@ internal static class TransactionIndexRepair
     public static ProducerState ProducersBefore(LogState log, Segment[] segments, int index)
     {
         var producers = new ProducerState();
-        var snapshot = ProducerHistory.SnapshotBefore(log, segments, index);
+        var snapshot = ProducerStateManager.SnapshotBefore(log, segments, index);
         ProducerSnapshot.Parse(snapshot, out _)!.ForEach(producers.Load);
         return producers;
     }
 
     /// <summary>Replaces a segment's transaction index. The caller must hold the writer lock.</summary>
-    public static void Install(LogState log, Segment segment, byte[] entries)
+    public static void ReplaceIndexFile(LogState log, Segment segment, byte[] entries)
     {
-        if (entries.Length == 0 && !segment.Parts.HasFlag(SegmentParts.TransactionIndex))
+        if (entries.Length == 0 && !segment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex))
             return;
 
         // Close the handle before, because Windows cannot replace an open file, and after, because a reader may have
         // opened the old file again meanwhile.
-        segment.Transactions.CloseHandle();
+        segment.AbortedTransactionIndex.CloseHandle();
         log.Context.Files.Replace(segment.PathOf(SegmentFiles.TransactionIndex), entries);
-        segment.Transactions.CloseHandle();
-        segment.Parts |= SegmentParts.TransactionIndex;
+        segment.AbortedTransactionIndex.CloseHandle();
+        segment.ExistingFiles |= SegmentParts.TransactionIndex;
         // Invalidate the cached size of the index.
-        segment.AbortIndexBytes = null;
+        segment.TransactionIndexBytes = null;
     }
 
     /// <summary>
@@ -82,11 +82,11 @@ internal static class TransactionIndexRepair
                 TransactionIndex.Write(corrected, entry);
         }
 
-        Install(log, segment, entries);
+        ReplaceIndexFile(log, segment, entries);
     }
 
     private static bool MayHaveLostIndex(Segment segment) =>
-        segment.Bytes > 0 && (segment.Parts & (SegmentParts.OffsetIndex | SegmentParts.TransactionIndex)) == 0;
+        segment.Bytes > 0 && (segment.ExistingFiles & (SegmentParts.OffsetIndex | SegmentParts.TransactionIndex)) == 0;
 
     /// <summary>
     /// Replays the segment's intact batches into <paramref name="producers"/>, and returns the contents of its
@@ -109,7 +109,7 @@ internal static class TransactionIndexRepair
                 continue;
 
             // Replay returns a transaction only for the marker that completes it.
-            var replayResult = ProducerHistory.Replay(batch, producers, nowMs: 0);
+            var replayResult = ProducerStateManager.Replay(batch, producers, nowMs: 0);
             if (replayResult is not { } completed)
                 continue;
             // Drop the completed transaction, so that the replay does not accumulate them.
@@ -120,10 +120,10 @@ internal static class TransactionIndexRepair
             entries.Advance(TransactionIndex.EntryBytes);
         }
 
-        isIntact = verifier.Damage.Count == 0;
+        isIntact = verifier.DamagedRanges.Count == 0;
         // If the damage is new, have the background scrubber locate and record it.
         if (!isIntact && segment.DamagedRanges.Length == 0)
-            segment.MarkSuspect();
+            segment.RequestScrub();
         return entries.WrittenSpan.ToArray();
     }
 

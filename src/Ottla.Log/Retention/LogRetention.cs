@@ -124,7 +124,7 @@ internal static class LogRetention
             log.AdvanceLocalLogStartOffset(offset);
         log.SetRemoteLogStartOffset(reachesLocalLog ? LogState.NoRemoteStart : offset);
         log.Epochs.TruncateFromStart(new(offset));
-        log.HasUnflushedStart = true;
+        log.HasStartMovedSinceEpochFlush = true;
         log.Durability.RaiseRecoveryPoint(log, offset);
     }
 
@@ -145,7 +145,7 @@ internal static class LogRetention
         var isStillUnconfirmed = offset < log.LogStartOffset;
         log.SetSuspectedEarlierStart(isStillUnconfirmed ? offset : LogState.NoEarlierStart);
         log.Epochs.TruncateFromStart(new(log.ConfirmedLogStartOffset));
-        log.HasUnflushedStart = true;
+        log.HasStartMovedSinceEpochFlush = true;
         log.Integrity.SegmentListStore!.UpdateStartFile(log.OffsetForStartFile);
     }
 
@@ -156,7 +156,11 @@ internal static class LogRetention
     private static void AdvanceLocalStartToSegment(LogState log, int segmentIndex)
     {
         var offset = log.Segments[segmentIndex].BaseOffset;
-        log.Producers.WriteStartSnapshot(log, offset, ProducerHistory.SnapshotBefore(log, log.Segments, segmentIndex));
+        log.Producers.WriteStartSnapshot(
+            log,
+            offset,
+            ProducerStateManager.SnapshotBefore(log, log.Segments, segmentIndex)
+        );
         log.Epochs.Save(log.Context, log.Folder, durable: true);
         // Pin the log start offset first, so that it does not advance with the local one.
         log.SetRemoteLogStartOffset(log.LogStartOffset);
@@ -168,7 +172,7 @@ internal static class LogRetention
     /// Runs a write that may use the directory's reserved space, so that retention also works on a full disk.
     /// </summary>
     private static void WriteUsingDiskReserve(LogState log, Action write) =>
-        DiskReserve.Run(log.Context.Reserve, log.Settings.UsesReserve, write);
+        DiskReserve.RunBorrowingIfDiskFull(log.Context.Reserve, log.Settings.UsesReserve, write);
 
     /// <summary>
     /// How many of the oldest segments hold only records that are deleted or have a committed copy. Never the active

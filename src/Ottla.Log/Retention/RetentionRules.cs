@@ -151,7 +151,7 @@ internal static class RetentionRules
             var scanner = new HeaderScanner(lease.File, lastIndexedPosition, bytes, buffer);
             while (scanner.Next())
                 newest = Math.Max(newest, TimestampOrLastWriteMs(scanner.Header, segment));
-            if (scanner.End == BatchesEnd.Whole)
+            if (scanner.StopReason == BatchesEnd.Whole)
                 return newest;
             // The offset index is wrong, so scan the whole segment.
             scanner = new HeaderScanner(lease.File, 0, bytes, buffer);

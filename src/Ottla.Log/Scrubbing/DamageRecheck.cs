@@ -28,7 +28,7 @@ internal static class DamageRecheck
     public static RecheckOutcome Run(HostedLog hosted, LogState log, Segment segment)
     {
         var recordedDamage = segment.DamagedRanges;
-        using var file = new TolerantFile(log, segment, fromDisk: true);
+        using var file = new ReadErrorMaskingFile(log, segment, fromDisk: true);
         using var scan = new VerifyingScanner(file, segment.BaseOffset, segment.End, BufferBytes)
         {
             LogStart = log.LocalLogStartOffset,
@@ -43,7 +43,7 @@ internal static class DamageRecheck
         // harmless while another replica has the segment, but would now discard intact batches.
         var wholeSegment = DamagedRange.Covering(segment.BaseOffset, segment.End, DamageKind.Corrupt);
         var isWholeSegmentMarked = recordedDamage.Length == 1 && recordedDamage[0] == wholeSegment;
-        if (!isWholeSegmentMarked || scan.Damage.SequenceEqual(recordedDamage))
+        if (!isWholeSegmentMarked || scan.DamagedRanges.SequenceEqual(recordedDamage))
             return RecheckOutcome.Confirmed;
 
         using var locked = hosted.Writer.EnterScope();
@@ -51,18 +51,18 @@ internal static class DamageRecheck
         if (log.Folder.IsClosed || segment.IsDeleted || segment.DamagedRanges != recordedDamage)
             return RecheckOutcome.Narrowed;
 
-        segment.DamagedRanges = [.. scan.Damage];
+        segment.DamagedRanges = [.. scan.DamagedRanges];
 
         // Forget the stored checksum over the segment's batches, because a mismatch with it marks the whole segment as
         // corrupt. Also clear the readers' cached file positions (hints).
         segment.Digest = default;
-        log.InvalidateHints();
-        if (scan.Damage.Count == 0)
+        log.InvalidatePositionCache();
+        if (scan.DamagedRanges.Count == 0)
             log.Integrity.Report(
                 DamageEventKind.Repaired,
                 $"all batches of {segment.Path} are valid, and no replica has others"
             );
-        DamageStorage.Store(log);
+        DamageStorage.PersistDamage(log);
         return RecheckOutcome.Narrowed;
     }
 }

@@ -67,7 +67,7 @@ internal sealed class DirectoryScrubber : IDisposable
     /// Whether damage was suspected since the suspect segments were last collected. The counter covers all directories
     /// of the node, so the new suspects may be elsewhere.
     /// </summary>
-    private bool HasNewSuspects => _lastScrubRequestCount != _directories.DamageMonitor.Suspicions;
+    private bool HasNewSuspects => _lastScrubRequestCount != _directories.DamageMonitor.ScrubRequestCount;
 
     private IEnumerable<HostedLog> Logs => _directories.Logs.Where(hosted => hosted.Directory == Directory);
 
@@ -94,7 +94,7 @@ internal sealed class DirectoryScrubber : IDisposable
         _budgetBytes = Math.Min(_budgetBytes, 0) + _bytesPerSecond;
         ContinueSuspectPass();
         ContinueOperatorPass();
-        _budgetBytes -= _periodic.Work(_budgetBytes);
+        _budgetBytes -= _periodic.ContinueIfDue(_budgetBytes);
     }
 
     private void ContinueSuspectPass()
@@ -104,7 +104,7 @@ internal sealed class DirectoryScrubber : IDisposable
             _suspectPass = new(RestoreFilesAndTakeSuspects(), Directory, fromDisk: false);
         if (_suspectPass is not null)
         {
-            var usedBytes = _suspectPass.Work(_budgetBytes * SuspectRateMultiplier);
+            var usedBytes = _suspectPass.VerifyWithinBudget(_budgetBytes * SuspectRateMultiplier);
             _budgetBytes -= usedBytes / SuspectRateMultiplier;
             var isComplete = _suspectPass.CurrentTarget is null;
             if (isComplete)
@@ -133,14 +133,19 @@ internal sealed class DirectoryScrubber : IDisposable
 
         if (_operatorPass is not { } pass)
             return;
-        _budgetBytes -= pass.Work(_budgetBytes);
+        _budgetBytes -= pass.VerifyWithinBudget(_budgetBytes);
         lock (_lock)
         {
             // A request that arrived during the work has reset the progress, which this pass must not overwrite.
             if (_hasNewOperatorRequest)
                 return;
             var isRunning = pass.CurrentTarget is not null;
-            _progress = new(isRunning, pass.BytesRead, Math.Max(pass.BytesRead, _progress.Bytes), pass.Skipped);
+            _progress = new(
+                isRunning,
+                pass.BytesRead,
+                Math.Max(pass.BytesRead, _progress.Bytes),
+                pass.SkippedSegmentCount
+            );
             if (!isRunning)
                 (_operatorPass, _operatorTargets) = (null, []);
         }
@@ -152,16 +157,16 @@ internal sealed class DirectoryScrubber : IDisposable
     /// </summary>
     private List<ScrubTarget> RestoreFilesAndTakeSuspects()
     {
-        _lastScrubRequestCount = _directories.DamageMonitor.Suspicions;
+        _lastScrubRequestCount = _directories.DamageMonitor.ScrubRequestCount;
         List<ScrubTarget> targets = [];
         foreach (var hosted in Logs)
         {
             var log = hosted.Log;
             if (log.Integrity.MayLackFiles)
                 HostedDirectories.TryRun(Directory, $"checking {log.Partition}", _ => RestoreFiles(hosted, log));
-            foreach (var segment in log.State.Segments.Where(segment => segment.IsSuspect))
+            foreach (var segment in log.State.Segments.Where(segment => segment.NeedsScrub))
             {
-                segment.IsSuspect = false;
+                segment.NeedsScrub = false;
                 targets.Add(new(hosted, log, segment.BaseOffset, segment.End.NextOffset));
             }
         }
@@ -180,10 +185,10 @@ internal sealed class DirectoryScrubber : IDisposable
         if (log.IsClosed)
             return;
 
-        var hasRestoredFiles = DeletedFiles.Restore(log.State);
+        var hasRestoredFiles = DeletedFileRestorer.Restore(log.State);
         if (hasRestoredFiles)
             return;
         foreach (var segment in log.State.Segments)
-            segment.IsSuspect = true;
+            segment.NeedsScrub = true;
     }
 }

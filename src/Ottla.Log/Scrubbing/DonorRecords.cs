@@ -18,7 +18,7 @@ internal sealed record DonorRecords(ReadOnlyMemory<byte> Bytes, Offset HighWater
     /// Whether the donor's batch is one that the local log had, and not one from a diverged history. Two logs with the
     /// same leader epoch at an offset have the same record there.
     /// </summary>
-    public bool BelongsTo(LogState log, in BatchHeader header)
+    public bool MatchesLocalHistory(LogState log, in BatchHeader header)
     {
         var isCommitted = header.NextOffset <= HighWatermark;
         if (header.PartitionLeaderEpoch == LeaderEpoch.None)

@@ -11,7 +11,7 @@ namespace Ottla.Log.Scrubbing;
 
 /// <summary>Offsets that no replica has. The end is exclusive.</summary>
 /// <param name="AssumedAborts">The number of transactions whose outcome was lost with them.</param>
-internal sealed record SettledLoss(long From, long To, int AssumedAborts = 0)
+internal sealed record LostOffsetRange(long From, long To, int AssumedAborts = 0)
 {
     /// <summary>The brokers whose replicas were not awaited, and may still have the records.</summary>
     public IReadOnlyList<int> OfflineBrokers { get; init; } = [];
@@ -61,7 +61,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
     /// Writes empty batches for the lost offsets, and puts the transaction markers at the last of them.
     /// </summary>
     /// <param name="producers">The state at the first lost offset.</param>
-    public SettledLoss Write(ProducerState producers, IBufferWriter<byte> output)
+    public LostOffsetRange Write(ProducerState producers, IBufferWriter<byte> output)
     {
         Invariant.That(gapStart < gapEnd);
         var ended = FindTransactionsEndedInGap(producers);
@@ -139,9 +139,9 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         // The transaction has ended, and no index lists it as aborted. So it was committed, unless the indexes between
         // the gap and the snapshot are incomplete.
         var hasLostIndexes =
-            log.Integrity.UnknownAborts is { } unknown
+            log.Integrity.UnindexedAbortRange is { } unknown
             && unknown.To > gapStart
-            && unknown.SegmentBase < snapshot.Offset;
+            && unknown.FirstSegmentBaseOffset < snapshot.Offset;
         return hasLostIndexes ? Outcome.Unknown : Outcome.Committed;
     }
 
@@ -151,7 +151,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
     /// </summary>
     private LaterSnapshot? FindLaterSnapshot()
     {
-        var isProducerStateIncomplete = log.Integrity.UnknownAborts?.To == long.MaxValue;
+        var isProducerStateIncomplete = log.Integrity.UnindexedAbortRange?.To == long.MaxValue;
         if (isProducerStateIncomplete)
             return null;
 

@@ -52,7 +52,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
     }
 
     /// <summary>Continues or starts a pass if one is due. Returns the bytes of the budget that it used.</summary>
-    public long Work(long budgetBytes)
+    public long ContinueIfDue(long budgetBytes)
     {
         if (!IsDue)
             return 0;
@@ -62,7 +62,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         if (!IsDue)
             return 0;
         _pass ??= BeginOrResumePass(_position!);
-        var used = _pass.Work(budgetBytes);
+        var used = _pass.VerifyWithinBudget(budgetBytes);
         if (_pass.CurrentTarget is { } current)
         {
             _position = _position! with
@@ -77,7 +77,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
 
         // The pass has ended. It counts as completed only if it skipped no segment.
         var lastPosition = _position!;
-        var completedMs = _pass.Skipped == 0 ? directory.Context.NowMs : lastPosition.CompletedMs;
+        var completedMs = _pass.SkippedSegmentCount == 0 ? directory.Context.NowMs : lastPosition.CompletedMs;
         _position = new(lastPosition.StartedMs, completedMs);
         _pass = null;
         SavePosition();

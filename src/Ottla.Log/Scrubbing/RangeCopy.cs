@@ -47,7 +47,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// Whether empty filler batches replace some offsets, because no replica has their records. The copy's size and
     /// checksum then cannot match the original's.
     /// </summary>
-    public bool HasGap { get; private set; }
+    public bool HasFillerBatches { get; private set; }
 
     public bool IsComplete => NextOffset >= range.To || (CanCompareSizes && Bytes >= range.Bytes);
 
@@ -87,7 +87,8 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// Whether the copy should have the byte size of the damaged range. That is not so if the range's size is unknown
     /// (0), if its first records are below the log start offset and are not copied, or if the copy has filler batches.
     /// </summary>
-    private bool CanCompareSizes => damagedFile is not null && range.Bytes > 0 && range.From >= logStart && !HasGap;
+    private bool CanCompareSizes =>
+        damagedFile is not null && range.Bytes > 0 && range.From >= logStart && !HasFillerBatches;
 
     /// <summary>Appends the batches that continue the range, up to the first invalid one.</summary>
     public void AppendFromDonor(DonorRecords records, IBufferWriter<byte> output)
@@ -97,7 +98,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         {
             // Only batches that fit this log's leader epochs are copied.
             var header = reader.Header;
-            if (!records.BelongsTo(log, header))
+            if (!records.MatchesLocalHistory(log, header))
                 return;
 
             var batch = reader.Current;
@@ -117,17 +118,17 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     }
 
     /// <summary>Notes that the caller has filled the offsets up to this one.</summary>
-    public void RecordGapUpTo(long to, int fillerBytes)
+    public void RecordFillerUpTo(long to, int fillerBytes)
     {
         Invariant.That(to > NextOffset && to <= range.To);
         _processedEndOffset = to;
         Bytes += fillerBytes;
-        HasGap = true;
+        HasFillerBatches = true;
     }
 
     private void AppendBatch(in BatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
     {
-        var wasCompactedByDonor = VerifyingScanner.LacksRecords(header) || SkipsOffsets(header);
+        var wasCompactedByDonor = VerifyingScanner.HasRecordsRemovedByCompaction(header) || SkipsOffsets(header);
         if (wasCompactedByDonor)
             _isCopyUncompacted = false;
         _processedEndOffset = header.NextOffset.Value;
@@ -150,7 +151,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         // The donor has a filler batch where this log had something else, so the donor has lost those records too.
         var isFillerBatch = GapHeader.Matches(header);
         if (isFillerBatch && !_matchesLocalHeaders)
-            HasGap = true;
+            HasFillerBatches = true;
         output.Write(batch);
         Bytes += header.SizeInBytes;
     }

@@ -8,7 +8,7 @@ namespace Ottla.Log.Scrubbing;
 /// the action, and one line for each topic.
 /// </summary>
 /// <param name="Topics">Empty for all topics.</param>
-internal sealed record ScrubRequest(bool Starts, IReadOnlySet<string> Topics)
+internal sealed record ScrubRequest(bool StartsPass, IReadOnlySet<string> Topics)
 {
     public const string Service = "ottla.scrub.v0";
 
@@ -34,7 +34,7 @@ internal sealed record ScrubRequest(bool Starts, IReadOnlySet<string> Topics)
     public byte[] Format()
     {
         var start = AcceptsLoss ? StartAndAcceptLoss : Start;
-        return Encoding.UTF8.GetBytes(string.Join('\n', Topics.Prepend(Starts ? start : "status")));
+        return Encoding.UTF8.GetBytes(string.Join('\n', Topics.Prepend(StartsPass ? start : "status")));
     }
 }
 

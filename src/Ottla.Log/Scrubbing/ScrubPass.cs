@@ -13,8 +13,8 @@ internal sealed record ScrubTarget(HostedLog Hosted, PartitionLog Log, long From
 
 /// <summary>
 /// One scrub pass: reads and verifies the given logs of one directory, a segment at a time, to find corrupt or missing
-/// data. The directory's scrubber thread calls <see cref="Work"/> repeatedly, each time with a budget of bytes that
-/// limits the read rate.
+/// data. The directory's scrubber thread calls <see cref="VerifyWithinBudget"/> repeatedly, each time with a budget of
+/// bytes that limits the read rate.
 /// </summary>
 /// <param name="fromDisk">True to read the disk itself; false to read through the page cache, as fetches do.</param>
 internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory directory, bool fromDisk) : IDisposable
@@ -26,7 +26,7 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
     private const int SegmentOpenCostBytes = 64 << 10;
 
     private readonly Queue<ScrubTarget> _targets = new(targets);
-    private SegmentCheck? _segmentVerifier;
+    private SegmentVerifier? _segmentVerifier;
     private long _segmentEndOffset;
 
     /// <summary>The log in progress; null once the pass is complete.</summary>
@@ -38,10 +38,10 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
     public long BytesRead { get; private set; }
 
     /// <summary>Segments that could not be checked, because of a full disk or a lack of file descriptors.</summary>
-    public int Skipped { get; private set; }
+    public int SkippedSegmentCount { get; private set; }
 
     /// <summary>Checks segments and returns the budget used, which can exceed the given one by a batch.</summary>
-    public long Work(long budgetBytes)
+    public long VerifyWithinBudget(long budgetBytes)
     {
         var usedBytes = 0L;
         while (usedBytes < budgetBytes && directory.IsOnline && CurrentTarget is { } target)
@@ -56,7 +56,7 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
             {
                 // A missing file is handled as damage to the log by the report below, so it does not count as skipped.
                 if (!target.Log.IsClosed && fault is not FileNotFoundException)
-                    Skipped++;
+                    SkippedSegmentCount++;
 
                 // A closed log was deleted or moved meanwhile, so its error is no fault of the disk.
                 if (!target.Log.IsClosed)
@@ -92,7 +92,7 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
         return SegmentOpenCostBytes;
     }
 
-    private int ContinueSegmentCheck(SegmentCheck check, long budgetBytes)
+    private int ContinueSegmentCheck(SegmentVerifier check, long budgetBytes)
     {
         var before = check.BytesRead;
         var isComplete = check.Step(budgetBytes);

@@ -29,7 +29,7 @@ internal enum RepairOutcome
 /// <remarks>
 /// <para>
 /// For example, the offsets 40 to 59 of a segment with 0 to 99 are corrupt. The caller fetches them from a donor and
-/// passes them to <see cref="AppendFromDonor"/>. If no replica has them, it calls <see cref="FillWithGap"/>, which
+/// passes them to <see cref="AppendFromDonor"/>. If no replica has them, it calls <see cref="FillLostOffsets"/>, which
 /// writes batches without records in their place (filler batches). <see cref="Finish"/> then joins the local 0 to 39,
 /// the new 40 to 59 and the local 60 to 99.
 /// </para>
@@ -53,8 +53,8 @@ internal sealed class SegmentRepair : IDisposable
     private readonly Segment _damagedSegment;
     private readonly DamagedRange[] _ranges;
     private readonly RangeCopy[] _rangeCopies;
-    private readonly List<SettledLoss> _losses = [];
-    private readonly TolerantFile _damagedFile;
+    private readonly List<LostOffsetRange> _losses = [];
+    private readonly ReadErrorMaskingFile _damagedFile;
     private readonly bool _mustProveEquality;
     private readonly int _truncationGeneration;
     private readonly long _logStart;
@@ -69,7 +69,9 @@ internal sealed class SegmentRepair : IDisposable
     private ProducerState? _producers;
     private long _replayedBytes;
 
-    /// <summary>The caller must have excluded the log from compaction (<see cref="LogCleaner.TryReserve"/>).</summary>
+    /// <summary>
+    /// The caller must have excluded the log from compaction (<see cref="LogCleaner.TryReserveForRepair"/>).
+    /// </summary>
     /// <param name="needsProof">
     /// Whether the copies must be shown to equal the lost batches. False if no replica is healthy, so that any
     /// surviving batch is better than none.
@@ -81,7 +83,7 @@ internal sealed class SegmentRepair : IDisposable
         {
             // Only a closed segment can be repaired. Storing the damage rolls a damaged active segment.
             if (log.ActiveSegment == damaged && !log.Folder.IsClosed)
-                DamageStorage.Store(log);
+                DamageStorage.PersistDamage(log);
             _truncationGeneration = log.Durability.TruncationGeneration;
             _logStart = log.LocalLogStartOffset;
             _ranges = damaged.DamagedRanges;
@@ -122,7 +124,7 @@ internal sealed class SegmentRepair : IDisposable
 
     private long IntactBytes => _damagedSegment.Bytes - _ranges.Sum(range => (long)range.Bytes);
 
-    private string SpoolPath => _log.Folder.File($"ottla-repair-{_damagedSegment.BaseOffset}.tmp");
+    private string SpoolPath => _log.Folder.PathOf($"ottla-repair-{_damagedSegment.BaseOffset}.tmp");
 
     /// <summary>Appends a donor's batches to the pending range, and returns whether that made progress.</summary>
     public bool AppendFromDonor(DonorRecords records)
@@ -150,14 +152,14 @@ internal sealed class SegmentRepair : IDisposable
     /// Fills the pending range up to an offset with filler batches, because no replica has those records.
     /// </summary>
     /// <param name="offlineBrokers">For the message.</param>
-    public void FillWithGap(long to, params IReadOnlyList<int> offlineBrokers)
+    public void FillLostOffsets(long to, params IReadOnlyList<int> offlineBrokers)
     {
         var copy = PendingCopy!;
         var output = new ArrayBufferWriter<byte>();
         var loss = new GapFiller(_log, copy.NextOffset, to).Write(ReplayProducersUpToMissingOffset(), output);
         _losses.Add(loss with { OfflineBrokers = offlineBrokers });
         WriteToSpool(CopiedBytes, output.WrittenSpan);
-        copy.RecordGapUpTo(to, output.WrittenCount);
+        copy.RecordFillerUpTo(to, output.WrittenCount);
     }
 
     /// <summary>Assembles and verifies the new segment, and swaps it in. All ranges must be complete.</summary>
@@ -182,7 +184,7 @@ internal sealed class SegmentRepair : IDisposable
         if (!staged.TryComplete(_damagedSegment.End.NextOffset, LastWriteMsForReplacement()))
         {
             // The parts that seemed intact may have further damage, so have the scrubber check the old segment again.
-            _damagedSegment.MarkSuspect();
+            _damagedSegment.RequestScrub();
             return RepairOutcome.Unproven;
         }
 
@@ -191,7 +193,7 @@ internal sealed class SegmentRepair : IDisposable
         // An unproven copy may bring back superseded records, so compaction must start over.
         if (!isProven)
             cleaner.ResetCheckpoint(_hosted);
-        return Swap(staged, donors, isExact: isProven && !_rangeCopies.Any(copy => copy.HasGap));
+        return Swap(staged, donors, isExact: isProven && !_rangeCopies.Any(copy => copy.HasFillerBatches));
     }
 
     public void Dispose()
@@ -207,12 +209,12 @@ internal sealed class SegmentRepair : IDisposable
 
     private bool IsCopyProven(RangeCopy copy)
     {
-        var hasFillerInCompactedLog = copy.HasGap && _log.Integrity.MayHaveOffsetGaps;
+        var hasFillerInCompactedLog = copy.HasFillerBatches && _log.Integrity.MayHaveOffsetGaps;
         return copy.IsProvenEqual && !hasFillerInCompactedLog;
     }
 
     private bool HasSizeOfOriginal(RangeCopy copy) =>
-        copy.Bytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasGap;
+        copy.Bytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasFillerBatches;
 
     private bool FitsIntoSegment() =>
         IntactBytes + CopiedBytes <= int.MaxValue && !_rangeCopies.Any(OverflowsRelativeOffset);
@@ -234,7 +236,7 @@ internal sealed class SegmentRepair : IDisposable
         var next = Array.Find(_log.Segments, later =>
             later.BaseOffset > _damagedSegment.BaseOffset && later is { DamagedRanges: [], Bytes: > 0 }
         );
-        if (next is null || !_rangeCopies.Any(copy => copy.HasGap))
+        if (next is null || !_rangeCopies.Any(copy => copy.HasFillerBatches))
             return _damagedSegment.LastWriteMs;
 
         var nextTimestamp = next.FirstTimestamp();
@@ -294,7 +296,7 @@ internal sealed class SegmentRepair : IDisposable
             while (scan.Next())
             {
                 if (scan.Header.IsTransactional)
-                    ProducerHistory.Replay(scan, _producers, nowMs: 0);
+                    ProducerStateManager.Replay(scan, _producers, nowMs: 0);
             }
 
             _replayedBytes += piece.To - from;
@@ -318,13 +320,13 @@ internal sealed class SegmentRepair : IDisposable
             }
         }
 
-        if (_damagedSegment.Parts.HasFlag(SegmentParts.TransactionIndex))
+        if (_damagedSegment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex))
         {
             var entries = _log.Context.Files.ReadAll(
                 _damagedSegment.PathOf(SegmentFiles.TransactionIndex),
                 Array.MaxLength
             );
-            TransactionIndexRepair.Install(_log, staged.Segment, entries);
+            TransactionIndexRepair.ReplaceIndexFile(_log, staged.Segment, entries);
         }
     }
 
@@ -340,9 +342,11 @@ internal sealed class SegmentRepair : IDisposable
             return RepairOutcome.Changed;
 
         // The old transaction index may not fit. Block read_committed fetches until it is rebuilt.
-        if (!isExact && (staged.HasTransactions || _damagedSegment.Parts.HasFlag(SegmentParts.TransactionIndex)))
+        if (
+            !isExact && (staged.HasTransactions || _damagedSegment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex))
+        )
         {
-            _log.Integrity.MarkUnknownAborts(_damagedSegment, _damagedSegment.End.NextOffset);
+            _log.Integrity.MarkUnindexedAbortRange(_damagedSegment, _damagedSegment.End.NextOffset);
             _log.Integrity.SegmentListStore!.Save();
         }
 
@@ -354,7 +358,7 @@ internal sealed class SegmentRepair : IDisposable
         foreach (var copy in _rangeCopies)
             ReportCopy(copy, donors);
         // Have the scrubber verify the new segment.
-        staged.Segment.MarkSuspect();
+        staged.Segment.RequestScrub();
         return RepairOutcome.Repaired;
     }
 

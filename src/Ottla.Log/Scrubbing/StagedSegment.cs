@@ -68,7 +68,7 @@ internal sealed class StagedSegment : IDisposable
         }
 
         // Store that the originals' damage is gone, and check the leader epoch checkpoint against the new batches.
-        DamageStorage.Store(log);
+        DamageStorage.PersistDamage(log);
         EpochRepair.ReverifyAllEpochs(log);
         return true;
     }
@@ -120,7 +120,7 @@ internal sealed class StagedSegment : IDisposable
     public void Dispose()
     {
         // A segment whose files were renamed by a swap belongs to the log.
-        if (Segment.Stage != SegmentFiles.Cleaned)
+        if (Segment.StageSuffix != SegmentFiles.Cleaned)
             return;
 
         // After the log is closed, its folder name may belong to a new log, so no file is deleted here. The next

@@ -7,7 +7,7 @@ namespace Ottla.Log.Segments;
 /// <remarks>
 /// The caller supplies the buffer, usually on its stack. With small batches one read yields dozens of headers; with
 /// large ones each header costs a read from the page cache. An invalid or incomplete batch ends the iteration, and
-/// <see cref="End"/> gives the reason.
+/// <see cref="StopReason"/> gives the reason.
 /// </remarks>
 internal ref struct HeaderScanner(IStorageFile file, int position, int end, Span<byte> buffer)
 {
@@ -31,7 +31,7 @@ internal ref struct HeaderScanner(IStorageFile file, int position, int end, Span
     /// Why <see cref="Next"/> returned false. <see cref="BatchesEnd.Whole"/> means that it reached the end without an
     /// error.
     /// </summary>
-    public BatchesEnd End { get; private set; }
+    public BatchesEnd StopReason { get; private set; }
 
     public bool Next()
     {
@@ -70,7 +70,7 @@ internal ref struct HeaderScanner(IStorageFile file, int position, int end, Span
 
     private bool Stop(BatchesEnd reason)
     {
-        End = reason;
+        StopReason = reason;
         return false;
     }
 }

@@ -125,7 +125,7 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
     /// </summary>
     /// <param name="keyPosition">The byte position of the key within an entry.</param>
     /// <param name="keyBytes">The size of the key: 4 or 8 bytes.</param>
-    public int Floor(long key, int keyPosition, int keyBytes, Span<byte> entry)
+    public int FindFloorEntry(long key, int keyPosition, int keyBytes, Span<byte> entry)
     {
         lock (_lock)
         {
@@ -149,7 +149,7 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
     }
 
     /// <summary>Writes what is kept in memory and makes the file exactly as long as its entries.</summary>
-    public void Trim()
+    public void WriteBufferAndTrim()
     {
         lock (_lock)
         {

@@ -34,7 +34,7 @@ internal sealed class OffsetIndex(IndexFile file, long baseOffset)
     public int PositionBefore(long offset)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        var entryIndex = file.Floor(offset - baseOffset, keyPosition: 0, keyBytes: sizeof(int), entry);
+        var entryIndex = file.FindFloorEntry(offset - baseOffset, keyPosition: 0, keyBytes: sizeof(int), entry);
         return entryIndex < 0 ? 0 : Position(entry);
     }
 
@@ -44,13 +44,13 @@ internal sealed class OffsetIndex(IndexFile file, long baseOffset)
     public int BatchStartBefore(int position)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        return file.Floor(position, PositionFieldOffset, sizeof(int), entry) < 0 ? 0 : Position(entry);
+        return file.FindFloorEntry(position, PositionFieldOffset, sizeof(int), entry) < 0 ? 0 : Position(entry);
     }
 
     /// <summary>Drops entries of batches that end at <paramref name="offset"/> or after.</summary>
     public void TruncateTo(long offset)
     {
-        var lastKeptIndex = file.Floor(
+        var lastKeptIndex = file.FindFloorEntry(
             offset - 1 - baseOffset,
             keyPosition: 0,
             keyBytes: sizeof(int),

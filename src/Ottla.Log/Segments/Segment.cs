@@ -78,9 +78,9 @@ internal sealed class Segment
         _folder = folder;
         BaseOffset = baseOffset;
         _end = end;
-        Parts = parts;
+        ExistingFiles = parts;
         CreatedMs = context.NowMs;
-        Stage = stage;
+        StageSuffix = stage;
         _logSlot = new FileSlot(folder, baseOffset, SegmentFiles.Log + stage);
         _transactionsSlot = new FileSlot(folder, baseOffset, SegmentFiles.TransactionIndex + stage);
     }
@@ -127,17 +127,17 @@ internal sealed class Segment
     }
 
     /// <summary>Which of its files exist.</summary>
-    public SegmentParts Parts { get; set; }
+    public SegmentParts ExistingFiles { get; set; }
 
     /// <summary>False for a new, empty segment whose files have not been created yet.</summary>
-    private bool HasLogFile => (Parts & SegmentParts.Log) != 0;
+    private bool HasLogFile => (ExistingFiles & SegmentParts.Log) != 0;
 
-    private bool HasTransactionIndexFile => (Parts & SegmentParts.TransactionIndex) != 0;
+    private bool HasTransactionIndexFile => (ExistingFiles & SegmentParts.TransactionIndex) != 0;
 
     public string Path => _logSlot.Path;
 
     /// <summary>The extra suffix of its files during a compaction (`.cleaned` or `.swap`); otherwise empty.</summary>
-    public string Stage { get; private set; }
+    public string StageSuffix { get; private set; }
 
     /// <summary>
     /// Set before its files are renamed for deletion, so that a late reader does not mistake a missing file for a disk
@@ -184,13 +184,13 @@ internal sealed class Segment
     /// The length of the closed segment's transaction index; null until the segment is recorded in the log's segment
     /// list file.
     /// </summary>
-    public int? AbortIndexBytes { get; set; }
+    public int? TransactionIndexBytes { get; set; }
 
     /// <summary>
     /// Whether a reader has met invalid data, and the scrubber (the background task that verifies segments) has not
     /// checked the segment since.
     /// </summary>
-    public bool IsSuspect { get; set; }
+    public bool NeedsScrub { get; set; }
 
     public SegmentEnd End
     {
@@ -216,7 +216,7 @@ internal sealed class Segment
 
     public int Bytes => End.Bytes;
 
-    public TransactionIndex Transactions
+    public TransactionIndex AbortedTransactionIndex
     {
         get
         {
@@ -263,7 +263,7 @@ internal sealed class Segment
         }
 
         GetOrLoadIndexes().Create();
-        Parts |= SegmentParts.Log | SegmentParts.Indexes;
+        ExistingFiles |= SegmentParts.Log | SegmentParts.Indexes;
     }
 
     /// <summary>Appends the buffers to the file. Readers do not see them before <see cref="PublishEnd"/>.</summary>
@@ -318,15 +318,15 @@ internal sealed class Segment
         if (_indexes is { } indexes)
             indexes.TruncateTo(_end.NextOffset);
         if (HasTransactionIndexFile)
-            Transactions.TruncateTo(_end.NextOffset);
+            AbortedTransactionIndex.TruncateTo(_end.NextOffset);
         _bytesSinceIndexEntry = 0;
     }
 
     /// <summary>Adds an aborted transaction to the transaction index, which is created with its first entry.</summary>
     public void AppendAborted(CompletedTransaction aborted)
     {
-        Transactions.Append(TransactionIndex.EntryOf(aborted));
-        Parts |= SegmentParts.TransactionIndex;
+        AbortedTransactionIndex.Append(TransactionIndex.EntryOf(aborted));
+        ExistingFiles |= SegmentParts.TransactionIndex;
     }
 
     /// <summary>
@@ -412,8 +412,8 @@ internal sealed class Segment
             return true;
         }
 
-        if (scanner.End != BatchesEnd.Whole)
-            throw new CorruptBatchException(Path, scanner.NextPosition, scanner.End);
+        if (scanner.StopReason != BatchesEnd.Whole)
+            throw new CorruptBatchException(Path, scanner.NextPosition, scanner.StopReason);
         position = 0;
         header = default;
         return false;
@@ -456,7 +456,7 @@ internal sealed class Segment
         if (!IsDeleted && Interlocked.Exchange(ref _hasReportedBadIndex, 1) == 0)
             LogMessages.IndexIsWrong(_context.Logger, Path, offset, indexedPosition);
         if (_damagedRanges.Length == 0)
-            MarkSuspect();
+            RequestScrub();
         scanner = new HeaderScanner(file, firstIntactPosition, bytes, buffer);
         hasBatch = scanner.Next();
         return scanner;
@@ -479,7 +479,12 @@ internal sealed class Segment
     /// Returns the last batch boundary at or before <paramref name="positionLimit"/>, and the offset there. It also
     /// stops at corrupt data. <paramref name="start"/> must be a batch boundary.
     /// </summary>
-    public (int Position, long NextOffset) LastBoundary(IStorageFile file, int start, int positionLimit, SegmentEnd end)
+    public (int Position, long NextOffset) FindLastBatchBoundary(
+        IStorageFile file,
+        int start,
+        int positionLimit,
+        SegmentEnd end
+    )
     {
         var indexedPosition = GetOrLoadIndexes().Offsets.BatchStartBefore(positionLimit);
         if (indexedPosition <= start || indexedPosition > end.Bytes)
@@ -535,11 +540,11 @@ internal sealed class Segment
         PublishEnd(kept);
         DamagedRanges = [];
         Digest = default;
-        AbortIndexBytes = null;
+        TransactionIndexBytes = null;
         lease.File.SetLength(kept.Bytes);
         GetOrLoadIndexes().TruncateTo(kept.NextOffset);
         if (HasTransactionIndexFile)
-            Transactions.TruncateTo(kept.NextOffset);
+            AbortedTransactionIndex.TruncateTo(kept.NextOffset);
         if (kept.Bytes == 0)
             _firstTimestamp = NotLoaded;
         _bytesSinceIndexEntry = 0;
@@ -564,14 +569,14 @@ internal sealed class Segment
     }
 
     /// <summary>Requests an immediate check of this segment by the scrubber. Any thread.</summary>
-    public void MarkSuspect()
+    public void RequestScrub()
     {
-        IsSuspect = true;
-        _context.DamageMonitor?.NoteSuspicion();
+        NeedsScrub = true;
+        _context.DamageMonitor?.NoteScrubRequest();
     }
 
     /// <summary>The name of one of its files.</summary>
-    public string PathOf(string suffix) => _folder.File(SegmentFiles.Name(BaseOffset, suffix + Stage));
+    public string PathOf(string suffix) => _folder.PathOf(SegmentFiles.Name(BaseOffset, suffix + StageSuffix));
 
     /// <summary>
     /// Logs corrupt data and requests a check, unless this position was the last one reported. Any thread.
@@ -580,7 +585,7 @@ internal sealed class Segment
     {
         if (Interlocked.Exchange(ref _reportedCorruptPosition, corrupt.Position) == corrupt.Position)
             return;
-        MarkSuspect();
+        RequestScrub();
         LogMessages.CorruptBatch(_context.Logger, Path, corrupt.Position, corrupt.Reason);
     }
 
@@ -603,7 +608,7 @@ internal sealed class Segment
                 return;
             GetOrLoadIndexes().Flush();
             if (HasTransactionIndexFile)
-                Transactions.Flush();
+                AbortedTransactionIndex.Flush();
             _hasDurableIndexes = true;
         }
         catch (IOException fault) when (IsCausedByDeletion(fault))
@@ -621,10 +626,10 @@ internal sealed class Segment
         if (!HasLogFile)
             return;
         // Index files that were never loaded have no changes to write.
-        if (_indexes is null && (Parts & SegmentParts.Indexes) == SegmentParts.Indexes)
+        if (_indexes is null && (ExistingFiles & SegmentParts.Indexes) == SegmentParts.Indexes)
             return;
         GetOrLoadIndexes().Seal();
-        Parts |= SegmentParts.Indexes;
+        ExistingFiles |= SegmentParts.Indexes;
     }
 
     /// <summary>Writes its <see cref="SegmentLengthMarker"/>. Call it before the next segment is created.</summary>
@@ -634,7 +639,7 @@ internal sealed class Segment
         if (_end.Bytes == 0)
             return;
         _context
-            .Files.Open(_folder.File(SegmentLengthMarker.Name(BaseOffset, _end.Bytes)), OpenFor.WritingOrCreating)
+            .Files.Open(_folder.PathOf(SegmentLengthMarker.Name(BaseOffset, _end.Bytes)), OpenFor.WritingOrCreating)
             .Dispose();
         Volatile.Write(ref _lengthMarkerBytes, _end.Bytes);
     }
@@ -654,7 +659,7 @@ internal sealed class Segment
         if (bytes == 0)
             return;
         lock (_folder)
-            _context.Files.DeleteFile(_folder.File(SegmentLengthMarker.Name(BaseOffset, bytes)));
+            _context.Files.DeleteFile(_folder.PathOf(SegmentLengthMarker.Name(BaseOffset, bytes)));
         Interlocked.CompareExchange(ref _lengthMarkerBytes, 0, bytes);
     }
 
@@ -666,7 +671,7 @@ internal sealed class Segment
             _indexes?.MarkDeleted();
             _indexes?.CloseHandles();
             Volatile.Write(ref _indexes, null);
-            Parts &= ~SegmentParts.Indexes;
+            ExistingFiles &= ~SegmentParts.Indexes;
             _context.Files.DeleteFile(PathOf(SegmentFiles.OffsetIndex));
             _context.Files.DeleteFile(PathOf(SegmentFiles.TimeIndex));
         }
@@ -693,7 +698,7 @@ internal sealed class Segment
         // get.
         lock (_logSlot)
             _logSlot.IsDeleted = true;
-        _transactionsSlot.IsNameReleased = true;
+        _transactionsSlot.MayNameBeReused = true;
         Volatile.Read(ref _indexes)?.MarkDeleted();
         CloseHandles();
         lock (_folder)
@@ -701,8 +706,8 @@ internal sealed class Segment
             var logEnding = SegmentFiles.Deleted;
             foreach (var (part, suffix) in SegmentFiles.Parts)
             {
-                var path = _folder.File(SegmentFiles.Name(BaseOffset, suffix + Stage));
-                if ((Parts & part) == 0 || !_context.Files.FileExists(path))
+                var path = _folder.PathOf(SegmentFiles.Name(BaseOffset, suffix + StageSuffix));
+                if ((ExistingFiles & part) == 0 || !_context.Files.FileExists(path))
                     continue;
                 var ending = RenameToDeleted(path);
                 _context.Deletions.Add(path + ending, isDirectory: false, delayMs);
@@ -711,7 +716,7 @@ internal sealed class Segment
             }
 
             // Readers that open the log file from now on find it under its new name.
-            _logSlot.Suffix = SegmentFiles.Log + Stage + logEnding;
+            _logSlot.Suffix = SegmentFiles.Log + StageSuffix + logEnding;
         }
 
         RemoveLengthMarker(LengthMarkerBytes);
@@ -749,15 +754,15 @@ internal sealed class Segment
         {
             foreach (var (part, suffix) in SegmentFiles.Parts)
             {
-                if ((Parts & part) == 0)
+                if ((ExistingFiles & part) == 0)
                     continue;
                 _context.Files.Rename(
-                    _folder.File(SegmentFiles.Name(BaseOffset, suffix + Stage)),
-                    _folder.File(SegmentFiles.Name(BaseOffset, suffix + stage))
+                    _folder.PathOf(SegmentFiles.Name(BaseOffset, suffix + StageSuffix)),
+                    _folder.PathOf(SegmentFiles.Name(BaseOffset, suffix + stage))
                 );
             }
 
-            Stage = stage;
+            StageSuffix = stage;
             _logSlot.Suffix = SegmentFiles.Log + stage;
             _transactionsSlot.Suffix = SegmentFiles.TransactionIndex + stage;
             Volatile.Read(ref _indexes)?.SetStage(stage);
@@ -775,7 +780,7 @@ internal sealed class Segment
         {
             try
             {
-                _context.Files.DeleteFile(_folder.File(SegmentFiles.Name(BaseOffset, suffix + Stage)));
+                _context.Files.DeleteFile(_folder.PathOf(SegmentFiles.Name(BaseOffset, suffix + StageSuffix)));
             }
             catch (IOException)
             {

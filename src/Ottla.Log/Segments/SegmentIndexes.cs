@@ -19,8 +19,8 @@ internal sealed class SegmentIndexes
     {
         _context = context;
         _segment = segment;
-        _offsetsSlot = new FileSlot(folder, segment.BaseOffset, SegmentFiles.OffsetIndex + segment.Stage);
-        _timesSlot = new FileSlot(folder, segment.BaseOffset, SegmentFiles.TimeIndex + segment.Stage);
+        _offsetsSlot = new FileSlot(folder, segment.BaseOffset, SegmentFiles.OffsetIndex + segment.StageSuffix);
+        _timesSlot = new FileSlot(folder, segment.BaseOffset, SegmentFiles.TimeIndex + segment.StageSuffix);
         Offsets = new OffsetIndex(
             new IndexFile(context.Handles, _offsetsSlot, OffsetIndex.EntryBytes),
             segment.BaseOffset
@@ -46,14 +46,14 @@ internal sealed class SegmentIndexes
     {
         var segmentBytes = _segment.Bytes;
         // A new segment has no files yet.
-        if (segmentBytes == 0 && (_segment.Parts & SegmentParts.Log) == 0)
+        if (segmentBytes == 0 && (_segment.ExistingFiles & SegmentParts.Log) == 0)
             return;
         var isValid = TryLoad(segmentBytes);
         if (!isValid)
             Rebuild(segmentBytes);
         else if (Times.Last() is { } last)
             _maxTimestamp = new(last.Timestamp, last.Offset);
-        _segment.Parts |= SegmentParts.Indexes;
+        _segment.ExistingFiles |= SegmentParts.Indexes;
     }
 
     /// <summary>Creates both files, empty.</summary>
@@ -131,8 +131,8 @@ internal sealed class SegmentIndexes
         var latest = MaxTimestamp;
         if (latest.Timestamp >= 0)
             Times.Append(latest.Timestamp, latest.Offset);
-        Offsets.File.Trim();
-        Times.File.Trim();
+        Offsets.File.WriteBufferAndTrim();
+        Times.File.WriteBufferAndTrim();
     }
 
     public void Flush()
@@ -145,7 +145,7 @@ internal sealed class SegmentIndexes
     /// Keeps the files from being opened again, so that a late reader cannot get those of a new segment with the same
     /// name.
     /// </summary>
-    public void MarkDeleted() => _offsetsSlot.IsNameReleased = _timesSlot.IsNameReleased = true;
+    public void MarkDeleted() => _offsetsSlot.MayNameBeReused = _timesSlot.MayNameBeReused = true;
 
     /// <summary>Updates the file names after a rename. The caller must hold the folder's lock.</summary>
     public void SetStage(string stage)
@@ -163,7 +163,7 @@ internal sealed class SegmentIndexes
     private bool TryLoad(int segmentBytes)
     {
         // Missing index files need a rebuild only if the segment has data.
-        if ((_segment.Parts & SegmentParts.Indexes) != SegmentParts.Indexes)
+        if ((_segment.ExistingFiles & SegmentParts.Indexes) != SegmentParts.Indexes)
             return segmentBytes == 0;
         try
         {

@@ -46,14 +46,14 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
     public long OffsetBefore(long timestamp)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        var entryIndex = file.Floor(timestamp, keyPosition: 0, keyBytes: sizeof(long), entry);
+        var entryIndex = file.FindFloorEntry(timestamp, keyPosition: 0, keyBytes: sizeof(long), entry);
         return entryIndex < 0 ? baseOffset : Offset(entry);
     }
 
     /// <summary>Drops entries of <paramref name="offset"/> and after.</summary>
     public void TruncateTo(long offset)
     {
-        var lastKeptIndex = file.Floor(
+        var lastKeptIndex = file.FindFloorEntry(
             offset - 1 - baseOffset,
             OffsetPosition,
             sizeof(int),

@@ -63,7 +63,7 @@ internal sealed class VerifyingScanner(
     /// </summary>
     public BatchesEnd Problem => Batch.StopReason == BatchesEnd.Whole ? BatchesEnd.Malformed : Batch.StopReason;
 
-    public List<DamagedRange> Damage { get; } = [];
+    public List<DamagedRange> DamagedRanges { get; } = [];
 
     /// <summary>
     /// Whether offsets are missing inside or between valid batches. A disk fault cannot cause that, so the segment was
@@ -92,7 +92,7 @@ internal sealed class VerifyingScanner(
     {
         if (!Batch.Next(checkCrc: true) || !HasValidOffsets(Batch.Header) || !HasValidEpoch(Batch.Header))
             return false;
-        HasSeenGaps |= FollowsGap(Batch.Header) || LacksRecords(Batch.Header);
+        HasSeenGaps |= FollowsGap(Batch.Header) || HasRecordsRemovedByCompaction(Batch.Header);
         NextOffset = Batch.Header.NextOffset.Value;
         Position = Batch.NextPosition;
         _previousEpoch = Batch.Header.PartitionLeaderEpoch;
@@ -114,7 +114,7 @@ internal sealed class VerifyingScanner(
     public void Skip(DamagedRange range)
     {
         Invariant.That(range.Position == Position && range.EndPosition > Position);
-        Damage.Add(range);
+        DamagedRanges.Add(range);
         NextOffset = range.To;
         Position = range.EndPosition;
         Batch.Seek(Position);
@@ -126,7 +126,7 @@ internal sealed class VerifyingScanner(
     /// Whether compaction has removed records from inside the batch. The empty batches that Ottla writes in place of
     /// lost or unmirrored offsets (<see cref="GapHeader"/>) do not count.
     /// </summary>
-    public static bool LacksRecords(in BatchHeader header) =>
+    public static bool HasRecordsRemovedByCompaction(in BatchHeader header) =>
         header.Magic == BatchHeader.MagicLatest
         && header.RecordCount <= header.LastOffsetDelta
         && !GapHeader.Matches(header);

@@ -254,7 +254,7 @@ internal sealed class LogDurability(long nowMs)
     {
         try
         {
-            using var file = log.Context.Files.Open(log.Folder.File(PartitionMetadataFile.FileName), OpenFor.Writing);
+            using var file = log.Context.Files.Open(log.Folder.PathOf(PartitionMetadataFile.FileName), OpenFor.Writing);
             file.Flush();
         }
         catch (IOException missing) when (missing is FileNotFoundException or DirectoryNotFoundException)

@@ -16,7 +16,7 @@ namespace Ottla.Log.State;
 internal sealed class LogIntegrity(LogState log)
 {
     private SegmentListStore? _segmentListStore;
-    private volatile UnknownAborts? _unindexedAbortRange;
+    private volatile UnindexedAbortRange? _unindexedAbortRange;
     private volatile bool _hasOffsetGaps;
     private volatile bool _wasDamaged;
 
@@ -58,7 +58,7 @@ internal sealed class LogIntegrity(LogState log)
     /// The range whose transaction indexes are incomplete, so that `read_committed` cannot be served there; null if
     /// there is none.
     /// </summary>
-    public UnknownAborts? UnknownAborts
+    public UnindexedAbortRange? UnindexedAbortRange
     {
         get => _unindexedAbortRange;
         set => _unindexedAbortRange = value;
@@ -103,11 +103,11 @@ internal sealed class LogIntegrity(LogState log)
             : null;
 
     /// <summary>Schedules a check of the segment with this offset, unless its damage there is already known.</summary>
-    public void RequestCheckAt(long offset)
+    public void RequestScrubAt(long offset)
     {
         var isKnown = FirstDamageFrom(offset)?.From <= offset;
         if (!isKnown)
-            SegmentAt(offset).MarkSuspect();
+            SegmentAt(offset).RequestScrub();
     }
 
     /// <summary>
@@ -122,7 +122,7 @@ internal sealed class LogIntegrity(LogState log)
         if (log.Context.DamageMonitor is not { } monitor || !isFileError)
             return false;
         MayLackFiles = true;
-        monitor.NoteSuspicion();
+        monitor.NoteScrubRequest();
         return true;
     }
 
@@ -165,7 +165,7 @@ internal sealed class LogIntegrity(LogState log)
             ranges = [DamagedRange.Covering(segment.BaseOffset, segment.End, DamageKind.Corrupt)];
         var known = segment.DamagedRanges;
         segment.DamagedRanges = [.. ranges];
-        log.InvalidateHints();
+        log.InvalidatePositionCache();
         foreach (var range in segment.DamagedRanges.Except(known))
             Report(DamageEventKind.Found, range.Describe(segment.Path));
     }
@@ -177,12 +177,14 @@ internal sealed class LogIntegrity(LogState log)
     /// <param name="to">
     /// The exclusive end offset; <see cref="long.MaxValue"/> if the current producer state is affected too.
     /// </param>
-    public void MarkUnknownAborts(Segment segment, long to)
+    public void MarkUnindexedAbortRange(Segment segment, long to)
     {
         var segments = log.Segments;
         var index = Array.IndexOf(segments, segment);
         var from = segment.BaseOffset;
-        foreach (var producer in ProducerSnapshot.Parse(ProducerHistory.SnapshotBefore(log, segments, index), out _)!)
+        foreach (
+            var producer in ProducerSnapshot.Parse(ProducerStateManager.SnapshotBefore(log, segments, index), out _)!
+        )
         {
             if (producer.TransactionFirstOffset >= 0)
                 from = Math.Min(from, producer.TransactionFirstOffset);
@@ -195,7 +197,7 @@ internal sealed class LogIntegrity(LogState log)
         var known = _unindexedAbortRange ?? new(from, segment.BaseOffset, to);
         _unindexedAbortRange = new(
             Math.Min(known.From, from),
-            Math.Min(known.SegmentBase, segment.BaseOffset),
+            Math.Min(known.FirstSegmentBaseOffset, segment.BaseOffset),
             Math.Max(known.To, to)
         );
         _wasDamaged = true;

@@ -43,9 +43,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     private long _suspectedEarlierStart = NoEarlierStart;
     private long _logEndOffset;
     private LeaderEpochCache? _epochs;
-    private ReadHints? _positionCache;
+    private BatchPositionCache? _positionCache;
     private LogIntegrity? _integrity;
-    private RemovalHistory? _tombstoneRemovals;
+    private TombstoneRemovalHistory? _tombstoneRemovals;
     private int _replacementVersion;
 
     public LogContext Context => context;
@@ -72,7 +72,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
 
     public LogDurability Durability { get; } = new(context.NowMs);
 
-    public ProducerHistory Producers { get; } = new();
+    public ProducerStateManager Producers { get; } = new();
 
     /// <summary>Tracks the log's corrupt and missing records; created on first use by any thread.</summary>
     public LogIntegrity Integrity
@@ -88,22 +88,23 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     }
 
     /// <summary>The history of tombstone and marker removals; created on first use by any thread.</summary>
-    public RemovalHistory Removals
+    public TombstoneRemovalHistory TombstoneRemovals
     {
         get
         {
-            if (RemovalsOrNull is { } existing)
+            if (TombstoneRemovalsOrNull is { } existing)
                 return existing;
 
-            Interlocked.CompareExchange(ref _tombstoneRemovals, new RemovalHistory(this), null);
+            Interlocked.CompareExchange(ref _tombstoneRemovals, new TombstoneRemovalHistory(this), null);
             return _tombstoneRemovals;
         }
     }
 
     /// <summary>
-    /// Like <see cref="Removals"/>, but null if compaction has neither removed nor deferred any tombstone or marker.
+    /// Like <see cref="TombstoneRemovals"/>, but null if compaction has neither removed nor deferred any tombstone or
+    /// marker.
     /// </summary>
-    public RemovalHistory? RemovalsOrNull => Volatile.Read(ref _tombstoneRemovals);
+    public TombstoneRemovalHistory? TombstoneRemovalsOrNull => Volatile.Read(ref _tombstoneRemovals);
 
     public Segment[] Segments => Volatile.Read(ref _segments);
 
@@ -159,7 +160,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// Whether the log start offset has moved since the leader epochs were last flushed. Startup checks one against the
     /// other.
     /// </summary>
-    public bool HasUnflushedStart { get; set; }
+    public bool HasStartMovedSinceEpochFlush { get; set; }
 
     /// <summary>
     /// Tells which segments have a copy in remote storage. Null until tiered storage attaches it; no segment counts as
@@ -197,13 +198,13 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// <summary>
     /// The cached file positions of recently used offsets, which save index lookups. Created on first use.
     /// </summary>
-    public ReadHints Hints
+    public BatchPositionCache PositionCache
     {
         get
         {
             if (Volatile.Read(ref _positionCache) is { } cache)
                 return cache;
-            Interlocked.CompareExchange(ref _positionCache, new ReadHints(), null);
+            Interlocked.CompareExchange(ref _positionCache, new BatchPositionCache(), null);
             return _positionCache;
         }
     }
@@ -212,7 +213,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// Changes when the cached positions are invalidated. A reader must read it before any other state, so that it
     /// cannot cache a stale position.
     /// </summary>
-    public int HintsVersion => Volatile.Read(ref _positionCache)?.Version ?? 0;
+    public int PositionCacheVersion => Volatile.Read(ref _positionCache)?.Version ?? 0;
 
     /// <summary>
     /// Offsets from here up to <see cref="LocalLogStartOffset"/> are in remote storage. Set it before
@@ -226,13 +227,13 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// </summary>
     public void SetSuspectedEarlierStart(long offset) => Volatile.Write(ref _suspectedEarlierStart, offset);
 
-    public void InvalidateHints() => Volatile.Read(ref _positionCache)?.Invalidate();
+    public void InvalidatePositionCache() => Volatile.Read(ref _positionCache)?.Invalidate();
 
     /// <summary>
     /// Caches the position of an appended batch. Call it before the batch is published. A log without readers caches
     /// nothing.
     /// </summary>
-    public void AddReadHintForAppend(long baseOffset) =>
+    public void CacheAppendPosition(long baseOffset) =>
         Volatile.Read(ref _positionCache)?.AddAfterAppend(ActiveSegment, baseOffset, ActiveSegment.Bytes);
 
     public void EnsureDirectory()

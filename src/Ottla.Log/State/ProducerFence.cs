@@ -22,14 +22,14 @@ internal sealed record ProducerFence(long HighestId, long UntilMs)
     {
         Span<byte> bytes = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(bytes, highestId);
-        log.Context.Files.Replace(log.Folder.File(FileName), bytes);
+        log.Context.Files.Replace(log.Folder.PathOf(FileName), bytes);
         return StartingNow(log, highestId);
     }
 
     /// <summary>A truncated file fences all unknown producers.</summary>
     public static ProducerFence Load(LogState log)
     {
-        var bytes = log.Context.Files.ReadAll(log.Folder.File(FileName), sizeof(long));
+        var bytes = log.Context.Files.ReadAll(log.Folder.PathOf(FileName), sizeof(long));
         return StartingNow(
             log,
             BinaryPrimitives.TryReadInt64BigEndian(bytes, out var highestId) ? highestId : long.MaxValue

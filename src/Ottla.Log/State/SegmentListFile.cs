@@ -8,7 +8,7 @@ namespace Ottla.Log.State;
 /// A closed segment's entry in the segment list: its offsets and sizes when it was flushed, a checksum over its batch
 /// headers (the digest), and its ranges that are known to be corrupt or missing.
 /// </summary>
-internal sealed record ListedSegment(long BaseOffset, SegmentEnd End, int AbortIndexBytes)
+internal sealed record ListedSegment(long BaseOffset, SegmentEnd End, int TransactionIndexBytes)
 {
     public SegmentDigest Digest { get; init; }
 
@@ -26,7 +26,7 @@ internal sealed record ListedSegment(long BaseOffset, SegmentEnd End, int AbortI
 /// <param name="To">
 /// <see cref="long.MaxValue"/> if the producer state is incomplete too, which affects all later indexes.
 /// </param>
-internal sealed record UnknownAborts(long From, long SegmentBase, long To);
+internal sealed record UnindexedAbortRange(long From, long FirstSegmentBaseOffset, long To);
 
 /// <summary>
 /// The file `ottla-segments` in a partition's directory. It lists the flushed, closed segments, so that startup can
@@ -35,7 +35,7 @@ internal sealed record UnknownAborts(long From, long SegmentBase, long To);
 /// </summary>
 internal sealed record SegmentListFile(
     bool HasGaps,
-    UnknownAborts? UnknownAborts,
+    UnindexedAbortRange? UnindexedAbortRange,
     IReadOnlyList<ListedSegment> Segments
 )
 {
@@ -46,7 +46,7 @@ internal sealed record SegmentListFile(
 
     private const byte Version = 1;
 
-    public static SegmentListFile Empty { get; } = new(HasGaps: false, UnknownAborts: null, Segments: []);
+    public static SegmentListFile Empty { get; } = new(HasGaps: false, UnindexedAbortRange: null, Segments: []);
 
     /// <summary>Null if the file is damaged or of another version.</summary>
     public static SegmentListFile? Parse(byte[] bytes)
@@ -58,7 +58,7 @@ internal sealed record SegmentListFile(
         using var reader = new BinaryReader(new MemoryStream(bytes, 1, bytes.Length - 1));
         var hasGaps = reader.ReadBoolean();
         var unindexedRange = reader.ReadBoolean()
-            ? new UnknownAborts(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())
+            ? new UnindexedAbortRange(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())
             : null;
         var segments = new ListedSegment[reader.ReadInt32()];
         for (var i = 0; i < segments.Length; i++)
@@ -74,11 +74,11 @@ internal sealed record SegmentListFile(
         using var writer = new BinaryWriter(bytes);
         writer.Write(Version);
         writer.Write(HasGaps);
-        writer.Write(UnknownAborts is not null);
-        if (UnknownAborts is { } unindexedRange)
+        writer.Write(UnindexedAbortRange is not null);
+        if (UnindexedAbortRange is { } unindexedRange)
         {
             writer.Write(unindexedRange.From);
-            writer.Write(unindexedRange.SegmentBase);
+            writer.Write(unindexedRange.FirstSegmentBaseOffset);
             writer.Write(unindexedRange.To);
         }
 
@@ -93,7 +93,7 @@ internal sealed record SegmentListFile(
     {
         var baseOffset = reader.ReadInt64();
         var end = new SegmentEnd(NextOffset: reader.ReadInt64(), Bytes: reader.ReadInt32());
-        var segment = new ListedSegment(baseOffset, end, AbortIndexBytes: reader.ReadInt32());
+        var segment = new ListedSegment(baseOffset, end, TransactionIndexBytes: reader.ReadInt32());
         var digest = new SegmentDigest(reader.ReadUInt64());
         var damage = new DamagedRange[reader.ReadInt32()];
         for (var i = 0; i < damage.Length; i++)
@@ -112,7 +112,7 @@ internal sealed record SegmentListFile(
         writer.Write(segment.BaseOffset);
         writer.Write(segment.End.NextOffset);
         writer.Write(segment.End.Bytes);
-        writer.Write(segment.AbortIndexBytes);
+        writer.Write(segment.TransactionIndexBytes);
         writer.Write(segment.Digest.Value);
         writer.Write(segment.Damage.Length);
         foreach (var range in segment.Damage)

@@ -34,7 +34,7 @@ internal sealed class SegmentListStore(LogState log)
 
     private IFileSystem Files => log.Context.Files;
 
-    private string ListPath => log.Folder.File(SegmentListFile.Name);
+    private string ListPath => log.Folder.PathOf(SegmentListFile.Name);
 
     public static long? ParseStartFileName(string name)
     {
@@ -49,8 +49,8 @@ internal sealed class SegmentListStore(LogState log)
         string.Create(CultureInfo.InvariantCulture, $"{StartFilePrefix}{start}");
 
     /// <summary>The size of the segment's transaction index on disk; 0 if it has none.</summary>
-    public static int AbortIndexBytesOf(IFileSystem files, Segment segment) =>
-        segment.Parts.HasFlag(SegmentParts.TransactionIndex)
+    public static int TransactionIndexBytesOf(IFileSystem files, Segment segment) =>
+        segment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex)
             ? (int)(files.Status(segment.PathOf(SegmentFiles.TransactionIndex))?.Length ?? 0)
             : 0;
 
@@ -112,7 +112,7 @@ internal sealed class SegmentListStore(LogState log)
                 return;
             var bytes = new SegmentListFile(
                 log.Integrity.HasOffsetGaps,
-                log.Integrity.UnknownAborts,
+                log.Integrity.UnindexedAbortRange,
                 ListFlushedSegments()
             ).Format();
             if (SegmentListFile.ChecksumOf(bytes) == _storedListChecksum)
@@ -191,7 +191,7 @@ internal sealed class SegmentListStore(LogState log)
         }
     }
 
-    private string StartFilePath(long start) => log.Folder.File(StartFileName(start));
+    private string StartFilePath(long start) => log.Folder.PathOf(StartFileName(start));
 
     private List<ListedSegment> ListFlushedSegments()
     {
@@ -207,7 +207,7 @@ internal sealed class SegmentListStore(LogState log)
             if (end.NextOffset <= start || end.NextOffset > recoveryPoint || beingReplaced.Contains(segment))
                 continue;
             // The size is cached in the segment, so that later saves need no disk call for it.
-            var transactionIndexBytes = segment.AbortIndexBytes ??= AbortIndexBytesOf(Files, segment);
+            var transactionIndexBytes = segment.TransactionIndexBytes ??= TransactionIndexBytesOf(Files, segment);
             listed.Add(
                 new(segment.BaseOffset, end, transactionIndexBytes)
                 {

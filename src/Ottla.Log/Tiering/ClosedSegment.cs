@@ -24,7 +24,10 @@ internal sealed class ClosedSegment : IDisposable
     {
         var segment = segments[index];
         // Do not upload a segment with corrupt or missing records, or one whose transaction index may be incomplete.
-        if (log.Integrity.AwaitsRepair(segment) || log.Integrity.UnknownAborts?.SegmentBase <= segment.BaseOffset)
+        if (
+            log.Integrity.AwaitsRepair(segment)
+            || log.Integrity.UnindexedAbortRange?.FirstSegmentBaseOffset <= segment.BaseOffset
+        )
             throw new IOException($"{segment.Path} is damaged, and will be copied after its repair");
         Segment = segment;
         MayHaveGaps = log.Integrity.MayHaveOffsetGaps || !log.Integrity.HasOtherReplicas;
@@ -38,16 +41,16 @@ internal sealed class ClosedSegment : IDisposable
         var indexes = segment.GetOrLoadIndexes();
         OffsetIndex = Read(SegmentFiles.OffsetIndex, indexes.Offsets.Count * Segments.OffsetIndex.EntryBytes);
         TimeIndex = Read(SegmentFiles.TimeIndex, indexes.Times.Count * Segments.TimeIndex.EntryBytes);
-        if ((segment.Parts & SegmentParts.TransactionIndex) != 0)
+        if ((segment.ExistingFiles & SegmentParts.TransactionIndex) != 0)
             TransactionIndex = Read(SegmentFiles.TransactionIndex, int.MaxValue);
-        Producers = ProducerHistory.SnapshotBefore(log, segments, index + 1);
+        ProducerSnapshotBytes = ProducerStateManager.SnapshotBefore(log, segments, index + 1);
         Epochs = [.. log.Epochs.Entries.TakeWhile(entry => entry.StartOffset.Value < NextOffset)];
         _lease = segment.LeaseLogFile();
 
         ReadOnlyMemory<byte> Read(string suffix, int bytesMax)
         {
             var bytes = log.Context.Files.ReadAll(
-                log.Folder.File(SegmentFiles.Name(BaseOffset, suffix)),
+                log.Folder.PathOf(SegmentFiles.Name(BaseOffset, suffix)),
                 Array.MaxLength
             );
             return bytes.AsMemory(0, Math.Min(bytes.Length, bytesMax));
@@ -85,7 +88,7 @@ internal sealed class ClosedSegment : IDisposable
     public ReadOnlyMemory<byte> TransactionIndex { get; }
 
     /// <summary>The producer snapshot at <see cref="NextOffset"/>.</summary>
-    public ReadOnlyMemory<byte> Producers { get; }
+    public ReadOnlyMemory<byte> ProducerSnapshotBytes { get; }
 
     /// <summary>All leader epochs of the log up to the end of this segment.</summary>
     public EpochStart[] Epochs { get; }

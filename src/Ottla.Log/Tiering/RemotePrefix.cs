@@ -25,7 +25,7 @@ public sealed record RemotePrefix(
             new(Math.Min(log.LogStartOffset, end)),
             new(end),
             [.. log.Epochs.Entries.TakeWhile(entry => entry.StartOffset.Value < end)],
-            ProducerHistory.SnapshotBefore(log, segments, 0)
+            ProducerStateManager.SnapshotBefore(log, segments, 0)
         );
     }
 }

@@ -52,7 +52,7 @@ internal static class LogTruncation
         }
         finally
         {
-            log.InvalidateHints();
+            log.InvalidatePositionCache();
             log.Durability.EndTruncation(log);
             log.Context.Truncated?.Invoke(log.Owner);
         }
@@ -76,7 +76,7 @@ internal static class LogTruncation
         log.Durability.BeginTruncation(0);
         try
         {
-            log.InvalidateHints();
+            log.InvalidatePositionCache();
             log.Integrity.Clear();
             // Record first that the closed segments are deleted on purpose, so that they do not look lost after a
             // crash.
@@ -102,7 +102,7 @@ internal static class LogTruncation
         }
         finally
         {
-            log.InvalidateHints();
+            log.InvalidatePositionCache();
             log.Durability.EndTruncation(log);
             log.Context.Truncated?.Invoke(log.Owner);
         }
@@ -133,7 +133,7 @@ internal static class LogTruncation
         var kept = segments[..(LogState.FloorSegmentIndex(segments, offset) + 1)];
         // The indexes and the producer state change, so a clean shutdown must write them.
         log.NeedsSealOnClose = true;
-        log.InvalidateHints();
+        log.InvalidatePositionCache();
         // Publish the shorter log to readers before any file changes.
         log.TruncateTo(kept, offset);
 

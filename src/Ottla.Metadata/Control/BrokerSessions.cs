@@ -118,7 +118,7 @@ internal sealed class BrokerSessions(ControlState state)
     /// Records the offset of a controlled shutdown's leader changes. The broker may stop when all active brokers have
     /// replayed it.
     /// </summary>
-    public void BeginShutdown(BrokerRegistration broker, Offset shutdownOffset) =>
+    public void RecordControlledShutdownOffset(BrokerRegistration broker, Offset shutdownOffset) =>
         GetOrCreateSession(broker).ShutdownOffset = shutdownOffset.Value;
 
     /// <summary>

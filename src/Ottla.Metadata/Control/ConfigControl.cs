@@ -165,7 +165,7 @@ public sealed class ConfigControl
             return new(ErrorCode.InvalidConfig, safetyError);
         var policy =
             resource.Type == ConfigResourceType.Topic
-                ? _state.Policy.AdmitConfigs(resource.Name, outcome.Configs)
+                ? _state.TopicPolicy.CheckConfigChange(resource.Name, outcome.Configs)
                 : Verdict.Ok;
         if (!policy.IsOk)
             return policy;

@@ -57,11 +57,11 @@ internal sealed class ControlState(ControllerSettings settings, MetadataImage im
     /// <summary>The time of the decision in milliseconds since 1970.</summary>
     public long UnixMs { get; set; }
 
-    public MutationQuotas Mutations => _mutations ??= new MutationQuotas(this);
+    public MutationQuotas MutationQuotas => _mutations ??= new MutationQuotas(this);
 
-    public LimitControl Limits => field ??= new LimitControl(this);
+    public MetadataLimitControl Limits => field ??= new MetadataLimitControl(this);
 
-    public PolicyControl Policy => field ??= new PolicyControl(this);
+    public TopicPolicyControl TopicPolicy => field ??= new TopicPolicyControl(this);
 
     /// <summary>
     /// The brokers that the failure detector has demoted: they should not lead, because they were unreachable or their

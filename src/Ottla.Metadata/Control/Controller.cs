@@ -113,7 +113,7 @@ public sealed class Controller
     internal DemotionControl Demotions { get; }
 
     /// <summary>Rejects new metadata that would exceed the node's size limits.</summary>
-    internal LimitControl Limits => _state.Limits;
+    internal MetadataLimitControl Limits => _state.Limits;
 
     /// <summary>The latest image, including uncommitted records.</summary>
     public MetadataImage Image => _state.Image;

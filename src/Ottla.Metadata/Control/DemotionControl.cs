@@ -31,7 +31,7 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         var records = new List<VersionedRecord>();
 
         // A demotion is stored as a cluster-wide broker config.
-        var isNewDemotion = state.Demotions.Of(broker.Id.Value)?.Text != demotion.Text;
+        var isNewDemotion = state.Demotions.Of(broker.Id.Value)?.ConfigValue != demotion.ConfigValue;
         if (isNewDemotion)
             records.Add(RecordOf(demotion));
         // A demotion lasts for a while after the fault is gone, and then no longer marks the broker as unhealthy. Such
@@ -74,7 +74,11 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         foreach (var (topic, partitionIndex, partition) in elections.AllPartitions())
         {
             // A demotion may cover only some of the broker's log directories.
-            if (!partition.HasLeader || !partition.Isr.Contains(id) || !demotion.Covers(partition.DirectoryOf(id)))
+            if (
+                !partition.HasLeader
+                || !partition.Isr.Contains(id)
+                || !demotion.AppliesToDirectory(partition.DirectoryOf(id))
+            )
                 continue;
 
             // Remove the broker as a follower only when the demotion is new. A leader that does not support demotions
@@ -112,11 +116,11 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
     public static MetadataDecision<Done> Delete(BrokerId broker) =>
         MetadataDecision.Of([RecordOf(broker, null)], Done.Instance);
 
-    public static VersionedRecord RecordOf(Demotion demotion) => RecordOf(demotion.Broker, demotion.Text);
+    public static VersionedRecord RecordOf(Demotion demotion) => RecordOf(demotion.Broker, demotion.ConfigValue);
 
     /// <summary>A demotion is stored as a cluster-wide broker config. A null text deletes it.</summary>
     private static VersionedRecord RecordOf(BrokerId broker, string? text) =>
-        BalancerState.RecordOf(ConfigResource.DefaultBroker, Demotions.ConfigNameOf(broker), text);
+        BalancerState.ConfigRecordOf(ConfigResource.DefaultBroker, Demotions.ConfigNameOf(broker), text);
 
     /// <summary>
     /// How many healthy members must remain in an ISR for the demoted broker to leave it: `min.insync.replicas`, and at
@@ -129,7 +133,7 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         partition.Isr.Count(id => id != except && IsHealthy(partition, id));
 
     private bool IsHealthy(PartitionRegistration partition, int broker) =>
-        state.Image.Cluster.CanServe(partition, broker) && !state.Demotions.IsUnhealthy(partition, broker);
+        state.Image.Cluster.CanServe(partition, broker) && !state.Demotions.IsReplicaUnhealthy(partition, broker);
 
     /// <summary>
     /// Returns a topic's `min.insync.replicas`. It uses the effective config, because without ELR the default may be

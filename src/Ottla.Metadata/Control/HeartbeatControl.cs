@@ -69,11 +69,11 @@ public sealed class HeartbeatControl
             AddTransitionRecords(broker, next, lostDirectories, records);
         _state.Sessions.RecordHeartbeat(broker, request.CurrentMetadataOffset);
         // An Ottla broker reports its topic defaults in a tagged field, for the topic policy.
-        _state.Policy.RecordBrokerDefaults(broker.Id, request.UnknownTags);
+        _state.TopicPolicy.RecordBrokerDefaults(broker.Id, request.UnknownTags);
         if (next == BrokerControlState.ControlledShutdown && current != next)
         {
             var lastRecordOffset = _state.NextOffset + (records.Count - 1);
-            _state.Sessions.BeginShutdown(broker, lastRecordOffset);
+            _state.Sessions.RecordControlledShutdownOffset(broker, lastRecordOffset);
         }
 
         // End the session now, so that the broker's next incarnation need not wait for it to expire.

@@ -71,7 +71,7 @@ internal sealed class MutationCharge(
     /// Charges partitions to the quota. In strict mode the call fails only if the quota was already exceeded before it.
     /// So a mutation of any size can succeed, and later mutations are rejected until the token bucket has refilled.
     /// </summary>
-    public Verdict Record(int partitions)
+    public Verdict ChargePartitions(int partitions)
     {
         if (bucket is null)
             return Verdict.Ok;

@@ -211,7 +211,8 @@ internal sealed class PartitionChangeBuilder
         // ELR members have all committed records. ISR members also have the uncommitted records, so the ELR is used
         // only if the ISR is empty.
         bool IsCleanCandidate(int id) => MayLead(id) && (TargetIsr.Length > 0 ? TargetIsr : _targetElr).Contains(id);
-        bool IsUndemotedCleanCandidate(int id) => IsCleanCandidate(id) && !_state.Demotions.Covers(_partition, id);
+        bool IsUndemotedCleanCandidate(int id) =>
+            IsCleanCandidate(id) && !_state.Demotions.IsReplicaDemoted(_partition, id);
         if (
             Election == ElectionKind.Preferred
             && TargetReplicas is [var preferred, ..]
@@ -231,7 +232,7 @@ internal sealed class PartitionChangeBuilder
 
         foreach (var id in TargetReplicas)
         {
-            if (IsCleanCandidate(id) && !_state.Demotions.IsUnhealthy(_partition, id))
+            if (IsCleanCandidate(id) && !_state.Demotions.IsReplicaUnhealthy(_partition, id))
                 return (id, false);
         }
 
@@ -257,7 +258,7 @@ internal sealed class PartitionChangeBuilder
         {
             // Skip a replica whose disk is full. Electing it would lose records, and the partition still could not
             // accept writes.
-            if (MayLead(id) && !_state.Demotions.IsFull(_partition, id))
+            if (MayLead(id) && !_state.Demotions.IsReplicaOnFullDisk(_partition, id))
                 return (id, true);
         }
 

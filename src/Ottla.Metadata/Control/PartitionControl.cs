@@ -27,7 +27,7 @@ public sealed class PartitionControl
         short version = short.MaxValue
     )
     {
-        var quotaCharge = _state.Mutations.BeginRequest(isStrict: version >= 3);
+        var quotaCharge = _state.MutationQuotas.BeginRequest(isStrict: version >= 3);
         var records = new List<VersionedRecord>();
         var response = new CreatePartitionsResponse();
         var duplicates = Duplicates.Find(request.Topics.Select(topic => topic.Name));
@@ -100,11 +100,11 @@ public sealed class PartitionControl
         var result = PlaceNewPartitions(request, currentCount, additionalCount, replicationFactor, out var placed);
         // Check the operator's topic policy, the brokers' memory limit for partitions, and the client's mutation quota.
         if (result.IsOk)
-            result = _state.Policy.AdmitPartitions(topic.Name, request.Count);
+            result = _state.TopicPolicy.CheckPartitionCount(topic.Name, request.Count);
         if (result.IsOk)
             result = _state.Limits.AdmitPartitions(topic.Name, placed, admittedBytesByBroker);
         if (result.IsOk)
-            result = quotaCharge.Record(additionalCount);
+            result = quotaCharge.ChargePartitions(additionalCount);
         if (!result.IsOk)
             return result;
         partitionsAddedByRequest += additionalCount;

@@ -52,7 +52,7 @@ public sealed class PeriodicControl
         }
     }
 
-    private long NextBalancerMs => _balancer.NextMs;
+    private long NextBalancerMs => _balancer.NextTickMs;
 
     /// <summary>
     /// Never, unless `auto.leader.rebalance.enable` is set. That setting is unrelated to the balancer, which moves

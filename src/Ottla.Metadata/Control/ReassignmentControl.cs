@@ -147,7 +147,11 @@ public sealed class ReassignmentControl
                 ErrorCode.InvalidReplicationFactor,
                 $"The replication factor is changed from {originalReplicas.Length} to {targetReplicas.Length}"
             );
-        var policyCheck = _state.Policy.AdmitReplicas(topic.Name, originalReplicas.Length, targetReplicas.Length);
+        var policyCheck = _state.TopicPolicy.CheckReplicationFactor(
+            topic.Name,
+            originalReplicas.Length,
+            targetReplicas.Length
+        );
         if (!policyCheck.IsOk)
             return policyCheck;
         // Replicas that may hold committed records stay until the target replicas have caught up. Suppose that a move

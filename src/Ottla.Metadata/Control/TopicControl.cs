@@ -39,7 +39,7 @@ public sealed class TopicControl
         short version = short.MaxValue
     )
     {
-        var quotaCharge = _state.Mutations.BeginRequest(isStrict: version >= 6);
+        var quotaCharge = _state.MutationQuotas.BeginRequest(isStrict: version >= 6);
         var brokerConfig = _state.GetEffectiveConfig();
         var context = new CreateTopicsContext(
             brokerConfig.ValueOf("num.partitions").AsInt(),
@@ -104,11 +104,11 @@ public sealed class TopicControl
         var status = PlaceReplicas(topic, context, out var partitions);
         // Check the operator's topic policy, the brokers' memory limit for partitions, and the client's mutation quota.
         if (status.IsOk)
-            status = _state.Policy.AdmitTopic(topic.Name, partitions, configs);
+            status = _state.TopicPolicy.CheckNewTopic(topic.Name, partitions, configs);
         if (status.IsOk)
             status = _state.Limits.AdmitPartitions(topic.Name, partitions, context.BytesByBroker);
         if (status.IsOk)
-            status = quotaCharge.Record(partitions.Count);
+            status = quotaCharge.ChargePartitions(partitions.Count);
         if (!status.IsOk)
             return status;
 
@@ -268,7 +268,7 @@ public sealed class TopicControl
             return MetadataDecision.WithoutRecords(response);
         }
 
-        var quotaCharge = _state.Mutations.BeginRequest(isStrict: version >= 5);
+        var quotaCharge = _state.MutationQuotas.BeginRequest(isStrict: version >= 5);
         var duplicates = Duplicates.Find(requested);
         var seenTopicIds = new HashSet<Uuid>();
         foreach (var topic in requested.Distinct())
@@ -310,7 +310,7 @@ public sealed class TopicControl
         if (!isFirstInRequest)
             return new(ErrorCode.InvalidRequest, "The provided topic name maps to an ID that was already supplied.");
 
-        var quotaCheck = quotaCharge.Record(topic.PartitionCount);
+        var quotaCheck = quotaCharge.ChargePartitions(topic.PartitionCount);
         if (quotaCheck.IsOk)
             records.Add(new(new RemoveTopicRecord { TopicId = topic.Id }));
         return quotaCheck;

@@ -24,7 +24,7 @@ internal static class TopicDefaultsTag
     public static UnknownTag Write(StaticConfig properties)
     {
         var config = new EffectiveConfig(properties, EffectiveConfig.None, EffectiveConfig.None);
-        var lines = TopicValues.ConfigNames.Select(name =>
+        var lines = TopicPolicyInput.ConfigNames.Select(name =>
             $"{TopicConfigs.BrokerSynonymOf(name)}={config.TopicValueOf(name, EffectiveConfig.None).ToText()}"
         );
         return new(Tag, Encoding.UTF8.GetBytes(string.Join('\n', lines)));

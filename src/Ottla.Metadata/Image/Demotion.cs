@@ -47,16 +47,17 @@ internal sealed record Demotion(
 
     public bool IsUnhealthy => State is DemotionState.Unreachable or DemotionState.SlowDisk or DemotionState.FullDisk;
 
-    public string Alert => $"Broker {Broker} was demoted: {Evidence}.{(IsUnhealthy ? "" : " It is recovering.")}";
+    public string AlertMessage =>
+        $"Broker {Broker} was demoted: {Evidence}.{(IsUnhealthy ? "" : " It is recovering.")}";
 
     /// <summary>The serialized form, which is stored as the value of a cluster-wide broker config.</summary>
-    public string Text => $"{State};{Epoch.Value};{Count};{string.Join(',', Directories)};{Evidence}";
+    public string ConfigValue => $"{State};{Epoch.Value};{Count};{string.Join(',', Directories)};{Evidence}";
 
-    public bool Covers(Uuid directory) => Directories.Count == 0 || Directories.Contains(directory);
+    public bool AppliesToDirectory(Uuid directory) => Directories.Count == 0 || Directories.Contains(directory);
 
     /// <summary>
-    /// Parses <see cref="Text"/>, or returns null if the text is invalid. It can be invalid because earlier Ottla
-    /// versions and Apache Kafka let clients set the config.
+    /// Parses <see cref="ConfigValue"/>, or returns null if the text is invalid. It can be invalid because earlier
+    /// Ottla versions and Apache Kafka let clients set the config.
     /// </summary>
     public static Demotion? Parse(BrokerId broker, string text)
     {

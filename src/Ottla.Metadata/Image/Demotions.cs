@@ -61,14 +61,14 @@ internal sealed class Demotions
     /// <summary>
     /// Whether a demotion applies to the directory that holds the broker's replica of this partition.
     /// </summary>
-    public bool Covers(PartitionRegistration partition, int broker) =>
-        Of(broker)?.Covers(partition.DirectoryOf(broker)) == true;
+    public bool IsReplicaDemoted(PartitionRegistration partition, int broker) =>
+        Of(broker)?.AppliesToDirectory(partition.DirectoryOf(broker)) == true;
 
-    public bool IsUnhealthy(PartitionRegistration partition, int broker) =>
-        Of(broker) is { IsUnhealthy: true } && Covers(partition, broker);
+    public bool IsReplicaUnhealthy(PartitionRegistration partition, int broker) =>
+        Of(broker) is { IsUnhealthy: true } && IsReplicaDemoted(partition, broker);
 
-    public bool IsFull(PartitionRegistration partition, int broker) =>
-        Of(broker)?.State == DemotionState.FullDisk && Covers(partition, broker);
+    public bool IsReplicaOnFullDisk(PartitionRegistration partition, int broker) =>
+        Of(broker)?.State == DemotionState.FullDisk && IsReplicaDemoted(partition, broker);
 
     /// <summary>
     /// Returns how many healthy members must remain in the ISR for a slow or unresponsive replica to be removed before

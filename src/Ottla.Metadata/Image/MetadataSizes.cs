@@ -18,7 +18,7 @@ namespace Ottla.Metadata.Image;
 internal static class MetadataSizes
 {
     /// <summary>What a partition costs on every node, whether it has a replica or not.</summary>
-    public const int PartitionBytes = 512;
+    public const int PartitionMetadataBytes = 512;
 
     /// <summary>The allowance for copies of a topic's name in one replica.</summary>
     private const int TopicNameCopies = 8;
@@ -31,7 +31,7 @@ internal static class MetadataSizes
     /// name, which is part of each of the replica's file paths.
     /// </summary>
     public static long OfReplica(string topic) =>
-        StateKind.Partitions.SizeOf(TextBytes(topic, TopicNameCopies)) - PartitionBytes;
+        StateKind.Partitions.SizeOf(TextBytes(topic, TopicNameCopies)) - PartitionMetadataBytes;
 
     /// <summary>
     /// The size of one config entry, or 0 for a deleted entry. Topic configs count against the partition limit instead

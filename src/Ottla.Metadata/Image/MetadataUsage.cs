@@ -105,7 +105,7 @@ internal sealed class MetadataUsage
     {
         if (partition is null)
             return;
-        _topicBytesOnEveryBroker += sign * MetadataSizes.PartitionBytes;
+        _topicBytesOnEveryBroker += sign * MetadataSizes.PartitionMetadataBytes;
         var bytes = sign * MetadataSizes.OfReplica(topic);
         foreach (var broker in partition.Replicas)
             _replicaBytesByBroker[broker] = _replicaBytesByBroker.GetValueOrDefault(broker) + bytes;

@@ -38,7 +38,7 @@ public sealed class TopicDelta
     internal PartitionRegistration? Partition(int partitionIndex) =>
         (uint)partitionIndex < (uint)_partitionCount ? _partitions[partitionIndex] : null;
 
-    internal int Count => _partitionCount;
+    internal int PartitionCount => _partitionCount;
 
     internal void Set(int partitionIndex, PartitionRegistration partition)
     {
@@ -210,7 +210,7 @@ public sealed class TopicsDelta
         var byId = _old.ById;
         var byName = _old.ByName;
         // This index finds names that differ only in '.' and '_', which collide in metric names.
-        var collisionIndex = _old.Colliding;
+        var collisionIndex = _old.CollisionIndex;
         foreach (var topic in _deletedList)
         {
             byId = byId.Remove(topic.Id);
@@ -255,7 +255,7 @@ public sealed class TopicsDelta
 
     private static void ClearElr(TopicDelta topic)
     {
-        for (var partitionIndex = 0; partitionIndex < topic.Count; partitionIndex++)
+        for (var partitionIndex = 0; partitionIndex < topic.PartitionCount; partitionIndex++)
         {
             if (topic.Partition(partitionIndex) is { } partition && HasElrOrLastKnownElr(partition))
             {

@@ -63,7 +63,7 @@ public sealed class TopicsImage
     /// </summary>
     public string? CollidingWith(string name) => _colliding.FindCollision(name);
 
-    internal CollidingNames Colliding => _colliding;
+    internal CollidingNames CollisionIndex => _colliding;
 
     public TopicImage? Find(string name) => ByName.GetValueOrDefault(name);
 

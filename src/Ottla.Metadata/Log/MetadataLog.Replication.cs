@@ -106,7 +106,7 @@ public sealed partial class MetadataLog
     /// </summary>
     private void AppendInOneWrite(List<PendingBatch> batches, OffsetAndEpoch end)
     {
-        using var timed = Writes.Begin();
+        using var timed = WriteTimer.Begin();
         while (LogEndOffset < end.EndOffset)
         {
             var start = LogEndOffset;

@@ -56,7 +56,7 @@ public sealed partial class MetadataLog : IDisposable
         _limits = limits;
 
         // One stalled write is enough for the timer to report the disk as saturated.
-        Writes = new(context.Time, stalledMax: 1);
+        WriteTimer = new(context.Time, stalledMax: 1);
         Directory = Path.Combine(logDirectory, DirectoryName);
         context.Files.CreateDirectory(Directory);
         _snapshotFiles = new SnapshotFiles(context.Files, Directory);
@@ -153,7 +153,7 @@ public sealed partial class MetadataLog : IDisposable
             : null;
 
         var image = fullReplay.Fork().BuildImage(out _);
-        return new LoadedMetadata(image, voters, fullReplay.OpenTransaction is not null, fullReplay.RecordCount)
+        return new LoadedMetadata(image, voters, fullReplay.OpenTransactionRecords is not null, fullReplay.RecordCount)
         {
             CommittedReplay = committed,
             FullReplay = fullReplay,
@@ -185,9 +185,9 @@ public sealed partial class MetadataLog : IDisposable
     /// <summary>Replaces the quorum's state; durable on return.</summary>
     public void SaveQuorumState(QuorumState state)
     {
-        using var timed = Writes.Begin();
+        using var timed = WriteTimer.Begin();
         // If the disk is full, this write may use the reserved space.
-        DiskReserve.Run(Reserve, isVital: true, () =>
+        DiskReserve.RunBorrowingIfDiskFull(Reserve, isVital: true, () =>
             _context.Files.Replace(Path.Combine(Directory, QuorumState.FileName), state.Write())
         );
     }
@@ -195,7 +195,7 @@ public sealed partial class MetadataLog : IDisposable
     /// <summary>
     /// Times appends, flushes and writes of the quorum state, so that the node can detect a slow disk.
     /// </summary>
-    internal DiskActivity Writes { get; }
+    internal DiskActivity WriteTimer { get; }
 
     /// <summary>
     /// Encodes records for the next append: into one batch if they are atomic, otherwise into as many as needed.
@@ -220,7 +220,7 @@ public sealed partial class MetadataLog : IDisposable
 
     /// <summary>Appends the control records that open an epoch.</summary>
     public OffsetAndEpoch Append(EpochOpening opening, LeaderEpoch epoch, long nowMs) =>
-        AppendBatch(_encoder.EncodeOpening(opening, LogEndOffset, epoch, nowMs), epoch);
+        AppendBatch(_encoder.EncodeLeaderChange(opening, LogEndOffset, epoch, nowMs), epoch);
 
     /// <summary>
     /// Appends the control record with the voter set, and optionally the one with the `kraft.version` level.
@@ -231,7 +231,7 @@ public sealed partial class MetadataLog : IDisposable
     /// <summary>Makes everything that was appended durable. It blocks, and may be called from any thread.</summary>
     public void Flush()
     {
-        using (Writes.Begin())
+        using (WriteTimer.Begin())
             _log.Flush();
     }
 
@@ -292,7 +292,7 @@ public sealed partial class MetadataLog : IDisposable
         [
             new PendingBatch(System.Runtime.InteropServices.MemoryMarshal.AsMemory(batch), header),
         ];
-        using (Writes.Begin())
+        using (WriteTimer.Begin())
             _log.Append(pending, epoch, AppendOrigin.Coordinator);
         Invariant.That(pending[0].Error == ErrorCode.None && pending[0].BaseOffset == header.BaseOffset);
         BytesSinceSnapshot += batch.Length;

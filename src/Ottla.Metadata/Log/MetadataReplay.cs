@@ -35,7 +35,7 @@ internal sealed class MetadataReplay(SharedLists lists) : IRecordSink
     /// <summary>
     /// Records of a transaction that was begun and not ended, which the next leader has to abort; null for none.
     /// </summary>
-    public IReadOnlyList<object>? OpenTransaction => _openTransactionRecords;
+    public IReadOnlyList<object>? OpenTransactionRecords => _openTransactionRecords;
 
     public short KRaftVersionLevel { get; private set; }
 

@@ -57,10 +57,10 @@ internal sealed class SegmentScan
         foreach (var entry in files.List(directory))
         {
             if (SegmentFiles.TryParse(entry.Name, out var baseOffset, out var suffix) && suffix is SegmentFiles.Log)
-                SegmentBytes[baseOffset] = (int)Math.Min(entry.Length, int.MaxValue);
+                SegmentSizesByBaseOffset[baseOffset] = (int)Math.Min(entry.Length, int.MaxValue);
         }
 
-        foreach (var (baseOffset, bytes) in SegmentBytes)
+        foreach (var (baseOffset, bytes) in SegmentSizesByBaseOffset)
         {
             using var file = files.Open(
                 Path.Combine(directory, SegmentFiles.Name(baseOffset, SegmentFiles.Log)),
@@ -71,7 +71,7 @@ internal sealed class SegmentScan
     }
 
     /// <summary>The segments' sizes by base offset.</summary>
-    public SortedList<long, int> SegmentBytes { get; } = [];
+    public SortedList<long, int> SegmentSizesByBaseOffset { get; } = [];
 
     /// <summary>The range that includes the snapshot's end, if there is one.</summary>
     public IntactRange? UsableRange { get; private set; }
@@ -83,7 +83,7 @@ internal sealed class SegmentScan
     public LogPoint LastValidEnd { get; private set; } = LogPoint.Start;
 
     /// <summary>Where the first damage or offset gap inside a segment begins; null if there is none.</summary>
-    public FilePosition? FirstInvalid { get; private set; }
+    public FilePosition? FirstInvalidPosition { get; private set; }
 
     private void Scan(IStorageFile file, long baseOffset, int segmentBytes)
     {
@@ -105,7 +105,7 @@ internal sealed class SegmentScan
         if (_currentRange!.End.Position == segmentBytes)
             return;
         // The segment ends in invalid bytes, so the next one cannot continue this range.
-        FirstInvalid ??= _currentRange.End;
+        FirstInvalidPosition ??= _currentRange.End;
         _currentRange = null;
     }
 
@@ -120,13 +120,13 @@ internal sealed class SegmentScan
         // The scanner has skipped damaged bytes or missing offsets.
         if (start != _currentRange!.End)
         {
-            FirstInvalid ??= _currentRange.End;
+            FirstInvalidPosition ??= _currentRange.End;
             BeginRange(start);
         }
 
         if (!HasValidEpoch(header, _currentRange.Epoch))
         {
-            FirstInvalid ??= start;
+            FirstInvalidPosition ??= start;
             // Leave this batch out: the next range starts after it.
             BeginRange(end);
             return;

@@ -64,7 +64,7 @@ internal sealed class FlushedEndFile
     /// How far the log was flushed before damage removed its tail. Null if nothing was lost, or once the log has been
     /// flushed that far again.
     /// </summary>
-    public LogPoint? LostEnd => _isLogShorterThanFlushedEnd ? FlushedEnd : null;
+    public LogPoint? LogEndBeforeLoss => _isLogShorterThanFlushedEnd ? FlushedEnd : null;
 
     /// <summary>
     /// Creates the file if it is missing. Must be called before the first append. A crash can leave invalid bytes
@@ -100,7 +100,7 @@ internal sealed class FlushedEndFile
     /// Durably records how far the log reached before it was damaged. Must be called before the damaged files are
     /// removed.
     /// </summary>
-    public void RecordLostEnd(LogPoint lost)
+    public void RecordLogEndBeforeLoss(LogPoint lost)
     {
         Invariant.That(lost >= FlushedEnd);
         WriteDurably(lost, isSoleVoter: false);
@@ -109,8 +109,8 @@ internal sealed class FlushedEndFile
 
     /// <summary>
     /// Resets the stored position, so that a deliberate truncation is not taken for damage. Must be called before
-    /// flushed records are removed. It does nothing while the file holds a <see cref="LostEnd"/>, which must survive
-    /// the truncation.
+    /// flushed records are removed. It does nothing while the file holds a <see cref="LogEndBeforeLoss"/>, which must
+    /// survive the truncation.
     /// </summary>
     public void ResetBeforeTruncation()
     {
@@ -121,7 +121,9 @@ internal sealed class FlushedEndFile
     private void WriteDurably(LogPoint end, bool isSoleVoter)
     {
         // If the disk is full, this write may use the reserved space.
-        DiskReserve.Run(_reserve, isVital: true, () => _files.Replace(_path, Encode(end, isSoleVoter)));
+        DiskReserve.RunBorrowingIfDiskFull(_reserve, isVital: true, () =>
+            _files.Replace(_path, Encode(end, isSoleVoter))
+        );
         FlushedEnd = end;
         Exists = true;
     }

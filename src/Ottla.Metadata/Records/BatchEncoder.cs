@@ -79,7 +79,7 @@ internal sealed class BatchEncoder : IDisposable
     /// each to <paramref name="onBatch"/>.
     /// </summary>
     /// <returns>The offset after the last record.</returns>
-    public Offset EncodeAll(
+    public Offset EncodeInBatches(
         IEnumerable<VersionedRecord> records,
         Offset baseOffset,
         LeaderEpoch epoch,
@@ -107,7 +107,12 @@ internal sealed class BatchEncoder : IDisposable
     /// <summary>
     /// Encodes a new leader's first batch: the LeaderChange record, and the voter set if that has to be written.
     /// </summary>
-    public ReadOnlyMemory<byte> EncodeOpening(EpochOpening opening, Offset baseOffset, LeaderEpoch epoch, long nowMs)
+    public ReadOnlyMemory<byte> EncodeLeaderChange(
+        EpochOpening opening,
+        Offset baseOffset,
+        LeaderEpoch epoch,
+        long nowMs
+    )
     {
         BeginBatch(baseOffset, epoch, isControl: true);
         AddControl(

@@ -70,7 +70,7 @@ public sealed class ControllerService
         LoadedMetadata loaded,
         SharedLists lists,
         FlushedEndFile flushedEndFile,
-        MetadataDamage damage
+        MetadataDamageReporter damage
     )
     {
         DamageReporter = damage;
@@ -93,7 +93,7 @@ public sealed class ControllerService
     public MetadataImage Image => _metadata.Image;
 
     /// <summary>Reports damage of the local metadata files, and its repair.</summary>
-    internal MetadataDamage DamageReporter { get; }
+    internal MetadataDamageReporter DamageReporter { get; }
 
     public string ClusterId => _options.Settings.ClusterId;
 
@@ -157,8 +157,8 @@ public sealed class ControllerService
     public static ControllerService Open(ControllerServiceOptions options)
     {
         var lists = new SharedLists();
-        var damage = new MetadataDamage(options.Context.Logger);
-        var flushedEndFile = StartupCheck.Run(options, damage);
+        var damage = new MetadataDamageReporter(options.Context.Logger);
+        var flushedEndFile = MetadataLogRecovery.Run(options, damage);
         var log = MetadataLog.Open(options.Context, options.MetadataLogDir, options.Limits);
         try
         {
@@ -299,16 +299,16 @@ public sealed class ControllerService
     internal bool IsCaughtUp => _quorum.IsCaughtUp;
 
     /// <summary>Times the metadata log's appends and flushes, and the writes of the quorum state.</summary>
-    internal DiskActivity Writes => _log.Writes;
+    internal DiskActivity WriteTimer => _log.WriteTimer;
 
     /// <summary>Times the quorum's steps, which include reads, truncations and snapshot downloads.</summary>
-    internal DiskActivity Steps => _quorum.Steps;
+    internal DiskActivity QuorumStepTimer => _quorum.StepTimer;
 
     /// <summary>
     /// Whether the disk is so full that the metadata log uses the space that was set aside for emergencies. As the
     /// active controller, this node would then reject most requests.
     /// </summary>
-    internal bool IsDiskFull => _log.Reserve.IsShort;
+    internal bool IsDiskFull => _log.Reserve.IsBelowFullSize;
 
     /// <summary>
     /// Shuts down gracefully. A sole voter fences its own broker, pending requests are completed, a leader resigns, and
@@ -390,7 +390,7 @@ public sealed class ControllerService
         _loop.Run(() =>
         {
             var unixOffsetMs = _options.Context.Time.GetUtcNow().ToUnixTimeMilliseconds() - _quorum.NowMs();
-            return QuorumDescriptions.BuildResponse(
+            return DescribeQuorumResponseBuilder.BuildResponse(
                 request,
                 _quorum.Node.Describe(_quorum.NowMs()),
                 _quorum.Node.Hint,
@@ -445,7 +445,7 @@ public sealed class ControllerService
         )
         {
             // If corruption has removed flushed records, this is how far the log reached before.
-            LostEnd = flushedEndFile.LostEnd,
+            LostEnd = flushedEndFile.LogEndBeforeLoss,
         };
         var local = options.Local ?? SoleVoterReplica(options.Settings.NodeId, initialVoters);
         return new QuorumNode(options.Quorum, local, start, options.Random);
@@ -532,7 +532,7 @@ public sealed class ControllerService
         _quorum.ReportAppends();
         // A decision without records moves no high watermark, so its response would otherwise wait for the next commit.
         if (_metadata.ActiveController is not null)
-            _metadata.Commit(_quorum.Node.HighWatermark);
+            _metadata.PublishCommitted(_quorum.Node.HighWatermark);
         PublishLeader();
         ScheduleTick();
     }

@@ -85,7 +85,7 @@ internal sealed class QuorumDriver : IDisposable
         _onShutdownComplete = onShutdownComplete;
 
         // Steps run one at a time, so one stalled step is enough for the timer to report the disk as saturated.
-        Steps = new(options.Context.Time, stalledMax: 1);
+        StepTimer = new(options.Context.Time, stalledMax: 1);
         _startTimestamp = options.Context.Time.GetTimestamp();
     }
 
@@ -99,7 +99,7 @@ internal sealed class QuorumDriver : IDisposable
     /// </summary>
     public required FlushedEndFile FlushedEndFile { get; init; }
 
-    public required MetadataDamage DamageReporter { get; init; }
+    public required MetadataDamageReporter DamageReporter { get; init; }
 
     /// <summary>Called when a new snapshot must replace damaged files.</summary>
     public required Action SnapshotNeeded { get; init; }
@@ -107,7 +107,7 @@ internal sealed class QuorumDriver : IDisposable
     /// <summary>
     /// Times each step, which includes the reads, truncations and snapshot downloads of the metadata log. Any thread.
     /// </summary>
-    public DiskActivity Steps { get; }
+    public DiskActivity StepTimer { get; }
 
     /// <summary>The number of elected leaders that this node has seen.</summary>
     public int LeadersSeen { get; private set; }
@@ -127,7 +127,7 @@ internal sealed class QuorumDriver : IDisposable
         if (_isStepping)
             return;
         _isStepping = true;
-        using var timed = Steps.Begin();
+        using var timed = StepTimer.Begin();
         while (_inputs.TryDequeue(out var next))
         {
             var outputs = Node.Step(NowMs(), next);
@@ -258,7 +258,7 @@ internal sealed class QuorumDriver : IDisposable
                 StoreSnapshotPart(part);
                 break;
             case QuorumOutput.Commit commit:
-                _metadata.Commit(commit.HighWatermark);
+                _metadata.PublishCommitted(commit.HighWatermark);
                 _onCommitted(commit.HighWatermark);
                 break;
             case QuorumOutput.LeaderChanged { Leader.Value: >= 0 } changed:
@@ -364,7 +364,9 @@ internal sealed class QuorumDriver : IDisposable
 
     private void RespondToFetch(InboundRequest inbound, QuorumAnswer.Fetched fetched)
     {
-        if (LeaderReads.ReadRecords(_log, fetched, ((QuorumRequest.Fetch)inbound.Request).MaxBytes) is { } records)
+        if (
+            LeaderFetchReader.ReadRecords(_log, fetched, ((QuorumRequest.Fetch)inbound.Request).MaxBytes) is { } records
+        )
         {
             inbound.Respond(fetched, records);
             return;
@@ -379,7 +381,11 @@ internal sealed class QuorumDriver : IDisposable
 
     private void RespondToFetchSnapshot(InboundRequest inbound, QuorumAnswer.SnapshotPart part)
     {
-        var filled = LeaderReads.ReadSnapshotPart(_log, part, ((QuorumRequest.FetchSnapshot)inbound.Request).MaxBytes);
+        var filled = LeaderFetchReader.ReadSnapshotPart(
+            _log,
+            part,
+            ((QuorumRequest.FetchSnapshot)inbound.Request).MaxBytes
+        );
         if (filled is null)
             ReplaceDamagedFiles(
                 part.Snapshot.End - 1,
@@ -420,9 +426,9 @@ internal sealed class QuorumDriver : IDisposable
         }
 
         // Damage that was found at startup is repaired once the lost records have been fetched again and flushed.
-        if (DamageReporter.AwaitsCopy && HasCompleteDurableLog())
+        if (DamageReporter.AwaitsRefetch && HasCompleteDurableLog())
         {
-            UnusableFiles.DeleteDamagedCopies(_options.Context.Files, _log.Directory);
+            UnusableFileRemover.DeleteBackups(_options.Context.Files, _log.Directory);
             DamageReporter.ReportRepaired($"it was fetched again, up to offset {_log.LogEndOffset}");
         }
     }
@@ -511,7 +517,7 @@ internal sealed class QuorumDriver : IDisposable
         {
             if (!_isClosed)
             {
-                using (_log.Writes.Begin())
+                using (_log.WriteTimer.Begin())
                     FlushedEndFile.RecordFlush(end, Node.IsSoleVoter);
             }
 

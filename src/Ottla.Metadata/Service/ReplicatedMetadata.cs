@@ -124,7 +124,7 @@ internal sealed class ReplicatedMetadata
         if (image.Provenance.EndOffset > Image.Provenance.EndOffset)
             _pendingCommits.Add(new PendingCommits.Entry(image.Provenance.EndOffset, delta, image, Waiter: null));
         AppendLeaderChange(opening);
-        _previousLeadersOpenTransaction = fullReplay.OpenTransaction;
+        _previousLeadersOpenTransaction = fullReplay.OpenTransactionRecords;
         if (_previousLeadersOpenTransaction is not null)
             AppendWithoutRequest(FeatureControl.AbortOpenTransaction());
         _abortEndOffset = ActiveController.NextOffset;
@@ -188,7 +188,7 @@ internal sealed class ReplicatedMetadata
     /// <summary>
     /// Publishes the metadata below the high watermark and completes the requests that waited for it.
     /// </summary>
-    public void Commit(Offset highWatermark)
+    public void PublishCommitted(Offset highWatermark)
     {
         if (ActiveController is null)
         {

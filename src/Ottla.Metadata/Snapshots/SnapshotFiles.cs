@@ -165,7 +165,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory)
         using var encoder = new BatchEncoder();
         file.SetLength(0);
         WriteBatch(encoder.EncodeSnapshotHeader(lastContainedTimestampMs, voters, epoch, nowMs, out var nextOffset));
-        nextOffset = encoder.EncodeAll(records, nextOffset, epoch, nowMs, WriteBatch);
+        nextOffset = encoder.EncodeInBatches(records, nextOffset, epoch, nowMs, WriteBatch);
         WriteBatch(encoder.EncodeSnapshotFooter(nextOffset, epoch, nowMs));
         file.Flush();
         return position;

@@ -52,13 +52,13 @@ internal sealed class FailoverGroups(
                 .Select(one => (one.Group, one.Offset.Partition))
                 .ToList();
             var atRisk = belowLogStart
-                .Union(sync?.Progress.GroupsAtRisk ?? [])
+                .Union(sync?.GroupOffsets.GroupsAtRisk ?? [])
                 .Where(one => selection.Matches(one.Partition.Topic));
             if (!isDryRun)
                 await localGroups.Commit(OffsetCorrections(localGroups), cancellation).ConfigureAwait(false);
             return
             [
-                .. GroupReport.AtRisk(atRisk),
+                .. GroupReport.DescribeGroupsAtRisk(atRisk),
                 .. GapWarnings(localGroups),
                 .. OffsetDifferenceWarnings(localGroups),
                 .. OffsetsAndChangelogTopicWarnings(),
@@ -144,7 +144,13 @@ internal sealed class FailoverGroups(
         {
             var topicNames = _topics.Select(topic => topic.Name).ToHashSet();
             var report = new GroupReport(sourceCheckpoint, localGroups, topicNames.Contains);
-            return [.. report.Behind(), .. report.Ahead(), .. report.Failures(), .. report.Vanished()];
+            return
+            [
+                .. report.DescribeGroupsBehindSource(),
+                .. report.DescribeGroupsAheadOfSource(),
+                .. report.DescribeFailedGroups(),
+                .. report.DescribeOffsetsMissingAtSource(),
+            ];
         }
 
         return localGroups
@@ -166,6 +172,6 @@ internal sealed class FailoverGroups(
     private IEnumerable<string> OffsetsAndChangelogTopicWarnings() =>
         from topic in _topics
         let isCompacted = TombstoneRetention.Of(topic.Configs) is not null
-        where CopyOrder.HoldsProgress(topic.Name, isCompacted)
+        where OrderedSourceReader.IsOffsetsOrChangelogTopic(topic.Name, isCompacted)
         select $"Topic {topic.Name} may hold positions or state that are ahead of the other topics and of the group offsets.";
 }

@@ -32,7 +32,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         var unconfirmed = await WaitForState(state => state is MirrorState.Paused or MirrorState.Stopped, cancellation)
             .ConfigureAwait(false);
         return MirrorResponse.Done(
-            $"Paused {topicCount} topic(s) of mirror {selection.Name}.",
+            $"Paused {topicCount} topic(s) of mirror {selection.MirrorName}.",
             unconfirmed.Select(status =>
                 $"{status.Topic}-{status.Partition}: its leader has not confirmed the pause yet."
             )
@@ -45,7 +45,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
     /// </summary>
     public async Task<MirrorResponse> Resume(MirrorSession session, bool acceptsGaps, CancellationToken cancellation)
     {
-        RefuseAny(
+        RefuseIfAny(
             selection.Topics().Where(topic => topic.Import.IsSealed).Select(topic => topic.Name),
             MirrorDescription.UnfinishedPromotionMessage
         );
@@ -66,9 +66,9 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
             status => status.State,
             status => $"{status.Topic}-{status.Partition}: {status.Reason}"
         );
-        RefuseAny(reasons[MirrorState.Stopped], "The mirror is not paused, but these partitions are stopped:");
+        RefuseIfAny(reasons[MirrorState.Stopped], "The mirror is not paused, but these partitions are stopped:");
         return MirrorResponse.Done(
-            $"Resumed {topicCount} topic(s) of mirror {selection.Name}.",
+            $"Resumed {topicCount} topic(s) of mirror {selection.MirrorName}.",
             [.. skippedGapMessages, .. reasons[MirrorState.Waiting]]
         );
     }
@@ -80,7 +80,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
     {
         var definition = selection.Mirror?.Definition;
         var topics = selection.Topics();
-        RefuseAny(
+        RefuseIfAny(
             topics.Where(topic => topic.Import.IsSealed).Select(topic => topic.Name),
             "A promotion was interrupted. Repeat it first for:"
         );
@@ -96,10 +96,12 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         var remainingDefinition = selection.IsWholeMirror
             ? null
             : definition?.Excluding(selection.Pattern, isPromotion: false);
-        await destination.StoreDefinition(selection.Name, remainingDefinition, cancellation).ConfigureAwait(false);
+        await destination
+            .StoreDefinition(selection.MirrorName, remainingDefinition, cancellation)
+            .ConfigureAwait(false);
         var result = selection.IsWholeMirror
-            ? $"Deleted mirror {selection.Name}."
-            : $"Removed {topics.Count} topic(s) from mirror {selection.Name}. It no longer copies topics that match {selection.Pattern}.";
+            ? $"Deleted mirror {selection.MirrorName}."
+            : $"Removed {topics.Count} topic(s) from mirror {selection.MirrorName}. It no longer copies topics that match {selection.Pattern}.";
         return MirrorResponse.Done(
             result,
             topics
@@ -120,12 +122,15 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         var canReAddTopics = definition is { IsPromoted: false, Excluded.Length: > 0 };
         if (!canReAddTopics)
             return;
-        var metadata = await FromSource(session.Source.FetchMetadata(null, cancellation), "Nothing was changed.")
+        var metadata = await AwaitSourceOrRefuse(
+                session.Source.FetchMetadata(null, cancellation),
+                "Nothing was changed."
+            )
             .ConfigureAwait(false);
         var excludedTopics = metadata.Topics.Keys.Where(topic =>
             selection.Matches(topic) && mirror.MatchesTopicPattern(topic) && !mirror.Includes(topic)
         );
-        var view = host.View();
+        var view = host.CurrentView();
         bool IsNameTaken(string topic) =>
             view.HasTopic(topic) && view.Topics.GetValueOrDefault(topic)?.Import.Mirror != mirror.Name;
 
@@ -141,7 +146,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
 
         // A name conflict fails the command only if no other selected topic is left to resume.
         if (selection.CopiedTopics().Count == 0)
-            RefuseAny(conflicting, "To copy these topics again, delete them at the destination first:");
+            RefuseIfAny(conflicting, "To copy these topics again, delete them at the destination first:");
     }
 
     /// <summary>
@@ -150,16 +155,16 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
     /// </summary>
     private async Task<int> SetPaused(bool isPaused, CancellationToken cancellation)
     {
-        var definition = selection.Mirror?.Definition ?? throw Unknown(selection.Name);
+        var definition = selection.Mirror?.Definition ?? throw UnknownMirror(selection.MirrorName);
         if (definition.IsPromoted)
             throw Refusal(
-                $"The mirror '{selection.Name}' was promoted. To copy again, delete it and its topics, and create it again."
+                $"The mirror '{selection.MirrorName}' was promoted. To copy again, delete it and its topics, and create it again."
             );
         var topics = selection.CopiedTopics();
-        selection.RequireAny(topics);
+        selection.RefuseIfNoTopicMatches(topics);
         if (selection.IsWholeMirror)
             await destination
-                .StoreDefinition(selection.Name, definition with { IsPaused = isPaused }, cancellation)
+                .StoreDefinition(selection.MirrorName, definition with { IsPaused = isPaused }, cancellation)
                 .ConfigureAwait(false);
         var changes = topics.Select(topic => new TopicChange(topic, topic.State with { IsPaused = isPaused }));
         await destination
@@ -183,7 +188,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
             // The state is stored in a topic config of limited length, so it holds at most GapsMax gaps.
             var added = gapsByTopic[topic.Name].Take(TopicState.GapsMax).ToList();
             await destination
-                .ChangeTopics([new TopicChange(topic, topic.State.Accepting(added))], cancellation)
+                .ChangeTopics([new TopicChange(topic, topic.State.WithAcceptedGaps(added))], cancellation)
                 .ConfigureAwait(false);
             messages.AddRange(added.Select(gap => MirrorDescription.DescribeGap(topic.Name, gap)));
         }
@@ -193,7 +198,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
 
     private async Task<List<PartitionStatus>> FetchStatuses(CancellationToken cancellation)
     {
-        var reports = await destination.FetchLeaderReports(selection.Name, cancellation).ConfigureAwait(false);
+        var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
         return
         [
             .. selection

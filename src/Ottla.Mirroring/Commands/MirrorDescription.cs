@@ -54,8 +54,8 @@ internal static class MirrorDescription
             states = states.Append(definition.IsPaused ? MirrorState.Paused : MirrorState.Copying);
         // The age of the copied group offsets. The time is 0 until they have been copied for the first time.
         long? groupsAgeMs = null;
-        if (sync is { Progress.PublishedMs: > 0 } && definition is { IsPromoted: false })
-            groupsAgeMs = reports.RequestedMs - sync.Progress.PublishedMs;
+        if (sync is { GroupOffsets.AppliedCheckpointTimeMs: > 0 } && definition is { IsPromoted: false })
+            groupsAgeMs = reports.RequestedMs - sync.GroupOffsets.AppliedCheckpointTimeMs;
 
         // The mirror shows one state for all partitions. MirrorState is declared in order of precedence, so the lowest
         // wins.

@@ -29,7 +29,7 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
             throw Refusal(
                 $"A mirror's name has 1 to {NameLengthMax} letters, digits, periods, underscores and hyphens."
             );
-        var mirrors = host.View().Mirrors;
+        var mirrors = host.CurrentView().Mirrors;
         var existing = mirrors.GetValueOrDefault(name);
         // The request has neither the source's cluster ID (CheckSource reads it below) nor a SourceVersion (which
         // counts the changes of the source's properties). Take both from an existing mirror of this name, so that a
@@ -59,7 +59,7 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
         var schemaConflicts = mirrors.Values.Where(other =>
             request.CopiesSchemas && other.Definition is { CopiesSchemas: true, IsPromoted: false }
         );
-        RefuseAny(
+        RefuseIfAny(
             schemaConflicts.Select(other => other.Name),
             "The schema IDs of two sources would collide, and this mirror already copies schemas:"
         );
@@ -68,7 +68,7 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
 
         // With too few active brokers, the controller would place replicas on fenced ones, which the check above cannot
         // reach.
-        var activeBrokerCount = host.View().ActiveBrokers.Count;
+        var activeBrokerCount = host.CurrentView().ActiveBrokers.Count;
         if (definition.ReplicationFactor > activeBrokerCount)
             throw Refusal(
                 $"Topics with {definition.ReplicationFactor} replicas cannot be created while {activeBrokerCount} broker(s) are active."
@@ -82,8 +82,8 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
 
     public async Task<MirrorResponse> Alter(MirrorRequest request, CancellationToken cancellation)
     {
-        var view = host.View();
-        var old = view.Mirrors.GetValueOrDefault(request.Name!) ?? throw Unknown(request.Name);
+        var view = host.CurrentView();
+        var old = view.Mirrors.GetValueOrDefault(request.Name!) ?? throw UnknownMirror(request.Name);
         if (old.Definition.IsPromoted && request.Source is null)
             throw Refusal($"The mirror '{old.Name}' was promoted, so its settings have no effect.");
         // A new SourceVersion makes the brokers read the source's secrets and key stores again.
@@ -95,8 +95,8 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
                 SourceVersion = sourceVersion,
             }
         );
-        RefuseAny(
-            view.CopiedBy(old).Where(topic => !altered.CopiesInto(topic)).Select(topic => topic.Name),
+        RefuseIfAny(
+            view.TopicsCopiedBy(old).Where(topic => !altered.CopiesInto(topic)).Select(topic => topic.Name),
             "The new pattern leaves out mirrored topics. Promote them first, or remove them with --delete --topics:"
         );
         if (request.Source is not null || request.Topics is not null)
@@ -126,8 +126,8 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
         if (request.SyncIntervalMs is < MirrorSession.SyncIntervalMsMin or > SyncIntervalMsMax)
             throw Refusal($"--sync-interval-ms must be from {MirrorSession.SyncIntervalMsMin} to {SyncIntervalMsMax}.");
         // These calls only validate the patterns.
-        Pattern(request.Topics ?? "", "--topics");
-        Pattern(request.Groups ?? "", "--groups");
+        ParsePattern(request.Topics ?? "", "--topics");
+        ParsePattern(request.Groups ?? "", "--groups");
         return old with
         {
             Source = request.Source ?? old.Source,
@@ -145,8 +145,10 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
     {
         using var source = new SourceCluster(mirror.Definition, host);
         var cluster = source.Cluster;
-        var metadata = await FromSource(source.FetchMetadata(null, cancellation), NothingChanged).ConfigureAwait(false);
-        var broker = await FromSource(cluster.ConnectToAny(cancellation), NothingChanged).ConfigureAwait(false);
+        var metadata = await AwaitSourceOrRefuse(source.FetchMetadata(null, cancellation), NothingChanged)
+            .ConfigureAwait(false);
+        var broker = await AwaitSourceOrRefuse(cluster.ConnectToAny(cancellation), NothingChanged)
+            .ConfigureAwait(false);
         var supportsFetchV12 = broker.VersionOf(SourceFetcher.FetchByTopicName) >= 0;
         if (!supportsFetchV12)
             throw Refusal(
@@ -161,13 +163,14 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
                 metadata.ClusterId == host.ClusterId
                     ? " The source has the cluster ID of the destination; check its address."
                     : "";
-            RefuseAny(problems, $"Some topics cannot be mirrored. {NothingChanged}{hint}");
+            RefuseIfAny(problems, $"Some topics cannot be mirrored. {NothingChanged}{hint}");
         }
 
         if (mirror.Definition.CopiesAcls)
         {
             // The results are unused. The calls throw unless both clusters let the mirror read their ACLs.
-            await FromSource(AclSync.Read(source.Admin, "source", cancellation), NothingChanged).ConfigureAwait(false);
+            await AwaitSourceOrRefuse(AclSync.Read(source.Admin, "source", cancellation), NothingChanged)
+                .ConfigureAwait(false);
             await AclSync.Read(destination.Admin, "destination", cancellation).ConfigureAwait(false);
         }
 
@@ -176,7 +179,7 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
             // Both calls only read, and throw on failure. For a new mirror, Plan checks that no schema IDs collide. For
             // an existing one, it is enough that the source's registry can be read: the mirror resolves or reports
             // collisions itself, and they must not block a password change.
-            var isNew = !host.View().Mirrors.ContainsKey(mirror.Name);
+            var isNew = !host.CurrentView().Mirrors.ContainsKey(mirror.Name);
             if (isNew)
                 await new SchemaSync(source, host).Plan(cancellation).ConfigureAwait(false);
             else

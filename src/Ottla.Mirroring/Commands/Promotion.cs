@@ -49,12 +49,12 @@ internal sealed class Promotion(
 
     public async Task<MirrorResponse> Run(bool isForced, CancellationToken cancellation)
     {
-        selection.RequireAny(selection.Topics());
+        selection.RefuseIfNoTopicMatches(selection.Topics());
         if (!isForced && await PrepareUnforcedPromotion(cancellation).ConfigureAwait(false) is { } pendingReason)
             return MirrorResponse.Pending(pendingReason);
         // Read the leaders' status while they are still copying. DataLossWarnings needs their last contact with the
         // source.
-        var reports = await destination.FetchLeaderReports(selection.Name, cancellation).ConfigureAwait(false);
+        var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
         // A forced promotion also includes the read-only topics that the mirror no longer copies.
         var topicsToSeal = isForced
             ? selection.Topics().FindAll(topic => topic.Import.IsOpen)
@@ -87,7 +87,7 @@ internal sealed class Promotion(
                 _warnings.Add($"{partition}: {position.AbortedTransactions} open transaction(s) were aborted.");
         }
         return MirrorResponse.Done(
-            $"Promoted {promoted.Count} topic(s) of mirror {selection.Name}. They are writable now.",
+            $"Promoted {promoted.Count} topic(s) of mirror {selection.MirrorName}. They are writable now.",
             _warnings
         );
     }
@@ -101,7 +101,7 @@ internal sealed class Promotion(
     )
     {
         // The leaders confirm the seal, and return the end offsets of the copied records.
-        var imports = destination.ImportClientFor(selection.Name);
+        var imports = destination.ImportClientFor(selection.MirrorName);
         var sealedPositions = await imports.Seal(names, cancellation).ConfigureAwait(false);
         await StoreEndOffsetsAndProtection(names, sealedPositions, cancellation).ConfigureAwait(false);
 
@@ -125,7 +125,9 @@ internal sealed class Promotion(
             await SchemaSync.EndImportMode(host.Registry(), _hasFinalSync, cancellation).ConfigureAwait(false);
 
         var remainingDefinition = definition.Excluding(selection.Pattern, isPromotion: true);
-        await destination.StoreDefinition(selection.Name, remainingDefinition, cancellation).ConfigureAwait(false);
+        await destination
+            .StoreDefinition(selection.MirrorName, remainingDefinition, cancellation)
+            .ConfigureAwait(false);
     }
 
     private static TopicChange SealChange(MirroredTopic topic, bool isForced) =>
@@ -142,7 +144,7 @@ internal sealed class Promotion(
     {
         var offsets = new PartitionOffsets(destination.Admin, waitsForLeaders: false, cancellation);
         // The offsets are not used. Reading them shows which partitions have no leader.
-        await offsets.Starts(topicsToSeal.SelectMany(topic => topic.Partitions)).ConfigureAwait(false);
+        await offsets.ReadLogStartOffsets(topicsToSeal.SelectMany(topic => topic.Partitions)).ConfigureAwait(false);
         if (offsets.Failures.Count > 0)
         {
             var offline = string.Join(", ", offsets.Failures.Keys.Select(partition => partition.Topic).Distinct());
@@ -153,7 +155,12 @@ internal sealed class Promotion(
             );
         }
 
-        var groups = new FailoverGroups(selection, session?.Sync, session?.Sync.Progress.LatestCheckpoint, destination);
+        var groups = new FailoverGroups(
+            selection,
+            session?.Sync,
+            session?.Sync.GroupOffsets.LatestCheckpoint,
+            destination
+        );
         _warnings.AddRange(await groups.Run(isDryRun: false, cancellation).ConfigureAwait(false));
         _warnings.AddRange(session?.Sync.Notices ?? []);
     }
@@ -172,7 +179,7 @@ internal sealed class Promotion(
             .Where(topic => topic.Import.IsOpen && mirror?.CopiesInto(topic) != true)
             .Select(topic => topic.Name);
         if (mirror is null || !selection.IsWholeMirror)
-            Refusals.RefuseAny(detached, "These topics are no longer copied, so promoting them needs --force:");
+            Refusals.RefuseIfAny(detached, "These topics are no longer copied, so promoting them needs --force:");
         _warnings.AddRange(detached.Select(topic => $"{topic}: {MirrorDescription.DetachedMessage}"));
         _warnings.AddRange(
             await UnfinishedPromotion.Check(selection, session?.Source, destination, cancellation).ConfigureAwait(false)
@@ -242,7 +249,7 @@ internal sealed class Promotion(
         }
 
         // The time is null without a session, and 0 if the group offsets have not been copied yet.
-        var groupOffsetsCopiedAtMs = session?.Sync.Progress.PublishedMs;
+        var groupOffsetsCopiedAtMs = session?.Sync.GroupOffsets.AppliedCheckpointTimeMs;
         var age =
             groupOffsetsCopiedAtMs > 0 ? $"{(host.NowMs - groupOffsetsCopiedAtMs) / 1_000} s old" : "of unknown age";
         yield return $"Group offsets are {age}, so consumers may process records again. "

@@ -50,13 +50,13 @@ internal sealed class PromotionCheck(
         var isMirrorPaused = selection.IsWholeMirror && mirror.Definition.IsPaused;
         if (isMirrorPaused || selection.CopiedTopics().Exists(topic => topic.State.IsPaused))
             throw Refusal($"The mirror is paused. Resume it first. {NothingPromoted}");
-        var metadata = await FromSource(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
+        var metadata = await AwaitSourceOrRefuse(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
             .ConfigureAwait(false);
         await SyncTopicsOrRefuse(metadata, cancellation).ConfigureAwait(false);
         var highWatermarks = await ReadFinalSourceEnds(cancellation).ConfigureAwait(false);
 
         var reader = new CheckpointReader(mirror, Source, host, cancellation);
-        var checkpoint = await FromSource(reader.TakeStable(highWatermarks.Keys), SourceLostAdvice)
+        var checkpoint = await AwaitSourceOrRefuse(reader.TakeStable(highWatermarks.Keys), SourceLostAdvice)
             .ConfigureAwait(false);
         if (await WaitUntilCaughtUp(checkpoint, cancellation).ConfigureAwait(false) is { } pendingReason)
             return pendingReason;
@@ -76,16 +76,16 @@ internal sealed class PromotionCheck(
     {
         // Copy the ACLs and then the topic settings, so that a topic that is new at the source is included below.
         await session
-            .Sync.SyncAcls(mirror, metadata, session.Sync.Progress.LatestCheckpoint, cancellation)
+            .Sync.SyncAcls(mirror, metadata, session.Sync.GroupOffsets.LatestCheckpoint, cancellation)
             .ConfigureAwait(false);
         var problems = await new TopicSync(mirror, Source, destination, host)
             .Run(metadata, areAclsCopied: true, cancellation)
             .ConfigureAwait(false);
-        RefuseAny(
+        RefuseIfAny(
             problems.Where(problem => selection.Matches(problem.Topic)),
             $"Some topics are not mirrored. {NothingPromoted}"
         );
-        RefuseAny(
+        RefuseIfAny(
             selection.CopiedTopics().Where(topic => metadata.Topic(topic.Name) is null).Select(topic => topic.Name),
             $"The source no longer has these topics, or hides them. Delete them here, or promote them with --force --topics. {NothingPromoted}"
         );
@@ -107,7 +107,7 @@ internal sealed class PromotionCheck(
         var withOpenTransactions = lastStableOffsets.Where(end =>
             end.Value < highWatermarks.GetValueOrDefault(end.Key)
         );
-        RefuseAny(
+        RefuseIfAny(
             withOpenTransactions.Select(end => $"{end.Key}, from offset {end.Value}"),
             $"The source has open transactions. Wait until they end or time out. {NothingPromoted}"
         );
@@ -129,8 +129,8 @@ internal sealed class PromotionCheck(
         await CopyGroups(checkpoint, localGroups, cancellation).ConfigureAwait(false);
 
         Warnings.AddRange([
-            .. Omissions.Unseen(mirror, metadata, checkpoint),
-            .. GroupReport.ShareGroups(checkpoint),
+            .. UnmirroredResources.DescribeMissingAtSource(mirror, metadata, checkpoint),
+            .. GroupReport.DescribeUncopiedShareGroups(checkpoint),
             .. aclWarnings,
         ]);
     }
@@ -140,20 +140,20 @@ internal sealed class PromotionCheck(
         CancellationToken cancellation
     )
     {
-        var metadata = await FromSource(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
+        var metadata = await AwaitSourceOrRefuse(Source.FetchMetadata(null, cancellation), SourceLostAdvice)
             .ConfigureAwait(false);
         var topics = TopicSync
-            .TopicsToCopy(mirror, metadata, host.View())
+            .TopicsToCopy(mirror, metadata, host.CurrentView())
             .Where(topic => selection.Matches(topic.Name));
         var reading = Source.ReadEndOffsets(topics.SelectMany(TopicSync.PartitionsOf), isolation, cancellation);
-        return await FromSource(reading, SourceLostAdvice).ConfigureAwait(false);
+        return await AwaitSourceOrRefuse(reading, SourceLostAdvice).ConfigureAwait(false);
     }
 
     /// <summary>Refuses the promotion if the source's high watermarks differ from the given ones.</summary>
     private async Task RequireSourceIdle(Dictionary<TopicPartition, long> earlierEnds, CancellationToken cancellation)
     {
         var currentEnds = await ReadSourceEnds(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
-        RefuseAny(
+        RefuseIfAny(
             currentEnds
                 .Except(earlierEnds)
                 .Select(end => $"{end.Key}, from offset {earlierEnds.GetValueOrDefault(end.Key)} to {end.Value}"),
@@ -170,7 +170,9 @@ internal sealed class PromotionCheck(
         // output, or the output could be lost. So if any group's offsets here are behind the source's, wait for all of
         // the mirror's topics. Otherwise, wait only for the selected ones.
         var localGroups = await ReadLocalGroups(cancellation).ConfigureAwait(false);
-        var needsAllTopics = new GroupReport(checkpoint, localGroups, selection.Matches).Behind().Any();
+        var needsAllTopics = new GroupReport(checkpoint, localGroups, selection.Matches)
+            .DescribeGroupsBehindSource()
+            .Any();
         var deadline = Deadline.In(host.Time, CatchUpTimeoutMs);
         while (true)
         {
@@ -184,7 +186,7 @@ internal sealed class PromotionCheck(
                 MirrorDescription.ReportedStatus(partition, reports)
             );
             var blocked = pendingStatuses.Where(status => status.State is MirrorState.Stopped or MirrorState.Paused);
-            RefuseAny(
+            RefuseIfAny(
                 blocked.Select(status =>
                     $"{status.Topic}-{status.Partition}: {status.Reason ?? "It is paused, and may have a group's output."}"
                 ),
@@ -225,8 +227,8 @@ internal sealed class PromotionCheck(
 
         // The mirror never moves a log start offset at the destination beyond the source's, and the destination's
         // offsets were read first. So if the destination's is higher, the records were deleted at the destination only.
-        var sourceLogStartOffsets = await FromSource(
-                Source.OffsetReaderWithoutWait(cancellation).Starts(localGroups.LogStartOffsets.Keys),
+        var sourceLogStartOffsets = await AwaitSourceOrRefuse(
+                Source.OffsetReaderWithoutWait(cancellation).ReadLogStartOffsets(localGroups.LogStartOffsets.Keys),
                 SourceLostAdvice
             )
             .ConfigureAwait(false);
@@ -249,7 +251,7 @@ internal sealed class PromotionCheck(
     {
         var problems = await session.Sync.Schemas.Run(trustsLastRun: false, cancellation).ConfigureAwait(false);
         if (selection.IsWholeMirror)
-            RefuseAny(problems, $"Some schemas cannot be copied. {NothingPromoted}");
+            RefuseIfAny(problems, $"Some schemas cannot be copied. {NothingPromoted}");
         Warnings.AddRange(problems);
     }
 
@@ -258,13 +260,15 @@ internal sealed class PromotionCheck(
     /// </summary>
     private async Task CopyGroups(Checkpoint checkpoint, LocalGroups localGroups, CancellationToken cancellation)
     {
-        await session.Sync.Progress.PublishFinal(checkpoint, localGroups, cancellation).ConfigureAwait(false);
+        await session
+            .Sync.GroupOffsets.ApplyFinalCheckpoint(checkpoint, localGroups, cancellation)
+            .ConfigureAwait(false);
         var report = new GroupReport(checkpoint, localGroups, selection.Matches);
-        RefuseAny(
-            report.Failures(),
+        RefuseIfAny(
+            report.DescribeFailedGroups(),
             $"Some groups would be skipped. Stop their members, or leave the groups out with --alter --groups. {NothingPromoted}"
         );
-        Warnings.AddRange([.. report.Ahead(), .. report.Vanished()]);
+        Warnings.AddRange([.. report.DescribeGroupsAheadOfSource(), .. report.DescribeOffsetsMissingAtSource()]);
         if (checkpoint.Groups.Count == 0)
             Warnings.Add(
                 "No group offsets were found. If these topics have consumers, check --groups and the rights at the source."

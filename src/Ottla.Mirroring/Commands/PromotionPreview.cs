@@ -25,11 +25,11 @@ internal sealed class PromotionPreview(
     /// A snapshot of the source's end offsets and group offsets. <see cref="TryCompareWithSource"/> replaces it with a
     /// current one.
     /// </summary>
-    private Checkpoint? _checkpoint = session?.Sync.Progress.LatestCheckpoint;
+    private Checkpoint? _checkpoint = session?.Sync.GroupOffsets.LatestCheckpoint;
 
     public async Task<MirrorResponse> Run(bool isForced, CancellationToken cancellation)
     {
-        selection.RequireAny(selection.Topics());
+        selection.RefuseIfNoTopicMatches(selection.Topics());
         var readOnlyTopics = selection.Topics().FindAll(topic => topic.Import.IsImporting);
         var wasComparedWithSource = !isForced && await TryCompareWithSource(cancellation).ConfigureAwait(false);
         if (!wasComparedWithSource)
@@ -40,7 +40,7 @@ internal sealed class PromotionPreview(
             _warnings.AddRange(session?.Sync.Notices ?? []);
         }
 
-        var reports = await destination.FetchLeaderReports(selection.Name, cancellation).ConfigureAwait(false);
+        var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
         var partitions = readOnlyTopics.SelectMany(topic => topic.Partitions);
         _warnings.AddRange(partitions.Select(partition => DescribeMissingRecords(partition, reports)).OfType<string>());
 
@@ -50,7 +50,7 @@ internal sealed class PromotionPreview(
             .Select(partition => partition.Topic)
             .Where(selection.Matches);
         _warnings.AddRange(
-            sourceTopics.Except(host.View().Topics.Keys).Select(topic => $"Topic {topic} is not copied yet.")
+            sourceTopics.Except(host.CurrentView().Topics.Keys).Select(topic => $"Topic {topic} is not copied yet.")
         );
         var groups = new FailoverGroups(selection, session?.Sync, _checkpoint, destination);
         _warnings.AddRange(await groups.Run(isDryRun: true, cancellation).ConfigureAwait(false));
@@ -104,16 +104,16 @@ internal sealed class PromotionPreview(
                 .Take(knownGroups: [])
                 .ConfigureAwait(false);
             _warnings.AddRange([
-                .. Omissions.Unseen(mirror, metadata, _checkpoint),
-                .. GroupReport.ShareGroups(_checkpoint),
+                .. UnmirroredResources.DescribeMissingAtSource(mirror, metadata, _checkpoint),
+                .. GroupReport.DescribeUncopiedShareGroups(_checkpoint),
             ]);
             if (mirror.Definition.CopiesAcls)
             {
-                var scope = AclSync.ScopeOf(mirror, metadata, host.View(), _checkpoint);
+                var scope = AclSync.CreateFilter(mirror, metadata, host.CurrentView(), _checkpoint);
                 var acls = await AclSync
                     .Compare(scope, source.Admin, destination.Admin, cancellation)
                     .ConfigureAwait(false);
-                _warnings.AddRange([.. acls.DescribeMissing(), .. acls.DescribeRemoved()]);
+                _warnings.AddRange([.. acls.DescribeMissing(), .. acls.DescribeOnlyAtDestination()]);
             }
 
             if (!mirror.Definition.CopiesSchemas)
@@ -124,7 +124,7 @@ internal sealed class PromotionPreview(
             );
             return true;
         }
-        catch (Exception failure) when (MirrorHost.IsReported(failure))
+        catch (Exception failure) when (MirrorHost.IsNonFatal(failure))
         {
             _warnings.Add($"The comparison with the source has failed: {failure.Message}");
             return false;

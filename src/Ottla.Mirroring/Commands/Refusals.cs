@@ -11,11 +11,11 @@ internal static class Refusals
 
     public static BrokerException Refusal(string message) => new(ErrorCode.PolicyViolation, message);
 
-    public static BrokerException Unknown(string? name) =>
+    public static BrokerException UnknownMirror(string? name) =>
         new(ErrorCode.ResourceNotFound, $"The mirror '{name}' does not exist.");
 
     /// <summary>Refuses if there are any items, and lists the first of them below the message.</summary>
-    public static void RefuseAny<T>(IEnumerable<T> items, string message)
+    public static void RefuseIfAny<T>(IEnumerable<T> items, string message)
     {
         var lines = items.Select(item => $"\n  {item}").ToList();
         var more = lines.Count > ItemsShown ? $"\n  and {lines.Count - ItemsShown} more" : "";
@@ -23,7 +23,7 @@ internal static class Refusals
             throw Refusal(message + string.Concat(lines.Take(ItemsShown)) + more);
     }
 
-    public static JavaPattern Pattern(string text, string option)
+    public static JavaPattern ParsePattern(string text, string option)
     {
         try
         {
@@ -39,7 +39,7 @@ internal static class Refusals
     /// Turns a failed call to the source into a non-retriable refusal. The client would otherwise retry a timeout of
     /// the source, and then report it as a timeout of the destination.
     /// </summary>
-    public static async Task<T> FromSource<T>(Task<T> call, string advice)
+    public static async Task<T> AwaitSourceOrRefuse<T>(Task<T> call, string advice)
     {
         try
         {

@@ -30,7 +30,7 @@ internal static class UnfinishedPromotion
     )
     {
         var topics = selection.Topics().FindAll(topic => topic.Import.IsSealed);
-        RefuseAny(
+        RefuseIfAny(
             topics.Where(topic => topic.State.IsForced).Select(topic => topic.Name),
             $"A forced promotion has failed. {Remedy}"
         );
@@ -38,13 +38,13 @@ internal static class UnfinishedPromotion
             return [];
         // The topics are already sealed. Repeating the seal returns their end offsets.
         var copied = await destination
-            .ImportClientFor(selection.Name)
+            .ImportClientFor(selection.MirrorName)
             .Seal(topics.ConvertAll(topic => topic.Name), cancellation)
             .ConfigureAwait(false);
         try
         {
             var metadata = await source.FetchMetadata(null, cancellation).ConfigureAwait(false);
-            RefuseAny(
+            RefuseIfAny(
                 topics.Where(IsReplaced).Select(topic => topic.Name),
                 $"The source has changed during the promotion. {Remedy}"
             );
@@ -53,7 +53,7 @@ internal static class UnfinishedPromotion
                 .ReadEndOffsets(partitions, IsolationLevel.ReadUncommitted, cancellation)
                 .ConfigureAwait(false);
             var grown = ends.Where(end => end.Value > copied.GetValueOrDefault(end.Key).End.Value);
-            RefuseAny(
+            RefuseIfAny(
                 grown.Select(end => end.Key.Topic).Distinct(),
                 $"The source has grown since the promotion was interrupted. {Remedy}"
             );

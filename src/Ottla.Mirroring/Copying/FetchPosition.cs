@@ -9,7 +9,7 @@ internal sealed record SourceLeader(int Broker, LeaderEpoch Epoch, Uuid TopicId)
 /// The offset and epoch from which a fetch request reads a partition, and the source leader to which it is sent.
 /// </summary>
 internal sealed record FetchPosition(
-    LedPartition Partition,
+    MirrorLeaderPartition Partition,
     SourceLeader Leader,
     Offset Offset,
     LeaderEpoch LastEpoch,

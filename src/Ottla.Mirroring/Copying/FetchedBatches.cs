@@ -9,10 +9,14 @@ namespace Ottla.Mirroring.Copying;
 /// them.
 /// </param>
 /// <param name="LastEpoch">The source's leader epoch of the last batch.</param>
-/// <param name="LacksRecords">
+/// <param name="HasMissingOffsets">
 /// Whether any offset between the fetch offset and the end of the last batch has no record, as after compaction.
 /// </param>
-internal readonly record struct FetchedBatches(ReadOnlyMemory<byte> Bytes, LeaderEpoch LastEpoch, bool LacksRecords)
+internal readonly record struct FetchedBatches(
+    ReadOnlyMemory<byte> Bytes,
+    LeaderEpoch LastEpoch,
+    bool HasMissingOffsets
+)
 {
     public static FetchedBatches Of(ReadOnlyMemory<byte> records, Offset fetchOffset)
     {

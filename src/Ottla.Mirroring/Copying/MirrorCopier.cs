@@ -31,7 +31,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     /// The running fetchers by source broker ID. Only the <see cref="WatchSourceMetadata"/> loop changes it.
     /// </summary>
     private readonly Dictionary<int, Task> _fetchers = [];
-    private volatile LedPartition[] _partitions = [];
+    private volatile MirrorLeaderPartition[] _partitions = [];
     private volatile bool _needsSourceMetadata;
 
     public CopyThrottle Throttle { get; } = new(host.Time);
@@ -43,7 +43,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     public async Task Run(CancellationToken cancellation)
     {
         Func<CancellationToken, Task>[] loops = [WatchLocalMetadata, WatchSourceMetadata, LimitHeldBytes];
-        await Task.WhenAll(loops.Select(loop => host.Start(loop, cancellation))).ConfigureAwait(false);
+        await Task.WhenAll(loops.Select(loop => host.RunInBackground(loop, cancellation))).ConfigureAwait(false);
         await Task.WhenAll(_fetchers.Values).ConfigureAwait(false);
     }
 
@@ -53,7 +53,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         MirrorView? applied = null;
         while (true)
         {
-            var view = host.View();
+            var view = host.CurrentView();
             if (!ReferenceEquals(view, applied) && TryApply(view))
                 applied = view;
             await host.Delay(PollIntervalMs, cancellation).ConfigureAwait(false);
@@ -87,10 +87,10 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         var previouslyLed = _partitions
             .Where(partition => partition.IsLocalLeader)
             .ToDictionary(partition => (partition.Topic.Id, partition.Name));
-        List<LedPartition> led = [];
+        List<MirrorLeaderPartition> led = [];
         var wereAllLogsRead = true;
         // State.Partitions is 0 until a new topic's log start offsets are set. Copying must not begin earlier.
-        foreach (var topic in view.CopiedBy(mirror).Where(topic => topic.State.Partitions > 0))
+        foreach (var topic in view.TopicsCopiedBy(mirror).Where(topic => topic.State.Partitions > 0))
         {
             foreach (var partitionName in topic.Partitions)
             {
@@ -116,10 +116,14 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     /// Opens the partition for copying if this broker leads it; otherwise the partition is null. Returns false only if
     /// this broker is the leader and cannot read the log.
     /// </summary>
-    private bool TryOpenIfLeader(MirroredTopic topic, TopicPartition partitionName, out LedPartition? partition)
+    private bool TryOpenIfLeader(
+        MirroredTopic topic,
+        TopicPartition partitionName,
+        out MirrorLeaderPartition? partition
+    )
     {
         partition = null;
-        if (host.Lead(topic, partitionName.Partition) is not { } replica)
+        if (host.FindLeaderReplica(topic, partitionName.Partition) is not { } replica)
             return true;
         if (replica.ReadTail() is not { } tail)
             return false;
@@ -144,7 +148,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
 
     private void DropRecordsOverBudget()
     {
-        if (host.View().Mirrors.GetValueOrDefault(name) is not { } mirror)
+        if (host.CurrentView().Mirrors.GetValueOrDefault(name) is not { } mirror)
             return;
 
         // The partitions that hold the least use the budget first, and the rest drop their held records.
@@ -181,13 +185,13 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         }
     }
 
-    private Deadline NextRefreshOf(LedPartition[] partitions)
+    private Deadline NextRefreshOf(MirrorLeaderPartition[] partitions)
     {
         var isLeaderMissing = Array.Exists(partitions, partition => partition.LeaderAtSource is null);
         return Deadline.In(host.Time, isLeaderMissing ? MetadataRetryMs : MetadataRefreshMs);
     }
 
-    private async Task UpdateLeadersAndFetchers(LedPartition[] partitions, CancellationToken cancellation)
+    private async Task UpdateLeadersAndFetchers(MirrorLeaderPartition[] partitions, CancellationToken cancellation)
     {
         try
         {
@@ -203,7 +207,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
             foreach (var partition in partitions)
                 partition.SetWaiting($"Cannot reach the source: {failure.Message}");
         }
-        catch (Exception failure) when (MirrorHost.IsReported(failure))
+        catch (Exception failure) when (MirrorHost.IsNonFatal(failure))
         {
             foreach (var partition in partitions)
                 partition.ClearSourceLeader($"Cannot use the source: {failure.Message}");
@@ -222,7 +226,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         }
     }
 
-    private void StartMissingFetchers(LedPartition[] partitions, CancellationToken cancellation)
+    private void StartMissingFetchers(MirrorLeaderPartition[] partitions, CancellationToken cancellation)
     {
         var sourceLeaders = partitions.Select(partition => partition.LeaderAtSource?.Broker).OfType<int>();
         foreach (var broker in sourceLeaders.Except([.. _fetchers.Keys]))
@@ -235,7 +239,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
                 () => _needsSourceMetadata = true,
                 host
             );
-            _fetchers[broker] = host.Start(fetcher.Run, cancellation);
+            _fetchers[broker] = host.RunInBackground(fetcher.Run, cancellation);
         }
     }
 }

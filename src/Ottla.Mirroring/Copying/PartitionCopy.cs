@@ -100,12 +100,12 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>The end of the last gap that this leader skipped, or 0 if it has skipped none.</summary>
     public Offset SkippedUpTo => new(_lastSkippedGap?.To ?? 0);
 
-    public StopKind? Stop { get; private set; }
+    public StopKind? StopCause { get; private set; }
 
     /// <summary>Why it is stopped or waiting; null while it copies.</summary>
     public string? NotCopyingReason { get; private set; } = "The first response from the source has not arrived yet.";
 
-    public bool IsStoppedPermanently => IsPermanent(Stop);
+    public bool IsStoppedPermanently => IsPermanent(StopCause);
 
     /// <summary>
     /// Whether a stop is permanent, because the evidence for it can disappear from the source. Other stops end when
@@ -132,10 +132,10 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         if (isCopyEmpty)
             _syncTimeMs = Math.Max(_syncTimeMs, response.SentMs);
         _sourceHighWatermark = response.HighWatermark;
-        _consecutiveEmptyResponses = LacksTail(response) ? _consecutiveEmptyResponses + 1 : 0;
+        _consecutiveEmptyResponses = IsEmptyBelowHighWatermark(response) ? _consecutiveEmptyResponses + 1 : 0;
         var isCompacted = response.TombstoneRetentionMs is not null;
         var skipsTail = _consecutiveEmptyResponses >= EmptyResponsesToSkipTail && isCompacted;
-        var skipsOffsets = response.Batches.LacksRecords || skipsTail;
+        var skipsOffsets = response.Batches.HasMissingOffsets || skipsTail;
         if (skipsOffsets && !isCopyEmpty && MayHaveMissedTombstone(response.TombstoneRetentionMs, nowMs))
         {
             StopFor(StopKind.Compacted);
@@ -155,7 +155,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>
     /// Whether the source has offsets to copy but returned no batch, although no quota or size limit prevented it.
     /// </summary>
-    public bool LacksTail(in SourceResponse response) =>
+    public bool IsEmptyBelowHighWatermark(in SourceResponse response) =>
         response.WasUnlimited && response.Batches.Bytes.IsEmpty && response.HighWatermark > FetchOffset;
 
     /// <summary>
@@ -206,7 +206,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         }
         else if (!IsStoppedPermanently)
         {
-            (Stop, NotCopyingReason) = (StopKind.InvalidBatch, result.Message ?? result.Error.ProtocolName());
+            (StopCause, NotCopyingReason) = (StopKind.InvalidBatch, result.Message ?? result.Error.ProtocolName());
         }
     }
 
@@ -220,7 +220,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>Records a retriable failure, unless the partition is stopped and already has a reason.</summary>
     public void SetWaiting(string reason)
     {
-        if (Stop is null)
+        if (StopCause is null)
             NotCopyingReason = reason;
     }
 
@@ -228,7 +228,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     {
         if (IsStoppedPermanently)
             return;
-        Stop = kind;
+        StopCause = kind;
         NotCopyingReason = kind switch
         {
             StopKind.Recreated =>
@@ -253,7 +253,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         var hasRecentContact = nowMs - _lastSuccessfulFetchMs <= ContactMsMax;
         var isCaughtUp = isCopying && FetchOffset >= _sourceHighWatermark && hasRecentContact;
         MirrorState state;
-        if (Stop is not null)
+        if (StopCause is not null)
             state = MirrorState.Stopped;
         else if (isPaused)
             state = MirrorState.Paused;
@@ -267,10 +267,10 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             LagMs = isCaughtUp ? 0 : Math.Max(nowMs - _lastCaughtUpMs, 0),
             VerifiedAgoMs = nowMs - _lastSuccessfulFetchMs,
             SyncedMs = _replicatedSyncTimeMs,
-            Stop = Stop,
+            Stop = StopCause,
             Skipped = _lastSkippedGap,
             IntactFrom = _gapFreeFromOffset?.Value,
-            Gap = Stop == StopKind.Gap ? _blockingGap : null,
+            Gap = StopCause == StopKind.Gap ? _blockingGap : null,
             Reason = state == MirrorState.Paused ? null : NotCopyingReason,
         };
     }
@@ -330,7 +330,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     private void StopAtGap(Gap gap)
     {
         Invariant.That(gap.To > gap.From);
-        (Stop, _blockingGap) = (StopKind.Gap, gap);
+        (StopCause, _blockingGap) = (StopKind.Gap, gap);
         NotCopyingReason =
             $"The source deleted the offsets {gap.From} to {gap.To - 1} before they were copied. To continue without them, "
             + "use --resume --force.";
@@ -338,7 +338,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
 
     private void StopAfterTruncation(Offset offset)
     {
-        Stop = StopKind.Truncated;
+        StopCause = StopKind.Truncated;
         NotCopyingReason =
             $"The source's log was truncated to offset {Offset.Min(offset, FetchOffset)} or lower, probably by an unclean leader election, "
             + $"after it was copied up to {FetchOffset}. {Remedy}";
@@ -351,7 +351,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     {
         if (IsStoppedPermanently)
             return;
-        (Stop, NotCopyingReason) = (null, null);
+        (StopCause, NotCopyingReason) = (null, null);
         // If the copy has everything that the latest fetch reported, it is complete as of that fetch. This replaces an
         // older target, and the check below accepts it at once.
         if (FetchOffset >= _sourceHighWatermark && _lastSuccessfulFetchMs is { } lastFetchSentMs)

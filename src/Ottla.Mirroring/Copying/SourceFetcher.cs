@@ -21,7 +21,7 @@ namespace Ottla.Mirroring.Copying;
 internal sealed class SourceFetcher(
     int sourceBrokerId,
     SourceCluster source,
-    Func<LedPartition[]> partitions,
+    Func<MirrorLeaderPartition[]> partitions,
     CopyThrottle throttle,
     Action refreshMetadata,
     MirrorHost host
@@ -45,7 +45,7 @@ internal sealed class SourceFetcher(
     private static readonly Api<FetchRequest, FetchResponse> _fetchByTopicIdOrName = new(max: 17, min: 12);
 
     private readonly TombstoneRetention _tombstoneRetention = new(source, host.Time);
-    private readonly SourceSession _fetchSession = new();
+    private readonly SourceFetchSession _fetchSession = new();
     private Task _lastReplication = Task.CompletedTask;
 
     /// <summary>Fetches repeatedly, until the source broker leads none of the partitions.</summary>
@@ -65,7 +65,7 @@ internal sealed class SourceFetcher(
                 else
                     await host.Delay(IdleMs, cancellation).ConfigureAwait(false);
             }
-            catch (Exception failure) when (MirrorHost.IsReported(failure))
+            catch (Exception failure) when (MirrorHost.IsNonFatal(failure))
             {
                 foreach (var position in positions)
                     RetryLater(position, $"Cannot fetch from broker {sourceBrokerId} of the source: {failure.Message}");
@@ -123,7 +123,7 @@ internal sealed class SourceFetcher(
             MaxBytes = throttle.ResponseBytes,
         };
         var hasBacklog = Array.Exists(positions, position => position.HasBacklog);
-        var positionsToSend = hasBacklog ? positions : _fetchSession.Begin(request, positions);
+        var positionsToSend = hasBacklog ? positions : _fetchSession.PrepareRequest(request, positions);
         foreach (var position in positionsToSend.OrderBy(position => position.Partition.LastServedAt))
         {
             // To keep this order, a topic may be listed several times. Grouping by topic would let an idle partition
@@ -151,7 +151,7 @@ internal sealed class SourceFetcher(
     private async Task Fetch(FetchPosition[] positions, CancellationToken cancellation)
     {
         var connection = await source
-            .Cluster.ConnectToNode(sourceBrokerId, Purpose.Data, cancellation)
+            .Cluster.ConnectToNode(sourceBrokerId, ConnectionPurpose.Data, cancellation)
             .ConfigureAwait(false);
 
         // A zero topic ID means that the source has none, and versions after 12 require one.
@@ -172,7 +172,7 @@ internal sealed class SourceFetcher(
             // fetch.
             var isInSession = request.SessionEpoch >= 0;
             if (isInSession)
-                _fetchSession.Complete(request, response, dataByPartition);
+                _fetchSession.OnResponse(request, response, dataByPartition);
             // The source has evicted the session. The next fetch starts a new one.
             if (request.SessionEpoch > 0 && response.ErrorCode == ErrorCode.FetchSessionIdNotFound)
                 return;
@@ -260,7 +260,7 @@ internal sealed class SourceFetcher(
         {
             // Offsets without records suggest compaction. The partition needs the source's delete.retention.ms to
             // decide whether it may have missed a tombstone.
-            if (partition.LacksRecords(response))
+            if (partition.HasMissingOffsets(response))
                 response = response with
                 {
                     TombstoneRetentionMs = await _tombstoneRetention
@@ -282,8 +282,8 @@ internal sealed class SourceFetcher(
         refreshMetadata();
         var names = positions.ConvertAll(position => position.Partition.Name);
         var offsets = source.OffsetReaderWithoutWait(cancellation);
-        var starts = await offsets.Starts(names).ConfigureAwait(false);
-        var ends = await offsets.Ends(names).ConfigureAwait(false);
+        var starts = await offsets.ReadLogStartOffsets(names).ConfigureAwait(false);
+        var ends = await offsets.ReadHighWatermarks(names).ConfigureAwait(false);
         foreach (var (position, name) in positions.Zip(names))
         {
             // The reader skips a partition once it has failed, so a partition with an end offset also has a start

@@ -72,7 +72,7 @@ internal sealed record MirrorDefinition(
         };
     }
 
-    public bool HasSourceOf(MirrorDefinition other) =>
+    public bool HasSameSourceAs(MirrorDefinition other) =>
         SourceClusterId == other.SourceClusterId
         && SourceVersion == other.SourceVersion
         && Source.Count == other.Source.Count

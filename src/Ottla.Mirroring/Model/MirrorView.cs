@@ -168,5 +168,5 @@ internal sealed record MirrorView(
         Topics.Values.Where(topic => topic.State.Mirror == mirror).OrderBy(topic => topic.Name, StringComparer.Ordinal);
 
     /// <summary>The mirror's topics that it still copies, paused or not.</summary>
-    public IEnumerable<MirroredTopic> CopiedBy(Mirror mirror) => TopicsOf(mirror.Name).Where(mirror.CopiesInto);
+    public IEnumerable<MirroredTopic> TopicsCopiedBy(Mirror mirror) => TopicsOf(mirror.Name).Where(mirror.CopiesInto);
 }

@@ -64,7 +64,7 @@ internal sealed record TopicState(
     /// Returns the state with gaps that the operator allows the mirror to skip. A gap replaces a narrower one that
     /// begins at the same offset, and the oldest gaps are dropped at the limit. Returns this object if nothing changes.
     /// </summary>
-    public TopicState Accepting(IEnumerable<Gap> gaps)
+    public TopicState WithAcceptedGaps(IEnumerable<Gap> gaps)
     {
         var known = Gaps ?? [];
         bool IsKnown(Gap gap) => known.Any(old => old.Contains(gap.Partition, gap.From) && old.To >= gap.To);

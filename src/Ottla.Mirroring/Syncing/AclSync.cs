@@ -53,7 +53,7 @@ internal sealed class AclSync(List<Acl> onlyAtSource, List<Acl> onlyAtDestinatio
     /// The latest snapshot of the source's groups, if any. It is used to find the prefixed and wildcard ACLs that apply
     /// to a mirrored group.
     /// </param>
-    public static Func<Acl, bool> ScopeOf(
+    public static Func<Acl, bool> CreateFilter(
         Mirror mirror,
         ClusterMetadata source,
         MirrorView view,
@@ -61,7 +61,7 @@ internal sealed class AclSync(List<Acl> onlyAtSource, List<Acl> onlyAtDestinatio
     )
     {
         var sourceTopics = TopicSync.TopicsToCopy(mirror, source, view).Select(topic => topic.Name);
-        var topics = sourceTopics.Union(view.CopiedBy(mirror).Select(copy => copy.Name)).ToList();
+        var topics = sourceTopics.Union(view.TopicsCopiedBy(mirror).Select(copy => copy.Name)).ToList();
         return acl =>
             acl.Resource.Type switch
             {
@@ -84,7 +84,7 @@ internal sealed class AclSync(List<Acl> onlyAtSource, List<Acl> onlyAtDestinatio
     public IEnumerable<string> DescribeMissing() =>
         onlyAtSource.Select(acl => $"This ACL is not copied yet: {AclCopy.Describe(acl)}.");
 
-    public IEnumerable<string> DescribeRemoved() =>
+    public IEnumerable<string> DescribeOnlyAtDestination() =>
         onlyAtDestination.Select(acl =>
             $"This ACL applies here, but was removed at the source or never existed there: {AclCopy.Describe(acl)}."
         );

@@ -40,12 +40,12 @@ internal sealed record Checkpoint(
     /// <summary>
     /// The partitions that are hidden or offline at the source. With any of them, the checkpoint never passes.
     /// </summary>
-    public IReadOnlyList<TopicPartition> UnreadPartitions { get; init; } = [];
+    public IReadOnlyList<TopicPartition> UnreadablePartitions { get; init; } = [];
 
     /// <summary>The source's groups of all types that match the mirror's pattern.</summary>
     public IReadOnlyList<GroupListing> ListedGroups { get; init; } = [];
 
-    public IReadOnlyList<GroupPosition> Groups => Progress.Groups;
+    public IReadOnlyList<GroupOffsetsResult> Groups => Progress.Groups;
 
     public Dictionary<(string Group, TopicPartition Partition), GroupOffset> GroupOffsets() =>
         Groups
@@ -54,7 +54,7 @@ internal sealed record Checkpoint(
 
     /// <summary>The partitions whose copies have not passed this checkpoint yet.</summary>
     public List<TopicPartition> PendingPartitions(LeaderReports reports) =>
-        [.. UnreadPartitions, .. Ends.Offsets.Keys.Where(partition => !HasPassed(partition, reports))];
+        [.. UnreadablePartitions, .. Ends.Offsets.Keys.Where(partition => !HasPassed(partition, reports))];
 
     /// <summary>
     /// Whether the partition is copied up to this checkpoint's end offset, without a skipped range or a divergence.
@@ -64,7 +64,7 @@ internal sealed record Checkpoint(
         if (!reports.Partitions.TryGetValue(partition, out var status) || status.Stop is not null)
             return false;
         // If the partition had open transactions, their markers must have been copied too.
-        var hadOpenTransactions = Ends.Unsettled.Contains(partition);
+        var hadOpenTransactions = Ends.PartitionsAwaitingMarkers.Contains(partition);
         var copiedUpTo = hadOpenTransactions ? status.StableOffset : status.EndOffset;
 
         if (copiedUpTo is null || copiedUpTo < Ends.Offsets[partition])
@@ -83,9 +83,9 @@ internal sealed record Checkpoint(
     /// </summary>
     public bool IsObsolete(Checkpoint later, LeaderReports reports)
     {
-        if (UnreadPartitions.Count > 0)
+        if (UnreadablePartitions.Count > 0)
             return true;
-        var vanishedPartitions = Ends.Offsets.Keys.Except(later.Ends.Offsets.Keys).Except(later.UnreadPartitions);
+        var vanishedPartitions = Ends.Offsets.Keys.Except(later.Ends.Offsets.Keys).Except(later.UnreadablePartitions);
         if (vanishedPartitions.Any())
             return true;
         if (Ends.Offsets.Keys.Any(partition => CannotPass(partition, reports)))
@@ -98,7 +98,7 @@ internal sealed record Checkpoint(
     /// Lowers each group offset that is lower in a later checkpoint. Such a group was rewound, and the output of its
     /// repeated work is beyond this checkpoint's end offsets.
     /// </summary>
-    public Checkpoint LimitedBy(Checkpoint later)
+    public Checkpoint WithRewindsFrom(Checkpoint later)
     {
         var limits = later.GroupOffsets();
         var groups = Groups.Select(group =>
@@ -130,7 +130,7 @@ internal sealed record Checkpoint(
     /// were copied. `IntactFrom` is the offset from which the copy is known to have skipped nothing.
     /// </summary>
     private bool MayHaveSkippedRecords(TopicPartition partition, PartitionStatus status) =>
-        status.IntactFrom > Progress.Starts.GetValueOrDefault(partition);
+        status.IntactFrom > Progress.LogStartOffsets.GetValueOrDefault(partition);
 
     /// <summary>
     /// Whether the partition can never pass: the copy may have skipped records, or the source's log now ends before

@@ -25,12 +25,12 @@ internal sealed class CheckpointQueue
     {
         var valid = _waiting
             .Where(one => !one.IsObsolete(latest, reports))
-            .Select(one => one.LimitedBy(latest))
+            .Select(one => one.WithRewindsFrom(latest))
             .ToList();
         var passedIndex = valid.FindLastIndex(one => one.PendingPartitions(reports).Count == 0);
         var oldestPending = valid.Skip(passedIndex + 1).Take(1);
         _waiting = [.. oldestPending, latest];
-        Invariant.That(passedIndex < 0 || valid[passedIndex].UnreadPartitions.Count == 0);
+        Invariant.That(passedIndex < 0 || valid[passedIndex].UnreadablePartitions.Count == 0);
         return passedIndex < 0 ? null : valid[passedIndex];
     }
 }

@@ -52,12 +52,12 @@ internal sealed class CheckpointReader(
     /// <param name="readOffsets">
     /// Reads the committed offsets, given the IDs of the mirror's listed consumer groups.
     /// </param>
-    private async Task<Checkpoint> Read(Func<IEnumerable<string>, Task<List<GroupPosition>>> readOffsets)
+    private async Task<Checkpoint> Read(Func<IEnumerable<string>, Task<List<GroupOffsetsResult>>> readOffsets)
     {
         var begunMs = host.NowMs;
-        var view = host.View();
-        var mirroredTopics = view.CopiedBy(mirror).ToList();
-        var orderedReader = new CopyOrder(source.OffsetReaderWithoutWait(cancellation));
+        var view = host.CurrentView();
+        var mirroredTopics = view.TopicsCopiedBy(mirror).ToList();
+        var orderedReader = new OrderedSourceReader(source.OffsetReaderWithoutWait(cancellation));
         // ReadProgress reads the log start offsets, and then calls back for the group offsets.
         List<GroupListing> listedGroups = [];
         var progress = await orderedReader
@@ -78,7 +78,7 @@ internal sealed class CheckpointReader(
 
         // Do not wait for transaction markers. The result notes the partitions that may still lack one, and the mirror
         // later waits for those to be copied.
-        var ends = await orderedReader.ReadEnds(partitions, markerWaitMs: 0).ConfigureAwait(false);
+        var ends = await orderedReader.ReadEndOffsets(partitions, markerWaitMs: 0).ConfigureAwait(false);
 
         var copiedPartitions = mirroredTopics
             .Where(localTopic => IsBeingCopied(localTopic, metadata))
@@ -91,7 +91,7 @@ internal sealed class CheckpointReader(
 
         return new Checkpoint(begunMs, EndedMs: host.NowMs, progress with { Groups = groups }, ends, localTopicIds)
         {
-            UnreadPartitions = [.. hiddenPartitions, .. partitionsWithoutEndOffset],
+            UnreadablePartitions = [.. hiddenPartitions, .. partitionsWithoutEndOffset],
             ListedGroups = listedGroups,
         };
     }
@@ -119,13 +119,13 @@ internal sealed class CheckpointReader(
     /// Keeps only the group offsets for the given partitions. A group without any is dropped, unless it has an error to
     /// report.
     /// </summary>
-    private static List<GroupPosition> KeepOffsetsOf(
+    private static List<GroupOffsetsResult> KeepOffsetsOf(
         HashSet<TopicPartition> partitions,
-        IReadOnlyList<GroupPosition> groups,
+        IReadOnlyList<GroupOffsetsResult> groups,
         SourceEnds ends
     )
     {
-        List<GroupPosition> kept = [];
+        List<GroupOffsetsResult> kept = [];
         foreach (var group in groups)
         {
             var offsets = group

@@ -137,12 +137,12 @@ internal sealed class Destination(MirrorHost host) : IDisposable
     public async Task WaitUntil(Func<MirrorView, bool> condition, CancellationToken cancellation)
     {
         var deadline = Deadline.In(host.Time, MetadataTimeoutMs);
-        while (!condition(host.View()))
+        while (!condition(host.CurrentView()))
         {
             if (deadline.Passed)
                 throw new BrokerException(
                     ErrorCode.RequestTimedOut,
-                    $"The metadata of broker {host.Self} do not show a change yet."
+                    $"The metadata of broker {host.BrokerId} do not show a change yet."
                 );
             await host.Delay(PollMs, cancellation).ConfigureAwait(false);
         }
@@ -157,7 +157,7 @@ internal sealed class Destination(MirrorHost host) : IDisposable
         var requestedMs = host.NowMs;
         using var timeout = new CancellationTokenSource(_statusTimeout, host.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
-        var calls = host.View()
+        var calls = host.CurrentView()
             .ActiveBrokers.Select(broker =>
                 new MirrorClient(Admin).FetchPartitionStatuses(broker, mirror, linked.Token)
             )
@@ -174,7 +174,7 @@ internal sealed class Destination(MirrorHost host) : IDisposable
         foreach (var call in calls.Where(call => call.IsCompletedSuccessfully))
         {
             // A broker can still report a deleted topic of the same name.
-            var topics = host.View().Topics;
+            var topics = host.CurrentView().Topics;
             var statuses = await call.ConfigureAwait(false);
             var current = statuses.Where(status =>
                 status.TopicId == topics.GetValueOrDefault(status.Topic)?.Id.ToString()

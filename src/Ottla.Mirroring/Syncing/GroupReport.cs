@@ -11,7 +11,7 @@ namespace Ottla.Mirroring.Syncing;
 /// <param name="local">The destination's group offsets, and the errors from reading or committing them.</param>
 internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<string, bool> includesTopic)
 {
-    public static IEnumerable<string> ShareGroups(Checkpoint? source) =>
+    public static IEnumerable<string> DescribeUncopiedShareGroups(Checkpoint? source) =>
         (source?.ListedGroups ?? [])
             .Where(GroupOffsetCopy.IsShareGroup)
             .Select(group =>
@@ -23,7 +23,9 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     /// Warns about groups that cannot repeat their work after a failover: the records that they consumed (input) were
     /// deleted before the records that they produced (output) were copied.
     /// </summary>
-    public static IEnumerable<string> AtRisk(IEnumerable<(string Group, TopicPartition Partition)> skipped) =>
+    public static IEnumerable<string> DescribeGroupsAtRisk(
+        IEnumerable<(string Group, TopicPartition Partition)> skipped
+    ) =>
         skipped
             .GroupBy(entry => entry.Group, entry => entry.Partition.Topic)
             .Select(group =>
@@ -31,7 +33,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
             );
 
     /// <summary>The groups that cannot be read or written.</summary>
-    public IEnumerable<string> Failures()
+    public IEnumerable<string> DescribeFailedGroups()
     {
         foreach (var (group, sourceError, _) in source.Groups)
         {
@@ -49,7 +51,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
         }
     }
 
-    public IEnumerable<string> Ahead() =>
+    public IEnumerable<string> DescribeGroupsAheadOfSource() =>
         OffsetPairs()
             .Where(entry => entry.LocalOffset > entry.Source.Offset)
             .CountBy(entry => entry.Group)
@@ -57,7 +59,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
                 $"Group {group.Key} is ahead of the source in {group.Value} partition(s), and keeps those offsets."
             );
 
-    public IEnumerable<string> Behind()
+    public IEnumerable<string> DescribeGroupsBehindSource()
     {
         var offsetsBehind = OffsetPairs()
             .Where(entry => entry.LocalOffset is null || entry.LocalOffset < entry.Source.Offset);
@@ -78,7 +80,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     /// Warns about copied offsets that the source no longer has. The source has deleted either the topic or the group,
     /// perhaps so that the group starts over.
     /// </summary>
-    public IEnumerable<string> Vanished()
+    public IEnumerable<string> DescribeOffsetsMissingAtSource()
     {
         var offsets = source.GroupOffsets();
         return local

@@ -48,7 +48,7 @@ internal sealed class LocalGroups(Destination destination)
             local.Errors[group.Id] = ErrorCode.UnknownMemberId;
         await local.ReadOffsets(listed.Select(group => group.Id), partitions, cancellation).ConfigureAwait(false);
         local.LogStartOffsets = await new PartitionOffsets(destination.Admin, waitsForLeaders: false, cancellation)
-            .Starts(partitions)
+            .ReadLogStartOffsets(partitions)
             .ConfigureAwait(false);
         return local;
     }

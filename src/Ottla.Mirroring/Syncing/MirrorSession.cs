@@ -18,7 +18,7 @@ internal sealed class MirrorSession : IAsyncDisposable
     public const int SyncIntervalMsMin = 100;
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly WorkGate _exclusiveWork = new();
+    private readonly ExclusiveWorkRunner _exclusiveWork = new();
     private readonly MirrorHost _host;
     private readonly Task _loops;
 
@@ -28,7 +28,7 @@ internal sealed class MirrorSession : IAsyncDisposable
         Source = new(mirror.Definition, host);
         Copier = new(mirror.Name, Source, host);
         Sync = new(Source, destination, host);
-        _loops = Task.WhenAll(Copier.Run(_stopping.Token), host.Start(RunSyncLoop, _stopping.Token));
+        _loops = Task.WhenAll(Copier.Run(_stopping.Token), host.RunInBackground(RunSyncLoop, _stopping.Token));
     }
 
     /// <summary>The mirror as it was defined when the session started.</summary>
@@ -52,7 +52,7 @@ internal sealed class MirrorSession : IAsyncDisposable
     {
         return isUrgent
             ? _exclusiveWork.RunUrgently(RunUnlessSessionEnded, cancellation)
-            : _exclusiveWork.Run(RunUnlessSessionEnded, cancellation);
+            : _exclusiveWork.RunPreemptible(RunUnlessSessionEnded, cancellation);
 
         // The error is retriable, so the client repeats its command, which then finds the mirror's new session, if any.
         Task<T> RunUnlessSessionEnded(CancellationToken token) =>
@@ -65,16 +65,16 @@ internal sealed class MirrorSession : IAsyncDisposable
     /// Runs a sync round if this broker is the coordinator. Any other broker discards the progress that it may have
     /// from an earlier time as coordinator. Returns the milliseconds until the next round.
     /// </summary>
-    public Task<int> RunRound(CancellationToken cancellation) =>
+    public Task<int> RunSyncRound(CancellationToken cancellation) =>
         RunExclusively(
             async token =>
             {
-                var view = _host.View();
+                var view = _host.CurrentView();
                 var mirror = view.Mirrors.GetValueOrDefault(InitialMirror.Name);
-                if (mirror is not null && view.Coordinator == _host.Self)
+                if (mirror is not null && view.Coordinator == _host.BrokerId)
                     await Sync.RunRound(mirror, token).ConfigureAwait(false);
                 else
-                    Sync.Progress.Reset();
+                    Sync.GroupOffsets.Reset();
                 return Math.Max(mirror?.Definition.SyncIntervalMs ?? 0, SyncIntervalMsMin);
             },
             isUrgent: false,
@@ -87,7 +87,7 @@ internal sealed class MirrorSession : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _loops.ConfigureAwait(false);
         // This empty work item only waits until the running command has ended.
-        await _exclusiveWork.RunToEnd(Task.FromResult, CancellationToken.None).ConfigureAwait(false);
+        await _exclusiveWork.RunNonPreemptible(Task.FromResult, CancellationToken.None).ConfigureAwait(false);
         Source.Dispose();
         _stopping.Dispose();
     }
@@ -99,7 +99,7 @@ internal sealed class MirrorSession : IAsyncDisposable
             var delayMs = SyncIntervalMsMin;
             try
             {
-                delayMs = await RunRound(cancellation).ConfigureAwait(false);
+                delayMs = await RunSyncRound(cancellation).ConfigureAwait(false);
             }
             catch (BrokerException)
             {

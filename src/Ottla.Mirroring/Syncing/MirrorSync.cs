@@ -22,7 +22,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     private List<string> _missingAtSourceNotices = [];
 
     /// <summary>Copies group offsets and log start offsets.</summary>
-    public ProgressSync Progress { get; } = new(source, destination, host);
+    public GroupOffsetSync GroupOffsets { get; } = new(source, destination, host);
 
     public SchemaSync Schemas { get; } = new(source, host);
 
@@ -35,7 +35,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     public IEnumerable<string> Notices =>
         [
             .. _missingAtSourceNotices,
-            .. GroupReport.ShareGroups(Progress.LatestCheckpoint),
+            .. GroupReport.DescribeUncopiedShareGroups(GroupOffsets.LatestCheckpoint),
             .. _destinationOnlyAclNotices,
         ];
 
@@ -48,17 +48,17 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     {
         _roundProblems = [];
         // A promotion first seals a topic, which ends copying, and then makes it writable.
-        foreach (var topic in host.View().TopicsOf(mirror.Name).Where(topic => topic.Import.IsSealed))
+        foreach (var topic in host.CurrentView().TopicsOf(mirror.Name).Where(topic => topic.Import.IsSealed))
             _roundProblems.Add($"Topic {topic.Name} is neither copied nor writable: its promotion is unfinished.");
         await TryStep("The source cannot be read", RunSteps(mirror, cancellation)).ConfigureAwait(false);
 
         // A group is at risk if it could not repeat its work after a failover, because its input was deleted before its
         // output was copied.
-        var atRisk = Progress.GroupsAtRisk.Where(one => mirror.Includes(one.Partition.Topic));
+        var atRisk = GroupOffsets.GroupsAtRisk.Where(one => mirror.Includes(one.Partition.Topic));
 
         // Only the text before the colon decides whether a problem is new, because the details of an outage vary from
         // round to round.
-        var shown = _roundProblems.Concat(GroupReport.AtRisk(atRisk)).Take(ProblemsMax).ToList();
+        var shown = _roundProblems.Concat(GroupReport.DescribeGroupsAtRisk(atRisk)).Take(ProblemsMax).ToList();
         foreach (var added in shown.ExceptBy(Problems.Select(Headline), Headline))
             MirrorLog.Problem(host.Log, mirror.Name, added);
         Problems = shown;
@@ -79,10 +79,10 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     {
         if (!mirror.Definition.CopiesAcls)
             return [];
-        var scope = AclSync.ScopeOf(mirror, metadata, host.View(), checkpoint);
+        var scope = AclSync.CreateFilter(mirror, metadata, host.CurrentView(), checkpoint);
         var acls = await AclSync.Compare(scope, source.Admin, destination.Admin, cancellation).ConfigureAwait(false);
         await acls.Apply(destination.Admin, cancellation).ConfigureAwait(false);
-        _destinationOnlyAclNotices = [.. acls.DescribeRemoved().Take(ProblemsMax)];
+        _destinationOnlyAclNotices = [.. acls.DescribeOnlyAtDestination().Take(ProblemsMax)];
         return _destinationOnlyAclNotices;
     }
 
@@ -93,7 +93,9 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
 
         // Report the source's topics that are not copied because an earlier promotion excludes their names.
         _roundProblems.AddRange(
-            Omissions.LeftBehind(mirror, metadata, host.View()).Select(problem => problem.ToString())
+            UnmirroredResources
+                .FindTopicsExcludedByPromotion(mirror, metadata, host.CurrentView())
+                .Select(problem => problem.ToString())
         );
         if (mirror.Definition.IsPromoted)
             return;
@@ -102,11 +104,12 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         // records must already be protected.
         var areAclsCopied = await TryStep(
                 "ACLs and new topics are not copied",
-                SyncAcls(mirror, metadata, Progress.LatestCheckpoint, cancellation)
+                SyncAcls(mirror, metadata, GroupOffsets.LatestCheckpoint, cancellation)
             )
             .ConfigureAwait(false);
         // The mirror's flag only stops new topics from being added. Each topic has its own flag for copying records.
-        var isPaused = mirror.Definition.IsPaused && host.View().CopiedBy(mirror).All(topic => topic.State.IsPaused);
+        var isPaused =
+            mirror.Definition.IsPaused && host.CurrentView().TopicsCopiedBy(mirror).All(topic => topic.State.IsPaused);
         if (mirror.Definition.CopiesSchemas && !isPaused)
             await TryStep("Schemas are not copied", SyncSchemas(cancellation)).ConfigureAwait(false);
         await TryStep("Topics and configs are not copied", SyncTopics(mirror, metadata, areAclsCopied, cancellation))
@@ -114,7 +117,10 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         if (!isPaused)
             await TryStep("The leaders' reports are not stored", SyncOffsetsAndTopicStates(mirror, cancellation))
                 .ConfigureAwait(false);
-        _missingAtSourceNotices = [.. Omissions.Unseen(mirror, metadata, Progress.LatestCheckpoint)];
+        _missingAtSourceNotices =
+        [
+            .. UnmirroredResources.DescribeMissingAtSource(mirror, metadata, GroupOffsets.LatestCheckpoint),
+        ];
     }
 
     /// <summary>
@@ -128,7 +134,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             await step.ConfigureAwait(false);
             return true;
         }
-        catch (Exception failure) when (MirrorHost.IsReported(failure))
+        catch (Exception failure) when (MirrorHost.IsNonFatal(failure))
         {
             _roundProblems.Add($"{failureHeadline}: {failure.Message}");
             return false;
@@ -161,19 +167,19 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         // A broker closed the connection, so it may not support mirrors.
         if (reports.WasConnectionClosed)
             await destination.ImportClientFor(mirror.Name).CheckBrokers(cancellation).ConfigureAwait(false);
-        var topics = host.View().CopiedBy(mirror).ToList();
+        var topics = host.CurrentView().TopicsCopiedBy(mirror).ToList();
         await TryStep("Group offsets are not copied", SyncGroupOffsets()).ConfigureAwait(false);
-        var states = new TopicStates(reports, Progress.LatestCheckpoint);
+        var states = new TopicStateUpdater(reports, GroupOffsets.LatestCheckpoint);
         // Skip the topics that were deleted or recreated while the group offsets were copied.
         var changes = topics
-            .Where(topic => host.View().Topics.GetValueOrDefault(topic.Name)?.Id == topic.Id)
-            .Select(topic => new TopicChange(topic, states.Next(topic, host.NowMs)));
+            .Where(topic => host.CurrentView().Topics.GetValueOrDefault(topic.Name)?.Id == topic.Id)
+            .Select(topic => new TopicChange(topic, states.ComputeNextState(topic, host.NowMs)));
         await destination
             .ChangeTopics(changes.Where(change => change.State != change.Topic.State), cancellation)
             .ConfigureAwait(false);
 
         async Task SyncGroupOffsets() =>
-            _roundProblems.AddRange(await Progress.RunRound(mirror, reports, cancellation).ConfigureAwait(false));
+            _roundProblems.AddRange(await GroupOffsets.RunRound(mirror, reports, cancellation).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -185,11 +191,14 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         // A topic whose import is no longer open has been promoted. The ID check skips a topic that was recreated at
         // the source.
         var partitions =
-            from copy in host.View().TopicsOf(mirror.Name)
+            from copy in host.CurrentView().TopicsOf(mirror.Name)
             let topic = metadata.Topic(copy.Name)
             where !copy.Import.IsOpen && topic is not null && copy.IsCopyOf(topic.Id)
             from partition in TopicSync.PartitionsOf(topic)
             select partition;
-        PromotedSourceEnds = await source.OffsetReaderWithoutWait(cancellation).Ends(partitions).ConfigureAwait(false);
+        PromotedSourceEnds = await source
+            .OffsetReaderWithoutWait(cancellation)
+            .ReadHighWatermarks(partitions)
+            .ConfigureAwait(false);
     }
 }

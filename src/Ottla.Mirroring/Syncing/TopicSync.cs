@@ -76,7 +76,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         var sourceTopics = await ReadSourceConfigs(metadata, cancellation).ConfigureAwait(false);
         if (areAclsCopied && !mirror.Definition.IsPaused)
             await CreateMissingTopics(sourceTopics, validateOnly: false, cancellation).ConfigureAwait(false);
-        var unpausedCopies = host.View().CopiedBy(mirror).Where(copy => !copy.State.IsPaused);
+        var unpausedCopies = host.CurrentView().TopicsCopiedBy(mirror).Where(copy => !copy.State.IsPaused);
         var pairs = unpausedCopies.Join(
             sourceTopics,
             copy => copy.Name,
@@ -113,7 +113,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
     /// </summary>
     private async Task<List<TopicMetadata>> ReadSourceConfigs(ClusterMetadata metadata, CancellationToken cancellation)
     {
-        var view = host.View();
+        var view = host.CurrentView();
         foreach (var topic in IncludedSourceTopics(mirror, metadata).Where(topic => view.HasTopic(topic.Name)))
         {
             if (view.Topics.GetValueOrDefault(topic.Name)?.State.Mirror != mirror.Name)
@@ -142,7 +142,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         CancellationToken cancellation
     )
     {
-        var missing = sourceTopics.FindAll(topic => !host.View().HasTopic(topic.Name));
+        var missing = sourceTopics.FindAll(topic => !host.CurrentView().HasTopic(topic.Name));
         if (missing.Count == 0)
             return;
         await destination.ImportClientFor(mirror.Name).CheckBrokers(cancellation).ConfigureAwait(false);
@@ -247,7 +247,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
             return copy.State with { Partitions = sourcePartitionCount };
         var starts = await source
             .OffsetReaderWithoutWait(cancellation)
-            .Starts(PartitionsOf(sourceTopic))
+            .ReadLogStartOffsets(PartitionsOf(sourceTopic))
             .ConfigureAwait(false);
         if (starts.Count < sourcePartitionCount)
             throw new BrokerException(

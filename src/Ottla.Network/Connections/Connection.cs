@@ -77,7 +77,7 @@ public sealed class Connection : IDisposable
             stream,
             options.AnswerBytesMax,
             options.AdmitsAnswer,
-            new ResponseMemory(options.PoolsAnswers),
+            new ResponseBufferPool(options.PoolsAnswers),
             options.ReadAheadBytes
         );
         _options = options;
@@ -116,14 +116,14 @@ public sealed class Connection : IDisposable
     /// <summary>The API versions that the peer supports.</summary>
     public PeerVersions Versions { get; private set; } = PeerVersions.Unknown;
 
-    private Resumption CallerContinuationMode
+    private ContinuationMode CallerContinuationMode
     {
         get
         {
             if (_options.ContinuesInline)
-                return Resumption.Inline;
+                return ContinuationMode.Inline;
 
-            return _options.ResumesInTurn ? Resumption.InTurn : Resumption.OnThreadPool;
+            return _options.ResumesInTurn ? ContinuationMode.AfterPollIteration : ContinuationMode.OnThreadPool;
         }
     }
 
@@ -390,7 +390,7 @@ public sealed class Connection : IDisposable
             throw new LoginFailedException(NoCommonVersion(api));
         using var frame = RequestFrame.Write(api, version, _options.ClientId, request);
         var deadline = Deadline.In(_platform.Time, _options.RequestTimeoutMs).EndTimestamp;
-        var pending = new PendingRequest<TRequest, TResponse>(api, version, Address, deadline, Resumption.Inline)
+        var pending = new PendingRequest<TRequest, TResponse>(api, version, Address, deadline, ContinuationMode.Inline)
         {
             HoldsInFlightSlot = false,
         };

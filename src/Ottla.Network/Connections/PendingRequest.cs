@@ -6,7 +6,7 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Network.Connections;
 
 /// <summary>The thread on which the caller that awaits a response continues.</summary>
-internal enum Resumption
+internal enum ContinuationMode
 {
     OnThreadPool,
 
@@ -17,7 +17,7 @@ internal enum Resumption
     /// After a small response, on the polling thread at the end of its turn (one iteration of its poll loop), which
     /// saves waking another thread. After a large response or an error, on the thread pool.
     /// </summary>
-    InTurn,
+    AfterPollIteration,
 }
 
 /// <summary>A request that waits for its response.</summary>
@@ -49,7 +49,7 @@ internal sealed class PendingRequest<TRequest, TResponse>(
     short version,
     NodeAddress peer,
     long deadline,
-    Resumption continuationMode
+    ContinuationMode continuationMode
 ) : PendingRequest(api.Key, deadline)
     where TRequest : IRequest<TRequest>
     where TResponse : IResponse<TResponse>
@@ -62,7 +62,7 @@ internal sealed class PendingRequest<TRequest, TResponse>(
     private const int SmallResponseBytesMax = 256 << 10;
 
     private readonly TaskCompletionSource<Answer<TResponse>> _response = new(
-        continuationMode == Resumption.OnThreadPool
+        continuationMode == ContinuationMode.OnThreadPool
             ? TaskCreationOptions.RunContinuationsAsynchronously
             : TaskCreationOptions.None
     );
@@ -124,7 +124,7 @@ internal sealed class PendingRequest<TRequest, TResponse>(
         var wasDelivered = Interlocked.Exchange(ref _isDelivered, true);
         if (wasDelivered)
             outcome.Dispose();
-        else if (continuationMode == Resumption.InTurn)
+        else if (continuationMode == ContinuationMode.AfterPollIteration)
             SetResultLater(outcome, isSmall);
         else
             SetResult(outcome);

@@ -15,7 +15,7 @@ internal sealed class ResponseFrameReader(
     IByteStream stream,
     int frameBytesMax,
     Func<int, bool>? hasMemoryFor,
-    ResponseMemory bufferPool,
+    ResponseBufferPool bufferPool,
     int bufferBytes
 )
 {

@@ -78,7 +78,7 @@ internal sealed class HttpConnection(IByteStream plain, ConnectionLease slot, Ti
     }
 
     /// <summary>Keeps new connections from evicting this one until its response is ready.</summary>
-    public void Protect() => slot.Protect();
+    public void ProtectFromEviction() => slot.Protect();
 
     /// <param name="head">The status and the headers.</param>
     /// <param name="body">The whole body.</param>

@@ -23,7 +23,7 @@ internal sealed class HttpServer(IServerSocket socket, TimeProvider time)
 
     /// <param name="serve">Serves one connection, which is closed afterwards.</param>
     /// <param name="logFault">Receives a bug in the handler, which ends only that connection.</param>
-    public void Begin(Func<HttpConnection, Task> serve, Action<Exception> logFault) =>
+    public void Start(Func<HttpConnection, Task> serve, Action<Exception> logFault) =>
         _acceptLoop = Accept(serve, logFault);
 
     /// <summary>Closes the socket and all connections that were not detached, and waits for their handlers.</summary>

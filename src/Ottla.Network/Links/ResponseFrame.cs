@@ -6,9 +6,9 @@ namespace Ottla.Network.Links;
 /// <remarks>
 /// The receive loop fills the frame, and then the holder of the response owns it. <see cref="Dispose"/> returns the
 /// memory and is idempotent. The buffer grows as bytes arrive, so an announced length alone allocates no more than an
-/// earlier response did, or <see cref="ResponseMemory.InitialBytes"/>.
+/// earlier response did, or <see cref="ResponseBufferPool.InitialBytes"/>.
 /// </remarks>
-internal sealed class ResponseFrame(int length, ResponseMemory memory) : IDisposable
+internal sealed class ResponseFrame(int length, ResponseBufferPool memory) : IDisposable
 {
     /// <summary>
     /// A full buffer grows by this factor, so that a 1 MiB fetch response needs only two resizes from the initial 32

@@ -90,15 +90,15 @@ internal static class FieldCode
     /// <param name="reachableVersions">Versions in which this code runs.</param>
     public static string ReadExpression(Field field, string flexibleExpression, Versions reachableVersions)
     {
-        if (field.Nullable.IsEmpty)
+        if (field.NullableVersions.IsEmpty)
             return ReadAs(field, flexibleExpression, nullable: false);
-        if (field.Nullable.Covers(reachableVersions))
+        if (field.NullableVersions.Covers(reachableVersions))
             return ReadAs(field, flexibleExpression, nullable: true);
         var (nullableRead, nonNullableRead) = (
             ReadAs(field, flexibleExpression, nullable: true),
             ReadAs(field, flexibleExpression, nullable: false)
         );
-        return $"{VersionCondition(field.Nullable, reachableVersions)} ? {nullableRead} : {nonNullableRead}";
+        return $"{VersionCondition(field.NullableVersions, reachableVersions)} ? {nullableRead} : {nonNullableRead}";
     }
 
     private static string ReadAs(Field field, string flexibleExpression, bool nullable)

@@ -11,7 +11,7 @@ namespace Ottla.Protocol.Generator.Emission;
 /// </remarks>
 internal sealed class JsonEmitter(CodeWriter code, Message message, Structure structure)
 {
-    private readonly Versions _present = structure.Present;
+    private readonly Versions _present = structure.PresentVersions;
 
     public void Emit()
     {

@@ -49,7 +49,9 @@ internal static class MessageEmitter
         code.Open($"public sealed partial class {message.Name} : {interfaces}");
         code.Line($"public static VersionRange Versions => {VersionRangeExpression(message.Versions)};");
         code.Line();
-        code.Line($"public static VersionRange FlexibleVersions => {VersionRangeExpression(message.Flexible)};");
+        code.Line(
+            $"public static VersionRange FlexibleVersions => {VersionRangeExpression(message.FlexibleVersions)};"
+        );
         code.Line();
         if (schema.Kind == SchemaKind.Api)
         {
@@ -116,7 +118,7 @@ internal static class MessageEmitter
                 $"{schema.Name}, record {schema.Key}: the {(message.Section == SectionKind.Key ? "key" : "value")}",
             _ => schema.Name,
         };
-        return $"{what}. Versions {message.Versions}, flexible {message.Flexible}.";
+        return $"{what}. Versions {message.Versions}, flexible {message.FlexibleVersions}.";
     }
 
     public static string VersionRangeExpression(Versions versions) =>

@@ -9,8 +9,8 @@ namespace Ottla.Protocol.Generator.Emission;
 /// </summary>
 internal sealed class StructureEmitter(CodeWriter code, Message message, Structure structure, bool withJson)
 {
-    private readonly Versions _presentVersions = structure.Present;
-    private readonly Versions _flexibleVersions = message.Flexible.Intersect(structure.Present);
+    private readonly Versions _presentVersions = structure.PresentVersions;
+    private readonly Versions _flexibleVersions = message.FlexibleVersions.Intersect(structure.PresentVersions);
 
     private bool IsRoot => structure == message.Root;
 
@@ -61,7 +61,7 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
             code.Line();
             new JsonEmitter(code, message, structure).Emit();
         }
-        if (!structure.InArray)
+        if (!structure.IsArrayElement)
             return;
         code.Line();
         EmitReadArray();
@@ -145,7 +145,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         foreach (var field in structure.Fields)
         {
             var isNullableInSomeVersionsOnly =
-                !field.Nullable.IsEmpty && !field.Nullable.Covers(field.Versions.Intersect(_presentVersions));
+                !field.NullableVersions.IsEmpty
+                && !field.NullableVersions.Covers(field.Versions.Intersect(_presentVersions));
             if (isNullableInSomeVersionsOnly)
                 EmitNullCheck(field);
             // Tagged fields are written at the end. Here they are only rejected if they are set in a version that lacks
@@ -167,7 +168,7 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
     {
         var present = field.Versions.Intersect(_presentVersions);
         var hasFieldCondition = FieldCode.VersionCondition(present, _presentVersions);
-        var isNullableCondition = FieldCode.VersionCondition(field.Nullable, present)!;
+        var isNullableCondition = FieldCode.VersionCondition(field.NullableVersions, present)!;
         var isNull = field.Type.Scalar == Scalar.Records ? $"{field.Name}.IsNull" : $"{field.Name} is null";
         var guard = hasFieldCondition is null
             ? $"!({isNullableCondition})"

@@ -39,7 +39,7 @@ internal static class TableEmitter
             var response = api.Messages.First(message => message.Section == SectionKind.Response);
             var versions = string.Join(
                 ", ",
-                new[] { request.Versions, response.Versions, request.Flexible }.Select(
+                new[] { request.Versions, response.Versions, request.FlexibleVersions }.Select(
                     MessageEmitter.VersionRangeExpression
                 )
             );

@@ -51,7 +51,7 @@ internal sealed record Message(
     SectionKind Section,
     string Name,
     Versions Versions,
-    Versions Flexible,
+    Versions FlexibleVersions,
     bool LatestUnstable,
     EquatableArray<Structure> Structures
 )
@@ -61,7 +61,7 @@ internal sealed record Message(
 }
 
 /// <param name="Name">The name of the class.</param>
-/// <param name="Present">Versions in which the structure occurs at all.</param>
+/// <param name="PresentVersions">Versions in which the structure occurs at all.</param>
 /// <param name="BytesMin">
 /// Length of the shortest encoding in any version; bounds an array's count before it is allocated.
 /// </param>
@@ -70,11 +70,11 @@ internal sealed record Message(
 /// </param>
 internal sealed record Structure(
     string Name,
-    Versions Present,
+    Versions PresentVersions,
     EquatableArray<Field> Fields,
     int BytesMin,
     bool NeedsIsDefault,
-    bool InArray
+    bool IsArrayElement
 );
 
 /// <param name="Tag">The tag's number, or -1 where the field is positional.</param>
@@ -85,13 +85,13 @@ internal sealed record Field(
     string Name,
     FieldType Type,
     Versions Versions,
-    Versions Nullable,
+    Versions NullableVersions,
     int Tag,
     bool Ignorable,
     string? Default
 )
 {
-    public bool IsNullable => !Nullable.IsEmpty;
+    public bool IsNullable => !NullableVersions.IsEmpty;
 
     public bool IsTagged => Tag >= 0;
 

@@ -11,7 +11,7 @@ internal sealed class EncodedSizes(IReadOnlyDictionary<string, StructureDraft> s
     public int Min(StructureDraft draft)
     {
         var min = int.MaxValue;
-        for (var version = draft.Present.Min; version <= draft.Present.Max; version++)
+        for (var version = draft.PresentVersions.Min; version <= draft.PresentVersions.Max; version++)
             min = Math.Min(min, MinSizeOf(draft, version));
         return min;
     }

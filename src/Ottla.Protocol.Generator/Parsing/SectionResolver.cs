@@ -41,8 +41,12 @@ internal sealed class SectionResolver
             ResolveFields(draft);
         if (!_problems.IsEmpty || !TryPropagateVersions(root, _section.Versions, []))
             return null;
-        foreach (var draft in _draftsRootFirst.Where(draft => draft.Present.IsEmpty))
-            _problems.Add(Diagnostics.BadStructure, draft.At, $"no field holds the structure '{draft.Name}'");
+        foreach (var draft in _draftsRootFirst.Where(draft => draft.PresentVersions.IsEmpty))
+            _problems.Add(
+                Diagnostics.BadStructure,
+                draft.DeclarationToken,
+                $"no field holds the structure '{draft.Name}'"
+            );
         MarkStructuresNeedingIsDefault();
         if (!_problems.IsEmpty)
             return null;
@@ -63,7 +67,7 @@ internal sealed class SectionResolver
         foreach (var field in fields.Where(field => field.Fields.Count > 0))
         {
             var name = StructureNameOf(field);
-            if (TypeText.IsScalar(name))
+            if (ParsedType.IsScalar(name))
                 _problems.Add(
                     Diagnostics.BadStructure,
                     field.Type,
@@ -113,7 +117,7 @@ internal sealed class SectionResolver
             if (!classes.Add(draft.ClassName) || reservedNames.Contains(draft.ClassName))
                 _problems.Add(
                     Diagnostics.BadName,
-                    draft.At,
+                    draft.DeclarationToken,
                     $"the class '{draft.ClassName}' of the structure '{draft.Name}' is taken; name the structure differently"
                 );
         }
@@ -143,15 +147,15 @@ internal sealed class SectionResolver
     /// </summary>
     private void ResolveField(StructureDraft draft, RawField raw)
     {
-        if (TypeText.Read(raw.Type, _section.Versions, _problems) is not { } type)
+        if (ParsedType.Read(raw.Type, _section.Versions, _problems) is not { } type)
             return;
-        var isStructure = type.Name.Length > 0;
-        if (isStructure && !_draftsByName.ContainsKey(type.Name))
+        var isStructure = type.StructureName.Length > 0;
+        if (isStructure && !_draftsByName.ContainsKey(type.StructureName))
         {
             _problems.Add(
                 Diagnostics.UnknownType,
                 raw.Type,
-                $"'{type.Name}' is neither a type nor a structure of this message"
+                $"'{type.StructureName}' is neither a type nor a structure of this message"
             );
             return;
         }
@@ -161,21 +165,21 @@ internal sealed class SectionResolver
                 raw.TagAt,
                 $"a tagged field lives in flexible versions ({_section.Flexible}) only; this one has {raw.Versions}"
             );
-        var @default = DefaultText.Read(raw.Default, type, _problems);
-        var className = isStructure ? $"{_messageName}.{_draftsByName[type.Name].ClassName}" : "";
+        var @default = DefaultValueParser.Read(raw.Default, type, _problems);
+        var className = isStructure ? $"{_messageName}.{_draftsByName[type.StructureName].ClassName}" : "";
         var fieldType = new FieldType(type.Scalar, type.IsArray, className);
         var field = new Field(
             raw.Name.Text,
             fieldType,
             raw.Versions,
-            type.Nullable.Intersect(raw.Versions),
+            type.NullableVersions.Intersect(raw.Versions),
             raw.Tag,
             raw.Ignorable,
             @default
         );
         if (type.Scalar == Scalar.Structure && type.IsArray)
-            _draftsByName[type.Name].InArray = true;
-        draft.Fields.Add((field, isStructure ? _draftsByName[type.Name] : null));
+            _draftsByName[type.StructureName].IsArrayElement = true;
+        draft.Fields.Add((field, isStructure ? _draftsByName[type.StructureName] : null));
     }
 
     private void CheckTags(StructureDraft draft)
@@ -196,11 +200,15 @@ internal sealed class SectionResolver
     {
         if (ancestors.Contains(draft))
         {
-            _problems.Add(Diagnostics.BadStructure, draft.At, $"the structure '{draft.Name}' holds itself");
+            _problems.Add(
+                Diagnostics.BadStructure,
+                draft.DeclarationToken,
+                $"the structure '{draft.Name}' holds itself"
+            );
             return false;
         }
         // Several fields can use the same structure, so widen its range to cover the versions of all of them.
-        draft.Present = draft.Present.Hull(versions);
+        draft.PresentVersions = draft.PresentVersions.Hull(versions);
         ancestors.Add(draft);
         foreach (var (field, structure) in draft.Fields)
         {
@@ -224,7 +232,7 @@ internal sealed class SectionResolver
             {
                 if (structure is null || field.Type.IsArray || field.DefaultsToNull)
                     continue;
-                var isLostInSomeVersions = !field.Ignorable && !field.Versions.Covers(draft.Present);
+                var isLostInSomeVersions = !field.Ignorable && !field.Versions.Covers(draft.PresentVersions);
                 if (field.IsTagged || isLostInSomeVersions)
                     MarkNeedsIsDefaultRecursively(structure);
             }

@@ -8,7 +8,7 @@ namespace Ottla.Protocol.Generator.Parsing;
 /// </summary>
 internal sealed class StructureDraft(Token at, string name, List<RawField> rawFields)
 {
-    public Token At => at;
+    public Token DeclarationToken => at;
 
     public string Name => name;
 
@@ -19,15 +19,24 @@ internal sealed class StructureDraft(Token at, string name, List<RawField> rawFi
     public List<(Field Field, StructureDraft? Structure)> Fields { get; } = [];
 
     /// <summary>The message versions in which the structure occurs.</summary>
-    public Versions Present { get; set; } = Versions.None;
+    public Versions PresentVersions { get; set; } = Versions.None;
 
     public bool NeedsIsDefault { get; set; }
 
-    public bool InArray { get; set; }
+    public bool IsArrayElement { get; set; }
 
     public Structure Build(int bytesMin)
     {
-        var fields = Fields.Select(pair => pair.Field).Where(field => !field.Versions.Intersect(Present).IsEmpty);
-        return new Structure(ClassName, Present, EquatableArray.From(fields), bytesMin, NeedsIsDefault, InArray);
+        var fields = Fields
+            .Select(pair => pair.Field)
+            .Where(field => !field.Versions.Intersect(PresentVersions).IsEmpty);
+        return new Structure(
+            ClassName,
+            PresentVersions,
+            EquatableArray.From(fields),
+            bytesMin,
+            NeedsIsDefault,
+            IsArrayElement
+        );
     }
 }

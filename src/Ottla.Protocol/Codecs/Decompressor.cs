@@ -59,12 +59,12 @@ internal abstract class BlockDecompressor : Decompressor
         return taken;
     }
 
-    public override void Dispose() => Grow(ref _block, bytes: 0);
+    public override void Dispose() => RentOrRelease(ref _block, bytes: 0);
 
     /// <summary>
     /// Replaces the pooled buffer if it is smaller than <paramref name="bytes"/>. A size of 0 releases it.
     /// </summary>
-    private protected static void Grow(ref byte[] block, int bytes)
+    private protected static void RentOrRelease(ref byte[] block, int bytes)
     {
         if (bytes > 0 && block.Length >= bytes)
             return;

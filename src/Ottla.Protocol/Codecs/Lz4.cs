@@ -249,7 +249,7 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
             if (!TryReadBlock(input, ref _frame, out var compressed, out var isUncompressed))
                 return _frame.HasValidEnd ? NoMoreBlocks : FailAsMalformed();
 
-            Grow(ref block, _frame.BlockBytesMax);
+            RentOrRelease(ref block, _frame.BlockBytesMax);
             var length = codec.DecompressBlock(compressed, isUncompressed, block.AsSpan(0, _frame.BlockBytesMax));
             return length >= 0 ? length : FailAsMalformed();
         }

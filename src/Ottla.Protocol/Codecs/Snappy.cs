@@ -148,7 +148,7 @@ internal sealed class Snappy : ICodec
             _consumedBytes = sourceBytes - rest.Length;
             if (SnappyBlock.TryReadLength(compressed, out var length, out var lengthPrefixBytes))
             {
-                Grow(ref block, length);
+                RentOrRelease(ref block, length);
                 if (SnappyBlock.TryDecompress(compressed, lengthPrefixBytes, block.AsSpan(0, length)))
                     return length;
             }

@@ -57,7 +57,7 @@ internal sealed class ElectionManager(QuorumCore core)
             if (voter.EndpointOf(core.Local.Listener) is not { } endpoint)
                 continue;
 
-            var isSendDue = core.IsDueOrScheduleWakeup(core.InFlight.NextSendTimeMs(voter.Id));
+            var isSendDue = core.IsDueOrScheduleWakeup(core.InFlightRequests.NextSendTimeMs(voter.Id));
             if (!isSendDue)
                 continue;
 
@@ -100,8 +100,8 @@ internal sealed class ElectionManager(QuorumCore core)
         if (response.Error is not (ErrorCode.None or ErrorCode.UnsupportedVersion))
         {
             // The endpoint belongs to another cluster or another voter, so treat the voter as unreachable.
-            core.Outage.RecordFailure(sent.To, OutageReporter.Describe(response.Error));
-            core.InFlight.BackOff(sent.To.Id, core.NowMs + core.Settings.ElectionTimeoutMs);
+            core.OutageReporter.RecordFailure(sent.To, OutageReporter.Describe(response.Error));
+            core.InFlightRequests.BackOff(sent.To.Id, core.NowMs + core.Settings.ElectionTimeoutMs);
             return;
         }
 
@@ -113,7 +113,7 @@ internal sealed class ElectionManager(QuorumCore core)
         {
             // The voter may not have noticed yet that the leader is gone, so retry.
             tally.ClearRejection(sent.To.Id);
-            core.InFlight.BackOff(sent.To.Id, core.NowMs + core.Settings.RetryBackoffMs);
+            core.InFlightRequests.BackOff(sent.To.Id, core.NowMs + core.Settings.RetryBackoffMs);
         }
         else if (!tally.IsPreVote && tally.IsLost)
         {

@@ -45,7 +45,7 @@ internal sealed class EpochManager(QuorumCore core)
         {
             // This node already follows that leader. The leader repeats BeginQuorumEpoch only if it has received no
             // recent fetch, so a fetch that has been in flight for longer than its wait time was lost.
-            core.InFlight.AbandonFetch(core.NowMs - core.Settings.FetchWaitMs);
+            core.InFlightRequests.AbandonFetchSentBefore(core.NowMs - core.Settings.FetchWaitMs);
         }
         else if (endpoint is not null)
             core.BecomeFollower(begin.Epoch, begin.Leader, endpoint);
@@ -126,7 +126,7 @@ internal sealed class EpochManager(QuorumCore core)
     /// </summary>
     public void PollResigned()
     {
-        if (core.IsStopping && (core.UnacknowledgedVoters.Count == 0 || core.ResignedUntil <= core.NowMs))
+        if (core.IsStopping && (core.VotersAwaitingEndEpoch.Count == 0 || core.ResignedUntil <= core.NowMs))
         {
             core.FinishShutdown();
             return;
@@ -140,7 +140,7 @@ internal sealed class EpochManager(QuorumCore core)
             return;
         }
 
-        if (core.UnacknowledgedVoters.Count == 0 && !core.Voters.IsVoter(core.Local.Key))
+        if (core.VotersAwaitingEndEpoch.Count == 0 && !core.Voters.IsVoter(core.Local.Key))
         {
             // A removed voter has no election to wait for, so it starts looking for the new leader.
             core.BecomeUnattached(core.Epoch);
@@ -152,21 +152,21 @@ internal sealed class EpochManager(QuorumCore core)
 
     private void SendDueEndEpochRequests()
     {
-        foreach (var id in core.UnacknowledgedVoters)
+        foreach (var id in core.VotersAwaitingEndEpoch)
         {
             var voterId = new BrokerId(id);
             var endpoint = core.Voters.Find(voterId)?.EndpointOf(core.Local.Listener);
             if (endpoint is null)
                 continue;
 
-            var isSendDue = core.IsDueOrScheduleWakeup(core.InFlight.NextSendTimeMs(voterId));
+            var isSendDue = core.IsDueOrScheduleWakeup(core.InFlightRequests.NextSendTimeMs(voterId));
             if (!isSendDue)
                 continue;
 
             var request = new QuorumRequest.EndEpoch(
                 core.Local.Key.Id,
                 core.Epoch,
-                core.Successors,
+                core.PreferredSuccessors,
                 core.Local.Endpoints
             );
             core.Send(new QuorumPeer(voterId, endpoint), request);

@@ -17,7 +17,7 @@ internal sealed class VoterSelfRegistration(QuorumCore core)
 
     public void Poll()
     {
-        if (!core.Local.IsController || core.IsStopping || core.InFlight.VoterChangeRequest is not null)
+        if (!core.Local.IsController || core.IsStopping || core.InFlightRequests.VoterChangeRequest is not null)
             return;
         var request = BuildNextRequest();
         if (request is null)

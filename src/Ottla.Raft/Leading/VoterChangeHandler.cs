@@ -80,12 +80,12 @@ internal sealed class VoterChangeHandler(QuorumCore core)
             );
         }
 
-        var isLatestChangeUncommitted = core.VoterHistory.LatestOffset >= core.LeaderState.HighWatermark;
+        var isLatestChangeUncommitted = core.VoterHistory.LatestChangeOffset >= core.LeaderState.HighWatermark;
         return isLatestChangeUncommitted
             ? ErrorResponse(
                 ErrorCode.RequestTimedOut,
                 $"Request timed out waiting for voters to commit the latest voter change "
-                    + $"at {core.VoterHistory.LatestOffset} with HWM {core.LeaderState.HighWatermark}"
+                    + $"at {core.VoterHistory.LatestChangeOffset} with HWM {core.LeaderState.HighWatermark}"
             )
             : null;
     }
@@ -186,7 +186,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
     /// Returns the pending AddRaftVoter request if it still waits for the new voter's ApiVersions response.
     /// </summary>
     private QuorumRequest.AddVoter? AddVoterAwaitingApiVersions() =>
-        core.PendingVoterChange is { Voters: null } pending ? pending.Request as QuorumRequest.AddVoter : null;
+        core.PendingVoterChange is { NewVoters: null } pending ? pending.Request as QuorumRequest.AddVoter : null;
 
     private void HandleRemoveVoter(long requestId, QuorumRequest.RemoveVoter remove)
     {
@@ -339,7 +339,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
     private void AppendVoters(PendingVoterChange change, VoterSet voters)
     {
         Invariant.That(voters.Count > 0 && Math.Abs(voters.Count - core.Voters.Count) <= 1);
-        core.PendingVoterChange = change with { Voters = voters };
+        core.PendingVoterChange = change with { NewVoters = voters };
         core.Outbox.Add(
             new QuorumOutput.AppendVoters(
                 core.Epoch,
@@ -355,7 +355,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         if (core.PendingVoterChange is not { } pending)
             return;
 
-        var isAwaitingAppend = pending.Voters is not null && pending.RecordOffset < Offset.Zero;
+        var isAwaitingAppend = pending.NewVoters is not null && pending.RecordOffset < Offset.Zero;
         if (!isAwaitingAppend)
             return;
         core.PendingVoterChange = pending with { RecordOffset = change.At };

@@ -38,10 +38,10 @@ internal sealed partial class QuorumCore
     public bool HasFetchedFromLeader { get; set; }
 
     /// <summary>When the fetch timeout expires, unless the leader responds first.</summary>
-    public long FetchDeadline { get; set; }
+    public long FetchTimeoutAtMs { get; set; }
 
     /// <summary>The end of the retry backoff for fetches.</summary>
-    public long FetchNotBefore { get; set; }
+    public long FetchBackoffEndMs { get; set; }
 
     /// <summary>
     /// Whether a fetch has failed since the leader last responded, or since this node became its follower.
@@ -58,9 +58,9 @@ internal sealed partial class QuorumCore
     public SnapshotFetch? SnapshotDownload { get; set; }
 
     /// <summary>The voters that have not yet acknowledged this node's EndQuorumEpoch.</summary>
-    public SortedSet<int> UnacknowledgedVoters { get; } = [];
+    public SortedSet<int> VotersAwaitingEndEpoch { get; } = [];
 
-    public IReadOnlyList<ReplicaKey> Successors { get; private set; } = [];
+    public IReadOnlyList<ReplicaKey> PreferredSuccessors { get; private set; } = [];
 
     /// <summary>
     /// Chooses the first role from the persisted quorum state. A former leader does not resume its epoch.
@@ -127,10 +127,10 @@ internal sealed partial class QuorumCore
         HasFetchedFromLeader = false;
         LostElectionCount = 0;
         Role = QuorumRole.Follower;
-        FetchNotBefore = NowMs;
+        FetchBackoffEndMs = NowMs;
         HasFetchFailed = false;
         NextFetchSkipsLeader = false;
-        FetchDeadline = NowMs + Settings.FetchTimeoutMs;
+        FetchTimeoutAtMs = NowMs + Settings.FetchTimeoutMs;
         NextSelfRegistrationMs = NowMs + Settings.RetryBackoffMs;
     }
 
@@ -183,7 +183,7 @@ internal sealed partial class QuorumCore
 
         // With dynamic voters (KIP-853), the first leader writes the initial voter set to the log.
         var mustRecordVoters =
-            Voters.KRaftVersion >= 1 && !VotersAreRecorded && VoterHistory.LatestOffset == Offset.None;
+            Voters.KRaftVersion >= 1 && !VotersAreRecorded && VoterHistory.LatestChangeOffset == Offset.None;
         var votersToWrite = mustRecordVoters ? Voters : null;
         Outbox.Add(
             new QuorumOutput.OpenEpoch(
@@ -202,15 +202,15 @@ internal sealed partial class QuorumCore
         Invariant.That(Leader == Local.Key.Id);
 
         // After a restart there is no LeaderState, so the voters' progress is unknown and cannot order them.
-        Successors = LeaderState?.PreferredSuccessors()
+        PreferredSuccessors = LeaderState?.PreferredSuccessors()
             ?? [.. Voters.Voters.Where(voter => voter.Id != Local.Key.Id).Select(voter => voter.Key)];
         LeaveRole();
         Role = QuorumRole.Resigned;
-        UnacknowledgedVoters.Clear();
+        VotersAwaitingEndEpoch.Clear();
         foreach (var voter in Voters.Voters)
         {
             if (voter.Id != Local.Key.Id)
-                UnacknowledgedVoters.Add(voter.Id.Value);
+                VotersAwaitingEndEpoch.Add(voter.Id.Value);
         }
 
         ResignedUntil = NowMs + (IsStopping ? Settings.RequestTimeoutMs : RandomElectionTimeoutMs());
@@ -241,7 +241,7 @@ internal sealed partial class QuorumCore
         else if (Role != QuorumRole.Resigned)
             BecomeUnattached(Epoch);
 
-        IsFinished = true;
+        IsShutdownComplete = true;
         Outbox.Add(new QuorumOutput.Finished());
     }
 
@@ -329,7 +329,7 @@ internal sealed partial class QuorumCore
         Outbox.MarkStateDirty();
         VoteTally = null;
         SnapshotDownload = null;
-        InFlight.Clear();
+        InFlightRequests.Clear();
         if (LeaderState is null)
             return;
         LeaderState = null;

@@ -41,8 +41,8 @@ internal sealed partial class QuorumCore
         VotersAreRecorded = start.VotersAreRecorded;
         foreach (var change in start.Changes ?? [])
             VoterHistory.Add(change);
-        InFlight = new SentRequests(settings);
-        Outage = new OutageReporter(settings);
+        InFlightRequests = new InFlightQuorumRequests(settings);
+        OutageReporter = new OutageReporter(settings);
         var state = start.State;
         // If the state file was lost or is stale, the epoch must not fall behind the log's last epoch.
         var isStale = state.Epoch < Log.LastEpoch;
@@ -64,11 +64,11 @@ internal sealed partial class QuorumCore
 
     public VoterHistory VoterHistory { get; }
 
-    public SentRequests InFlight { get; }
+    public InFlightQuorumRequests InFlightRequests { get; }
 
     public Outbox Outbox { get; } = new();
 
-    public OutageReporter Outage { get; }
+    public OutageReporter OutageReporter { get; }
 
     public QuorumRole Role { get; private set; } = QuorumRole.Unattached;
 
@@ -142,14 +142,14 @@ internal sealed partial class QuorumCore
         {
             // The offset is negative if the log has no voter set change.
             var isChangeUncommitted =
-                VoterHistory.LatestOffset >= Offset.Zero && VoterHistory.LatestOffset >= HighWatermark;
+                VoterHistory.LatestChangeOffset >= Offset.Zero && VoterHistory.LatestChangeOffset >= HighWatermark;
             return Local.IsController && isChangeUncommitted && VoterHistory.Previous.IsVoter(Local.Key);
         }
     }
 
     public bool IsStopping { get; private set; }
 
-    public bool IsFinished { get; private set; }
+    public bool IsShutdownComplete { get; private set; }
 
     /// <summary>
     /// The time of the current step on a monotonic clock. All deadlines here are milliseconds on that clock.
@@ -176,7 +176,7 @@ internal sealed partial class QuorumCore
 
     public void Send(QuorumPeer to, QuorumRequest request)
     {
-        var sent = InFlight.Add(to, request with { ClusterId = Local.ClusterId }, NowMs);
+        var sent = InFlightRequests.Add(to, request with { ClusterId = Local.ClusterId }, NowMs);
         Outbox.Add(new QuorumOutput.Send(sent.Id, to, sent.Request));
     }
 

@@ -35,7 +35,7 @@ internal sealed class VoterHistory
     /// <summary>
     /// The offset of the record that defined <see cref="Latest"/>, or <see cref="Offset.None"/> if no record did.
     /// </summary>
-    public Offset LatestOffset => _sets[^1].At;
+    public Offset LatestChangeOffset => _sets[^1].At;
 
     /// <summary>Returns the voter set that was in effect when the log ended at the given offset.</summary>
     public VoterSet VotersAt(Offset end)
@@ -51,7 +51,7 @@ internal sealed class VoterHistory
 
     public void Add(VoterChange change)
     {
-        Invariant.That(change.At > LatestOffset);
+        Invariant.That(change.At > LatestChangeOffset);
         var level = change.KRaftVersion ?? Latest.KRaftVersion;
         _sets.Add((change.At, new VoterSet(level, change.Voters ?? Latest.Voters)));
     }
@@ -59,7 +59,7 @@ internal sealed class VoterHistory
     /// <summary>Reverts the changes at or after the new log end.</summary>
     public void TruncateTo(Offset end)
     {
-        while (_sets.Count > 1 && LatestOffset >= end)
+        while (_sets.Count > 1 && LatestChangeOffset >= end)
             _sets.RemoveAt(_sets.Count - 1);
     }
 

@@ -25,11 +25,11 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     /// The `confluent:version` property of the metadata, or null. Because it is part of the content, two versions with
     /// the same schema but different values of it get different schema IDs.
     /// </summary>
-    public string? Version => Property(VersionPropertyName);
+    public string? VersionProperty => MetadataProperty(VersionPropertyName);
 
     /// <summary>The field names that the schema must not use.</summary>
     public string[] ReservedFields =>
-        Property("confluent:reserved")
+        MetadataProperty("confluent:reserved")
             ?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
         ?? [];
 
@@ -38,7 +38,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     public static DataContract Of(JsonElement? metadata, JsonElement? ruleSet) =>
         new(Normalize(metadata ?? default) as JsonObject, Normalize(ruleSet ?? default) as JsonObject);
 
-    public string? Property(string name) => (Metadata?["properties"] as JsonObject)?[name]?.ToString();
+    public string? MetadataProperty(string name) => (Metadata?["properties"] as JsonObject)?[name]?.ToString();
 
     public bool HasRuleOfType(string type) => RulesOf(RuleSet).Any(rule => rule["type"]?.ToString() == type);
 
@@ -49,7 +49,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
             RuleSet = BytesOf(RuleSet),
         };
 
-    public DataContract Inheriting(DataContract previous) =>
+    public DataContract WithMissingPartsFrom(DataContract previous) =>
         new(Metadata ?? previous.Metadata, RuleSet ?? previous.RuleSet);
 
     /// <summary>Properties, tags and rules of the other contract replace those with the same name.</summary>
@@ -89,11 +89,11 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     public bool MatchesStored(SchemaVersion version)
     {
         var stored = Of(version.Content);
-        var bothOrNeitherHaveVersion = (Version is null) == (stored.Version is null);
+        var bothOrNeitherHaveVersion = (VersionProperty is null) == (stored.VersionProperty is null);
         if (bothOrNeitherHaveVersion)
             return IsSameAs(stored);
         // Only one has the property. If it is this contract, its value must be the stored version's number.
-        var versionMatches = Version is null || Version == $"{version.Version}";
+        var versionMatches = VersionProperty is null || VersionProperty == $"{version.Version}";
         return versionMatches && WithoutVersion().IsSameAs(stored.WithoutVersion());
     }
 

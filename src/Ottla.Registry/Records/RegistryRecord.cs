@@ -108,7 +108,7 @@ internal sealed record RegistryRecord(byte[] Key, byte[]? Value)
     /// A NOOP record that stores the highest schema ID of a context, so that the ID is not reused after compaction has
     /// removed its schema. Other registries ignore the value of a NOOP record.
     /// </summary>
-    public static RegistryRecord MaxId(string context, int id) =>
+    public static RegistryRecord HighestIdMarker(string context, int id) =>
         Of(RecordKey.Noop, context.Length == 0 ? SubjectNames.DefaultPrefix : context, new() { [MaxIdName] = id });
 
     /// <summary>

@@ -28,7 +28,7 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
         if (request.DefersCompatibilityCheck)
             return Decision.NeedsCompatibilityCheck;
         access.Require(Operation.Describe, subject);
-        var latest = state.Latest(subject, withDeleted: false);
+        var latest = state.LatestVersion(subject, withDeleted: false);
         SchemaVersion? onlyVersion = null;
         if (version is not null)
         {
@@ -41,7 +41,7 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
         {
             var submitted = new SubmittedSchema(state, request, access, subject);
             submitted.ValidateAsNew();
-            reasons = FindConflict(submitted, submitted.ContractAfter(latest), onlyVersion).Reasons;
+            reasons = FindConflict(submitted, submitted.EffectiveContractAfter(latest), onlyVersion).Reasons;
         }
         catch (SchemaException invalid) when (request.QueryFlag("verbose"))
         {
@@ -82,7 +82,7 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
     {
         var level = submitted.Settings.Level;
         var group = submitted.Settings.CompatibilityGroup;
-        var previous = onlyVersion ?? state.Latest(submitted.Subject, withDeleted: false);
+        var previous = onlyVersion ?? state.LatestVersion(submitted.Subject, withDeleted: false);
         var reasons = submitted.Settings.ValidatesFields ? ReservedFieldConflicts(submitted, contract, previous) : [];
         var isLevelNone = !level.IsBackward && !level.IsForward;
         if (reasons.Count > 0 || previous is null || isLevelNone)
@@ -95,7 +95,10 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
             : [previous];
         foreach (var version in newestFirst)
         {
-            if (group is not null && DataContract.Of(version.Content).Property(group) != contract.Property(group))
+            if (
+                group is not null
+                && DataContract.Of(version.Content).MetadataProperty(group) != contract.MetadataProperty(group)
+            )
                 continue;
             var old = _stored.Parse(version);
             var oldName = $"version {version.Version}";

@@ -13,14 +13,14 @@ namespace Ottla.Registry.Rest;
 /// </summary>
 internal sealed class ConfigApi(RegistryState state, RestRequest request, SubjectAccess access, string? subject)
 {
-    private const string LevelMemberName = SubjectSettings.LevelName;
+    private const string LevelMemberName = SubjectSettings.LevelConfigName;
 
     private readonly SubjectSettings _settings = new(state, subject);
     private readonly ConfigMemberValidator _validator = new(access, subject);
 
     private bool IsGlobal => subject is null or SubjectNames.GlobalContext;
 
-    private bool HasOwnConfig => state.Setting(RecordKey.Config, subject) is not null;
+    private bool HasOwnConfig => state.FindSetting(RecordKey.Config, subject) is not null;
 
     public RestResponse Get()
     {
@@ -120,7 +120,7 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
         var config = new JsonObject();
         foreach (var scope in scopes)
         {
-            if (state.Setting(RecordKey.Config, scope) is not { } stored)
+            if (state.FindSetting(RecordKey.Config, scope) is not { } stored)
                 continue;
             foreach (var member in stored.EnumerateObject())
             {
@@ -138,7 +138,7 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
             // These describe the stored record itself and are not configs.
             "subject" or "offset" or "ts" => false,
             // An alias is not inherited.
-            SubjectSettings.AliasName => scope == subject,
+            SubjectSettings.AliasConfigName => scope == subject,
             _ => true,
         };
 }

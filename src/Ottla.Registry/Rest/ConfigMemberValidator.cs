@@ -27,16 +27,16 @@ internal sealed class ConfigMemberValidator(SubjectAccess access, string? subjec
         (name, value.ValueKind) switch
         {
             (_, JsonValueKind.Null) => null,
-            (SubjectSettings.LevelName, _) => ValidateLevel(value),
+            (SubjectSettings.LevelConfigName, _) => ValidateLevel(value),
             ("normalize" or "validateFields" or "validateNewSchemas", JsonValueKind.True or JsonValueKind.False) =>
                 value.GetBoolean(),
-            (SubjectSettings.AliasName, JsonValueKind.String) => ValidateAlias(value.ToString()),
+            (SubjectSettings.AliasConfigName, JsonValueKind.String) => ValidateAlias(value.ToString()),
             ("compatibilityGroup", JsonValueKind.String) => value.ToString(),
             ("compatibilityPolicy", JsonValueKind.String) when value.ValueEquals("STRICT") => value.ToString(),
-            ("defaultMetadata" or "overrideMetadata", JsonValueKind.Object) => ContractRules
+            ("defaultMetadata" or "overrideMetadata", JsonValueKind.Object) => DataContractValidator
                 .Validate(DataContract.Of(value, null))
                 .Metadata,
-            ("defaultRuleSet" or "overrideRuleSet", JsonValueKind.Object) => ContractRules
+            ("defaultRuleSet" or "overrideRuleSet", JsonValueKind.Object) => DataContractValidator
                 .Validate(DataContract.Of(null, value))
                 .RuleSet,
 

@@ -118,7 +118,7 @@ internal sealed class DeletionApi(RegistryState state, RestRequest request, Subj
         return
         [
             // Record the highest ID first, so that it is not reused after compaction has removed its schema.
-            RegistryRecord.MaxId(context, state.MaxId(context)),
+            RegistryRecord.HighestIdMarker(context, state.MaxId(context)),
             .. Enumerable.Reverse(versions).Select(RegistryRecord.HardDelete),
             .. deletesAllVersions ? SettingTombstones(subject, RecordKey.Mode, RecordKey.Config) : [],
         ];
@@ -126,6 +126,6 @@ internal sealed class DeletionApi(RegistryState state, RestRequest request, Subj
 
     private IEnumerable<RegistryRecord> SettingTombstones(string subject, params string[] types) =>
         types
-            .Where(type => state.Setting(type, subject) is not null)
+            .Where(type => state.FindSetting(type, subject) is not null)
             .Select(type => RegistryRecord.Of(type, subject, null));
 }

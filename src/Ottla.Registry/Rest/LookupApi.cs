@@ -33,7 +33,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
 
     private bool MatchesDeletedFlags(string subject)
     {
-        var isDeleted = state.Latest(subject, withDeleted: false) is null;
+        var isDeleted = state.LatestVersion(subject, withDeleted: false) is null;
         return isDeleted ? WithDeleted : !request.QueryFlag("deletedOnly");
     }
 
@@ -67,7 +67,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
                 versions = versions.Where(one => DataContract.Of(one.Content).HasRuleOfType(type));
             writer.WriteStartArray();
             foreach (var version in request.Page(versions))
-                _stored.Write(writer, version, withId: true, [.. aliasesByTarget[version.Subject]]);
+                _stored.WriteVersion(writer, version, withId: true, [.. aliasesByTarget[version.Subject]]);
             writer.WriteEndArray();
         });
 
@@ -90,8 +90,8 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         ) ?? _stored.RequireVersion(subject, version, WithDeleted);
         // "latest" can change with any new record, unlike a numbered version.
         var meansLatest = StoredSchemas.ParseVersionNumber(version) is null;
-        var freshness = meansLatest ? Freshness.Confirmed : StoredSchemas.FreshnessOf(found, subject);
-        return (isTextOnly ? TextOf(found) : _stored.Describe(found)) with { RequiredFreshness = freshness };
+        var freshness = meansLatest ? Freshness.Confirmed : StoredSchemas.RequiredFreshnessOf(found, subject);
+        return (isTextOnly ? TextOf(found) : _stored.VersionResponse(found)) with { RequiredFreshness = freshness };
     }
 
     public RestResponse ReferencedBy(string subject, string version)
@@ -106,7 +106,9 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     public RestResponse LatestWithMetadata(string subject)
     {
         var found = _stored.RequireVersions(RequireReadable(subject), WithDeleted).FindLast(HasRequestedMetadata);
-        return _stored.Describe(found ?? throw new RestException(RestException.SchemaNotFound, "Schema not found."));
+        return _stored.VersionResponse(
+            found ?? throw new RestException(RestException.SchemaNotFound, "Schema not found.")
+        );
     }
 
     private bool HasRequestedMetadata(SchemaVersion version)
@@ -115,7 +117,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         if (contract.Metadata is null)
             return false;
         var properties = request.QueryValues("key").Zip(request.QueryValues("value"));
-        return properties.All(pair => contract.Property(pair.First) == pair.Second);
+        return properties.All(pair => contract.MetadataProperty(pair.First) == pair.Second);
     }
 
     public RestResponse ById(string id, bool isTextOnly)
@@ -123,7 +125,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         var found = FindById(id);
 
         var freshness = RequiredFreshness(found);
-        return (isTextOnly ? TextOf(found) : _stored.Describe(found, withId: false)) with
+        return (isTextOnly ? TextOf(found) : _stored.VersionResponse(found, withId: false)) with
         {
             RequiredFreshness = freshness,
         };
@@ -155,7 +157,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         );
 
     public RestResponse ByGuid(string guid) =>
-        _stored.Describe(ReadableVersionsWithGuid(guid).First(), withId: false) with
+        _stored.VersionResponse(ReadableVersionsWithGuid(guid).First(), withId: false) with
         {
             RequiredFreshness = Freshness.Any,
         };
@@ -257,7 +259,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     {
         if (!request.QueryFlag("latestOnly"))
             return state.Versions(subject, WithDeleted);
-        return state.Latest(subject, WithDeleted) is { } latest ? [latest] : [];
+        return state.LatestVersion(subject, WithDeleted) is { } latest ? [latest] : [];
     }
 
     /// <summary>

@@ -30,7 +30,7 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
 
     private bool IsGlobal => subject is null or SubjectNames.GlobalContext;
 
-    private bool HasOwnMode => state.Setting(RecordKey.Mode, subject) is not null;
+    private bool HasOwnMode => state.FindSetting(RecordKey.Mode, subject) is not null;
 
     public RestResponse Get()
     {
@@ -65,7 +65,7 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
         // Imported schema IDs could collide with existing ones, so switching to IMPORT needs an empty scope unless it
         // is forced.
         var mustBeEmpty = mode == ImportMode && !_settings.IsImporting && !request.QueryFlag("force");
-        bool IsLiveInScope(string name) => IsInScope(name) && state.Latest(name, withDeleted: false) is not null;
+        bool IsLiveInScope(string name) => IsInScope(name) && state.LatestVersion(name, withDeleted: false) is not null;
         if (mustBeEmpty && state.Subjects().Any(IsLiveInScope))
             throw RestException.Refused(
                 "Cannot import since found existing subjects. Add force=true to import beside them."

@@ -36,19 +36,19 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var namesOnlyContext = subject == context;
         if (!SubjectNames.IsValid(subject) || namesOnlyContext || context == SubjectNames.GlobalContext)
             throw BadSubject();
-        var latest = state.Latest(subject, withDeleted: false);
+        var latest = state.LatestVersion(subject, withDeleted: false);
         var submitted = new SubmittedSchema(state, request, access, subject, latest);
         var search = new VersionSearch(state, submitted);
-        if (submitted.Settings.IsImporting && submitted.Id is { } importedId)
+        if (submitted.Settings.IsImporting && submitted.RequestedId is { } importedId)
             return Import(submitted, search, importedId);
 
-        var contract = submitted.ContractAfter(latest);
+        var contract = submitted.EffectiveContractAfter(latest);
         var existing = FindRegistered(submitted, search, contract, latest);
-        var acceptsAnyId = submitted.Id is null or 0;
-        if (existing is not null && (acceptsAnyId || submitted.Id == existing.Id))
+        var acceptsAnyId = submitted.RequestedId is null or 0;
+        if (existing is not null && (acceptsAnyId || submitted.RequestedId == existing.Id))
         {
             var dependsOnLatest = submitted.MustBeLatest || submitted.IsContractOnly;
-            return _stored.Describe(existing) with
+            return _stored.VersionResponse(existing) with
             {
                 RequiredFreshness = dependsOnLatest ? Freshness.Confirmed : Freshness.BestEffort,
             };
@@ -69,22 +69,22 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         submitted.Settings.RequireWritable();
         if (submitted.Settings.IsImporting)
             throw Refused($"Subject {subject} is in import mode, so the request needs an id.");
-        if (submitted.Id > 0)
+        if (submitted.RequestedId > 0)
             throw Refused($"Subject {subject} is not in import mode, so the request cannot have an id.");
         // Compatibility checks are expensive, so they have their own concurrency limit. On a request's first run, only
         // report that a check is needed. The caller then runs the request again under that limit.
         if (request.DefersCompatibilityCheck && latest is not null)
             return Decision.NeedsCompatibilityCheck;
         var nextVersion = NextVersion(subject);
-        if (submitted.Version is not null && submitted.Version != nextVersion)
+        if (submitted.RequestedVersion is not null && submitted.RequestedVersion != nextVersion)
             throw new RestException(
                 InvalidSchema,
                 $"The version must be {nextVersion}, one more than the previous version."
             );
         submitted.ValidateAsNew();
-        ContractRules.ValidateInherited(contract);
+        DataContractValidator.ValidateInherited(contract);
         var storesVersionInMetadata =
-            submitted.Version is not null || submitted.MustBeLatest || contract.Version is not null;
+            submitted.RequestedVersion is not null || submitted.MustBeLatest || contract.VersionProperty is not null;
         if (storesVersionInMetadata)
             contract = contract.WithVersion(nextVersion);
         new CompatibilityApi(state, request, access).RequireCompatible(submitted, contract);
@@ -104,20 +104,23 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var withDeleted = request.QueryFlag("deleted");
         var found = _stored.FindInAnyContext(subject, access, candidate =>
         {
-            if (state.Latest(candidate, withDeleted) is not { } latest)
+            if (state.LatestVersion(candidate, withDeleted) is not { } latest)
                 return null;
             var submitted = new SubmittedSchema(state, request, access, candidate);
             var search = new VersionSearch(state, submitted, withDeleted);
             // From the strictest match to the most lenient: the contract as sent, the contract that a registration
             // would store, only the parts that were sent, and a Protobuf descriptor as an older release stored it.
             return search.Find(submitted.Contract)
-                ?? search.Find(submitted.ContractAfter(latest))
-                ?? search.FindBySubmittedParts()
-                ?? search.FindReducedDescriptor();
+                ?? search.Find(submitted.EffectiveContractAfter(latest))
+                ?? search.FindIgnoringOmittedParts()
+                ?? search.FindLegacyDescriptor();
         });
         if (found is not null)
-            return _stored.Describe(found) with { RequiredFreshness = StoredSchemas.FreshnessOf(found, subject) };
-        throw state.Latest(subject, withDeleted) is null
+            return _stored.VersionResponse(found) with
+            {
+                RequiredFreshness = StoredSchemas.RequiredFreshnessOf(found, subject),
+            };
+        throw state.LatestVersion(subject, withDeleted) is null
             ? NoSubject(subject)
             : new RestException(SchemaNotFound, "Schema not found.");
     }
@@ -135,7 +138,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     {
         if (latest is null)
             return null;
-        if (submitted.Version is { } versionNumber)
+        if (submitted.RequestedVersion is { } versionNumber)
             return FindRegisteredWithNumber(submitted, search, versionNumber);
 
         if (submitted.IsContractOnly)
@@ -149,13 +152,13 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
             var isSame =
                 (!hasConfiguredContract && submitted.Contract.MatchesStored(latest))
                 || contract.WithVersion(latest.Version).IsSameAs(DataContract.Of(latest.Content));
-            return isSame && search.HasSchema(latest) ? latest : null;
+            return isSame && search.HasSubmittedSchema(latest) ? latest : null;
         }
 
         if (!hasConfiguredContract)
-            return search.Find(submitted.Contract) ?? search.FindBySubmittedParts();
+            return search.Find(submitted.Contract) ?? search.FindIgnoringOmittedParts();
         // A `confluent:version` property that was only inherited from the latest version must not prevent a match.
-        var inheritsVersionProperty = contract.Version != submitted.Contract.Version;
+        var inheritsVersionProperty = contract.VersionProperty != submitted.Contract.VersionProperty;
         return search.Find(inheritsVersionProperty ? contract.WithoutVersion() : contract);
     }
 
@@ -167,15 +170,15 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     private SchemaVersion? FindRegisteredWithNumber(SubmittedSchema submitted, VersionSearch search, int versionNumber)
     {
         var stored = state.Find(submitted.Subject, versionNumber);
-        if (stored is null || stored.IsDeleted || !search.MatchesSubmittedParts(stored))
+        if (stored is null || stored.IsDeleted || !search.MatchesIgnoringOmittedParts(stored))
             return null;
 
-        var isCopyOfStoredVersion = submitted.Id == stored.Id;
+        var isCopyOfStoredVersion = submitted.RequestedId == stored.Id;
         if (isCopyOfStoredVersion)
             return stored;
 
         // A compare-and-set stores the number in the version's metadata.
-        var wasCreatedByCompareAndSet = DataContract.Of(stored.Content).Version is not null;
+        var wasCreatedByCompareAndSet = DataContract.Of(stored.Content).VersionProperty is not null;
         return wasCreatedByCompareAndSet ? null : stored;
     }
 
@@ -192,7 +195,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
             .FindAll(version => version.Context == context);
         // Soft-deleted versions that occupy the requested ID or version number make way for the import.
         List<SchemaVersion> toHardDelete = [];
-        var idHasOtherContent = versionsWithId is [var first, ..] && !search.MatchesSubmittedParts(first);
+        var idHasOtherContent = versionsWithId is [var first, ..] && !search.MatchesIgnoringOmittedParts(first);
         if (idHasOtherContent)
         {
             if (!versionsWithId.TrueForAll(stored => CanReplace(stored, submitted)))
@@ -205,12 +208,12 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var existing = versionsWithId.FindLast(stored =>
             !stored.IsDeleted
             && stored.Subject == subject
-            && (submitted.Version is null || submitted.Version == stored.Version)
+            && (submitted.RequestedVersion is null || submitted.RequestedVersion == stored.Version)
         );
         if (existing is not null)
-            return _stored.Describe(existing);
+            return _stored.VersionResponse(existing);
 
-        var versionNumber = submitted.Version ?? NextVersion(subject);
+        var versionNumber = submitted.RequestedVersion ?? NextVersion(subject);
         if (state.Find(subject, versionNumber) is { } withSameNumber && withSameNumber.Id != id)
         {
             if (!CanReplace(withSameNumber, submitted))
@@ -226,7 +229,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         if (toHardDelete.Count == 0)
             return added;
         // Record the highest ID before the hard deletes, so that it is not reused after compaction.
-        var maxId = RegistryRecord.MaxId(context, state.MaxId(context));
+        var maxId = RegistryRecord.HighestIdMarker(context, state.MaxId(context));
         return added with { Records = [maxId, .. toHardDelete.Select(RegistryRecord.HardDelete), .. added.Records] };
     }
 
@@ -252,7 +255,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var record = RegistryRecord.Registration(subject, version, id, content);
         List<RegistryRecord> records = [record];
         var context = SubjectNames.ContextOf(subject);
-        if (context.Length > 0 && state.Setting(RecordKey.Context, context) is null)
+        if (context.Length > 0 && state.FindSetting(RecordKey.Context, context) is null)
             records.Insert(0, RegistryRecord.NewContext(context));
 
         // Permanently delete this subject's older soft-deleted versions with the same ID, which the new version
@@ -265,7 +268,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
                 )
                 .Select(RegistryRecord.HardDelete)
         );
-        return new(_stored.Describe(SchemaVersion.Read(subject, version, record.Value!)), records);
+        return new(_stored.VersionResponse(SchemaVersion.Read(subject, version, record.Value!)), records);
     }
 
     /// <summary>
@@ -273,14 +276,14 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     /// </summary>
     private static SchemaContent ContentToImport(SubmittedSchema submitted)
     {
-        var contract = ContractRules.Validate(submitted.Contract);
-        var storesPrintedText = submitted.Normalizes || submitted.IsDescriptor;
+        var contract = DataContractValidator.Validate(submitted.Contract);
+        var storesPrintedText = submitted.Normalizes || submitted.IsProtobufDescriptor;
         return contract.ApplyTo(storesPrintedText ? submitted.ContentToStore : submitted.ContentAsSent);
     }
 
     private int NextVersion(string subject)
     {
-        var last = state.Latest(subject, withDeleted: true)?.Version ?? 0;
+        var last = state.LatestVersion(subject, withDeleted: true)?.Version ?? 0;
         return last < int.MaxValue ? last + 1 : throw Refused($"Subject {subject} has used all version numbers.");
     }
 }

@@ -39,7 +39,7 @@ internal sealed class RestRequest(string method, string target, ReadOnlyMemory<b
             );
 
     /// <summary>The subject is already resolved and authorized, so it must not be treated as an alias again.</summary>
-    public bool IsResolved { get; private init; }
+    public bool IsAliasResolved { get; private init; }
 
     /// <summary>
     /// Whether a handler must return <see cref="Decision.NeedsCompatibilityCheck"/> instead of running a compatibility
@@ -49,10 +49,10 @@ internal sealed class RestRequest(string method, string target, ReadOnlyMemory<b
 
     public IEnumerable<string> ParameterNames => Query.Select(parameter => parameter.Key);
 
-    public RestRequest AsResolved() => new(method, target, body) { IsResolved = true };
+    public RestRequest AsAliasResolved() => new(method, target, body) { IsAliasResolved = true };
 
     public RestRequest DeferringCompatibilityCheck() =>
-        new(method, target, body) { IsResolved = IsResolved, DefersCompatibilityCheck = true };
+        new(method, target, body) { IsAliasResolved = IsAliasResolved, DefersCompatibilityCheck = true };
 
     public RestRequest WithPath(IEnumerable<string> path) => With(path, QueryString);
 
@@ -174,7 +174,7 @@ internal sealed record Decision(RestResponse Response, IReadOnlyList<RegistryRec
     /// The request with its subject resolved and authorized, for forwarding to the leader. It is set only if there are
     /// records.
     /// </summary>
-    public RestRequest? Request { get; init; }
+    public RestRequest? ResolvedRequest { get; init; }
 
     public static implicit operator Decision(RestResponse response) => new(response, []);
 }

@@ -69,13 +69,18 @@ internal static class RestRoutes
         try
         {
             RequireKnownParameters(request);
-            request = RequestSubjects.ApplyAlias(state, RequestSubjects.ApplyContext(request), access);
+            request = SubjectResolver.ApplyAlias(state, SubjectResolver.ApplyContext(request), access);
             // The audit log needs the subject that the request really addresses.
             access.OnResolved?.Invoke(request);
             var handler = FindHandler(request.Method, request.Path);
             var decision = handler?.Invoke(state, request, access) ?? NoRouteResponse(request)!;
             // A write may be forwarded to the leader, which must not resolve its alias a second time.
-            return decision.Records.Count == 0 ? decision : decision with { Request = request.AsResolved() };
+            return decision.Records.Count == 0
+                ? decision
+                : decision with
+                {
+                    ResolvedRequest = request.AsAliasResolved(),
+                };
         }
         catch (RestException refused)
         {

@@ -28,7 +28,7 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
     {
         if (Find(subject, version, withDeleted) is { } found)
             return found;
-        if (state.Latest(subject, withDeleted) is null)
+        if (state.LatestVersion(subject, withDeleted) is null)
             throw RestException.NoSubject(subject);
         throw new RestException(RestException.VersionNotFound, $"Version {version} not found.");
     }
@@ -36,7 +36,7 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
     public SchemaVersion? Find(string subject, string version, bool withDeleted)
     {
         if (ParseVersionNumber(version) is not { } number)
-            return state.Latest(subject, withDeleted);
+            return state.LatestVersion(subject, withDeleted);
         return state.Find(subject, number) is { } found && (withDeleted || !found.IsDeleted) ? found : null;
     }
 
@@ -47,7 +47,7 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
     public SchemaVersion? FindInAnyContext(string subject, SubjectAccess access, Func<string, SchemaVersion?> find)
     {
         var namesContext = SubjectNames.ContextOf(subject).Length > 0;
-        if (namesContext || state.Latest(subject, withDeleted: true) is not null)
+        if (namesContext || state.LatestVersion(subject, withDeleted: true) is not null)
             return find(subject);
         return state
             .UsedContexts()
@@ -61,7 +61,7 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
     /// How up to date this node's copy of the registry must be to return this version. Returning a version from another
     /// context implies that the requested subject does not exist, which only the leader of `_schemas` can confirm.
     /// </summary>
-    public static Freshness FreshnessOf(SchemaVersion found, string subject) =>
+    public static Freshness RequiredFreshnessOf(SchemaVersion found, string subject) =>
         found.Subject == subject ? Freshness.BestEffort : Freshness.Confirmed;
 
     /// <summary>Parses a version number. Returns null for the latest version.</summary>
@@ -121,10 +121,10 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
             _ => version.Content,
         };
 
-    public RestResponse Describe(SchemaVersion version, bool withId = true) =>
-        RestResponse.Ok(writer => Write(writer, version, withId, []));
+    public RestResponse VersionResponse(SchemaVersion version, bool withId = true) =>
+        RestResponse.Ok(writer => WriteVersion(writer, version, withId, []));
 
-    public void Write(Utf8JsonWriter writer, SchemaVersion version, bool withId, string[] aliases)
+    public void WriteVersion(Utf8JsonWriter writer, SchemaVersion version, bool withId, string[] aliases)
     {
         writer.WriteStartObject();
         writer.WriteString("subject", version.Subject);

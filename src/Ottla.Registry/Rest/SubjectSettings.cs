@@ -22,8 +22,8 @@ internal readonly record struct CompatibilityLevel(string Name)
 /// <param name="subject">A subject, the prefix of a context, or null for the default context.</param>
 internal sealed class SubjectSettings(RegistryState state, string? subject)
 {
-    public const string LevelName = "compatibilityLevel";
-    public const string AliasName = "alias";
+    public const string LevelConfigName = "compatibilityLevel";
+    public const string AliasConfigName = "alias";
     public const string ReadWriteMode = "READWRITE";
     public const string ReadOnlyMode = "READONLY";
     public const string ReadOnlyOverrideMode = "READONLY_OVERRIDE";
@@ -41,7 +41,7 @@ internal sealed class SubjectSettings(RegistryState state, string? subject)
             var context => [subject, context, SubjectNames.GlobalContext, null],
         };
 
-    public CompatibilityLevel Level => new(EffectiveConfig(LevelName)?.ToString() ?? "BACKWARD");
+    public CompatibilityLevel Level => new(EffectiveConfig(LevelConfigName)?.ToString() ?? "BACKWARD");
 
     /// <summary>
     /// The metadata property whose value divides the versions into groups that are not compared with each other.
@@ -70,7 +70,7 @@ internal sealed class SubjectSettings(RegistryState state, string? subject)
             if (subject is null || SubjectNames.IsContext(subject))
                 return null;
 
-            if (ValueInScope(RecordKey.Config, AliasName, subject) is not { } alias)
+            if (ValueInScope(RecordKey.Config, AliasConfigName, subject) is not { } alias)
                 return null;
 
             return SubjectNames.Resolve(alias.ToString(), subject);
@@ -109,7 +109,7 @@ internal sealed class SubjectSettings(RegistryState state, string? subject)
     /// </summary>
     private JsonElement? ValueInScope(string type, string name, string? scope)
     {
-        if (state.Setting(type, scope) is not { } setting || !setting.TryGetProperty(name, out var value))
+        if (state.FindSetting(type, scope) is not { } setting || !setting.TryGetProperty(name, out var value))
             return null;
 
         return value.ToString().Length > 0 ? value : null;

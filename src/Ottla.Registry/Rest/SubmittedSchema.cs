@@ -40,8 +40,8 @@ internal sealed class SubmittedSchema
         );
 
         // Clients send -1 for an ID and 0 for a version that they do not set.
-        Id = ReadInt("id") >= 0 ? ReadInt("id") : null;
-        Version = ReadInt("version") > 0 ? ReadInt("version") : null;
+        RequestedId = ReadInt("id") >= 0 ? ReadInt("id") : null;
+        RequestedVersion = ReadInt("version") > 0 ? ReadInt("version") : null;
         MustBeLatest = ReadInt("version") == -1;
 
         var text = ReadMember("schema", JsonValueKind.String)?.GetString();
@@ -83,11 +83,12 @@ internal sealed class SubmittedSchema
     public bool IsContractOnly { get; }
 
     /// <summary>Whether the schema was sent as a Base64-encoded Protobuf descriptor.</summary>
-    public bool IsDescriptor => ContentAsSent.Format == Schema.ProtobufFormat && Base64.IsValid(ContentAsSent.Text);
+    public bool IsProtobufDescriptor =>
+        ContentAsSent.Format == Schema.ProtobufFormat && Base64.IsValid(ContentAsSent.Text);
 
-    public int? Id { get; }
+    public int? RequestedId { get; }
 
-    public int? Version { get; }
+    public int? RequestedVersion { get; }
 
     /// <summary>
     /// Whether the request has version -1. The schema then gets a new version unless the latest version already has it.
@@ -98,10 +99,10 @@ internal sealed class SubmittedSchema
     /// The contract of the version that follows <paramref name="previous"/>. Missing parts are inherited, because a
     /// serializer sends neither metadata nor rules, and must not remove them (encryption rules, for example).
     /// </summary>
-    public DataContract ContractAfter(SchemaVersion? previous)
+    public DataContract EffectiveContractAfter(SchemaVersion? previous)
     {
         var defaults = Settings.DefaultContract;
-        var requested = previous is null ? Contract : Contract.Inheriting(DataContract.Of(previous.Content));
+        var requested = previous is null ? Contract : Contract.WithMissingPartsFrom(DataContract.Of(previous.Content));
         return defaults.OverriddenBy(requested).OverriddenBy(Settings.OverrideContract);
     }
 
@@ -111,7 +112,7 @@ internal sealed class SubmittedSchema
     /// <exception cref="SchemaException">The schema is invalid.</exception>
     public void ValidateAsNew()
     {
-        ContractRules.Validate(Contract);
+        DataContractValidator.Validate(Contract);
         if (IsContractOnly || !Settings.ValidatesNewSchemas)
             return;
         Schema.Validate();
@@ -180,7 +181,7 @@ internal sealed class SubmittedSchema
                 var target = SubjectNames.Resolve(reference.Subject, Subject);
                 access.Require(Operation.Describe, target);
                 // Version -1 refers to the latest version.
-                var latest = reference.Version == -1 ? _state.Latest(target, withDeleted: false) : null;
+                var latest = reference.Version == -1 ? _state.LatestVersion(target, withDeleted: false) : null;
                 return latest is null ? reference : reference with { Version = latest.Version };
             });
         }

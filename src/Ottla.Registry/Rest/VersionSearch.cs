@@ -31,7 +31,7 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         field ??= [
             .. Enumerable
                 .Reverse(state.Versions(submitted.Subject, withDeleted))
-                .Where(version => IsWorthParsing(version) && HasSchema(version)),
+                .Where(version => IsWorthParsing(version) && HasSubmittedSchema(version)),
         ];
 
     /// <summary>The names and numbers that any spelling of the submitted schema is expected to contain.</summary>
@@ -50,15 +50,15 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         VersionsWithSameText(contract, IsInSubject).MaxBy(one => one.Version)
         ?? EquivalentVersions.Find(contract.MatchesStored);
 
-    public SchemaVersion? FindBySubmittedParts() => EquivalentVersions.Find(MatchesSubmittedParts);
+    public SchemaVersion? FindIgnoringOmittedParts() => EquivalentVersions.Find(MatchesIgnoringOmittedParts);
 
     /// <summary>
     /// Finds a Protobuf descriptor in the form that an older release stored, which dropped some options. A serializer
     /// that may not register must still find it.
     /// </summary>
-    public SchemaVersion? FindReducedDescriptor()
+    public SchemaVersion? FindLegacyDescriptor()
     {
-        if (!submitted.IsDescriptor || !submitted.Contract.IsAbsent)
+        if (!submitted.IsProtobufDescriptor || !submitted.Contract.IsAbsent)
             return null;
         var reduced = submitted.ContentToStore.WithText(
             ((ProtobufSchema)submitted.Schema).ToReducedText(submitted.Normalizes)
@@ -70,15 +70,16 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
     /// Whether a version has the submitted schema, and also the submitted metadata and rules. A part that the request
     /// omits matches anything.
     /// </summary>
-    public bool MatchesSubmittedParts(SchemaVersion version) =>
-        HasSchema(version) && submitted.Contract.Inheriting(DataContract.Of(version.Content)).MatchesStored(version);
+    public bool MatchesIgnoringOmittedParts(SchemaVersion version) =>
+        HasSubmittedSchema(version)
+        && submitted.Contract.WithMissingPartsFrom(DataContract.Of(version.Content)).MatchesStored(version);
 
     /// <summary>A version of any subject in the context whose ID stands for the same content.</summary>
     public SchemaVersion? FindVersionWithSameContent(DataContract contract) =>
         VersionsWithSameText(contract, version => version.Context == SubjectNames.ContextOf(submitted.Subject))
             .FirstOrDefault();
 
-    public bool HasSchema(SchemaVersion version)
+    public bool HasSubmittedSchema(SchemaVersion version)
     {
         if (version.Content.Format != submitted.ContentAsSent.Format)
             return false;

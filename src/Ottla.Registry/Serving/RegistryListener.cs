@@ -54,7 +54,7 @@ public sealed partial class RegistryListener(
     public int Port => _server.Port;
 
     /// <summary>Starts accepting connections.</summary>
-    public void Begin() => _server.Begin(ServeConnection, bug => LogFault(log, bug, "a connection"));
+    public void Begin() => _server.Start(ServeConnection, bug => LogFault(log, bug, "a connection"));
 
     /// <summary>Closes the socket and all connections, and waits for their requests.</summary>
     public Task Stop() => _server.Stop();
@@ -202,7 +202,7 @@ public sealed partial class RegistryListener(
         };
         // At its connection limit, the server closes a connection to accept a new one. Exempt this connection until its
         // response is ready.
-        client.Connection.Protect();
+        client.Connection.ProtectFromEviction();
         RestResponse? response = null;
         try
         {

@@ -25,7 +25,7 @@ internal sealed class RegistryState
     private readonly Dictionary<(string Subject, int Version), List<SchemaVersion>> _referrers = [];
     private readonly Dictionary<(string Type, string? Subject), JsonElement> _settings = [];
     private readonly Dictionary<string, int> _maxIdByContext = [];
-    private readonly ParsedSchemas _parsedCache = new();
+    private readonly ParsedSchemaCache _parsedCache = new();
 
     /// <summary>Null until the first lookup by GUID.</summary>
     private volatile Dictionary<Guid, List<SchemaVersion>>? _byGuid;
@@ -94,7 +94,7 @@ internal sealed class RegistryState
                 : [];
     }
 
-    public SchemaVersion? Latest(string subject, bool withDeleted) =>
+    public SchemaVersion? LatestVersion(string subject, bool withDeleted) =>
         FindLast(subject, version => withDeleted || !version.IsDeleted);
 
     /// <exception cref="Schemas.Text.SchemaException">The version or one of its references is invalid.</exception>
@@ -180,7 +180,7 @@ internal sealed class RegistryState
     /// <summary>The value of a CONFIG or MODE record.</summary>
     /// <param name="type">The key type.</param>
     /// <param name="subject">Null for the global one.</param>
-    public JsonElement? Setting(string type, string? subject)
+    public JsonElement? FindSetting(string type, string? subject)
     {
         lock (_gate)
             return _settings.TryGetValue((type, subject), out var value) ? value : null;
@@ -198,7 +198,7 @@ internal sealed class RegistryState
         return key switch
         {
             { Type: RecordKey.Schema, Version: { } number } => Find(subject, number) is null ? bytes : 0,
-            { Type: RecordKey.Config or RecordKey.Mode } => bytes - SizeOf(subject, Setting(key.Type, subject)),
+            { Type: RecordKey.Config or RecordKey.Mode } => bytes - SizeOf(subject, FindSetting(key.Type, subject)),
             _ => 0,
         };
     }
@@ -344,7 +344,7 @@ internal sealed class RegistryState
 
         lock (_gate)
         {
-            _bytes += SizeOf(key.Subject, setting) - SizeOf(key.Subject, Setting(key.Type, key.Subject));
+            _bytes += SizeOf(key.Subject, setting) - SizeOf(key.Subject, FindSetting(key.Type, key.Subject));
             if (setting is null)
                 _settings.Remove((key.Type, key.Subject));
             else

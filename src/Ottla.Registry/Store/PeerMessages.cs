@@ -21,7 +21,7 @@ internal static class PeerMessages
     /// <remarks>
     /// It is not a new kind of message, so that a leader with an older release still responds during a rolling upgrade.
     /// </remarks>
-    public const long ConfirmedEnd = long.MaxValue;
+    public const long LeadershipCheckOffset = long.MaxValue;
 
     private const string ReadKind = "registry-read";
     private const string WriteKind = "registry-write";
@@ -48,7 +48,10 @@ internal static class PeerMessages
         Split(message) switch
         {
             ([ReadKind, var from], _) when long.TryParse(from, out var offset) && offset >= 0 => (offset, null),
-            ([WriteKind, var method, var target], var body) => (0, new RestRequest(method, target, body).AsResolved()),
+            ([WriteKind, var method, var target], var body) => (
+                0,
+                new RestRequest(method, target, body).AsAliasResolved()
+            ),
             _ => throw new MalformedMessageException(
                 "an Envelope that is not for the schema registry; brokers serve no other"
             ),

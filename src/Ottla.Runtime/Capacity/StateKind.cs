@@ -10,7 +10,7 @@ internal sealed class StateKind
     private readonly int _heapPercent;
 
     private StateKind(string name, string noun, int itemBytes, int heapPercent) =>
-        (Name, Noun, ItemBytes, _heapPercent) = (name, noun, itemBytes, heapPercent);
+        (Name, Noun, TypicalItemBytes, _heapPercent) = (name, noun, itemBytes, heapPercent);
 
     public static StateKind Partitions { get; } = new("partitions", "partitions", itemBytes: 6144, heapPercent: 20);
 
@@ -62,16 +62,16 @@ internal sealed class StateKind
     /// <summary>
     /// The estimated size of a typical item. A quarter of it is for names and other data of variable length.
     /// </summary>
-    public int ItemBytes { get; }
+    public int TypicalItemBytes { get; }
 
     public string ConfigName => $"ottla.limits.{Name}.max";
 
     /// <summary>
     /// The estimated size of one item. An item with much variable data counts as several typical ones.
     /// </summary>
-    public long SizeOf(long variableBytes) => ItemBytes + Math.Max(0, variableBytes - ItemBytes / 4);
+    public long SizeOf(long variableBytes) => TypicalItemBytes + Math.Max(0, variableBytes - TypicalItemBytes / 4);
 
     /// <summary>The number of items that fit into this kind's share of a heap.</summary>
-    public int DefaultMax(long heapBytes) =>
-        (int)Math.Clamp(heapBytes / 100 * _heapPercent / ItemBytes, 1, int.MaxValue);
+    public int DefaultMaxItems(long heapBytes) =>
+        (int)Math.Clamp(heapBytes / 100 * _heapPercent / TypicalItemBytes, 1, int.MaxValue);
 }

@@ -20,7 +20,7 @@ namespace Ottla.Runtime.Capacity;
 /// </para>
 /// <para>
 /// Usage is tracked in estimated bytes, so decisions do not depend on garbage and are the same after a restart. It is
-/// configured and shown as a number of items of <see cref="StateKind.ItemBytes"/> each.
+/// configured and shown as a number of items of <see cref="StateKind.TypicalItemBytes"/> each.
 /// </para>
 /// </remarks>
 internal sealed partial class StateLimit
@@ -47,8 +47,8 @@ internal sealed partial class StateLimit
     {
         (Kind, _log) = (kind, log);
         _hasConfiguredLimit = configuredMaxItems is not null;
-        DefaultMaxItems = kind.DefaultMax(heapBytes);
-        _maxBytes = (long)(configuredMaxItems ?? DefaultMaxItems) * kind.ItemBytes;
+        DefaultMaxItems = kind.DefaultMaxItems(heapBytes);
+        _maxBytes = (long)(configuredMaxItems ?? DefaultMaxItems) * kind.TypicalItemBytes;
         _warningLogThrottle = new SparseLog(time, TimeSpan.FromMinutes(1));
         _refusalLogThrottle = new SparseLog(time, TimeSpan.FromMinutes(1));
         _creators = new TopCreators(_maxBytes);
@@ -77,12 +77,12 @@ internal sealed partial class StateLimit
     }
 
     /// <summary>The limit, in items of typical size.</summary>
-    public long MaxItems => MaxBytes / Kind.ItemBytes;
+    public long MaxItems => MaxBytes / Kind.TypicalItemBytes;
 
     /// <summary>The usage, in items of typical size.</summary>
-    public long UsedItems => UsedBytes / Kind.ItemBytes;
+    public long UsedItems => UsedBytes / Kind.TypicalItemBytes;
 
-    public long Refusals => Volatile.Read(ref _refusals);
+    public long RefusalCount => Volatile.Read(ref _refusals);
 
     public bool IsNearLimit => UsedBytes >= WarningBytes;
 
@@ -91,7 +91,8 @@ internal sealed partial class StateLimit
     /// refused. The usage must also be near the limit, so that one oversized request does not make an empty node look
     /// full.
     /// </summary>
-    public bool IsReached => IsNearLimit && !HasRoom(Math.Max(Kind.ItemBytes, Volatile.Read(ref _lastRefusedBytes)));
+    public bool IsReached =>
+        IsNearLimit && !HasRoom(Math.Max(Kind.TypicalItemBytes, Volatile.Read(ref _lastRefusedBytes)));
 
     /// <summary>Whether more than half of the reserve is in use.</summary>
     public bool IsReserveLow => UsedBytes - ExemptBytes > MaxBytes + ReserveBytes / 2;
@@ -141,11 +142,11 @@ internal sealed partial class StateLimit
     {
         Invariant.That(fraction is > 0 and <= 1);
         if (!_hasConfiguredLimit)
-            Volatile.Write(ref _maxBytes, (long)Math.Ceiling(DefaultMaxItems * fraction) * Kind.ItemBytes);
+            Volatile.Write(ref _maxBytes, (long)Math.Ceiling(DefaultMaxItems * fraction) * Kind.TypicalItemBytes);
     }
 
     /// <summary>Attributes new state to a client, for reports. It does not change <see cref="UsedBytes"/>.</summary>
-    public void RecordCreated(Creator creator, long bytes) => _creators.Add(creator, bytes);
+    public void AttributeToClient(Creator creator, long bytes) => _creators.Add(creator, bytes);
 
     /// <summary>Counts and logs a refusal, and returns <see cref="RefusalMessage"/>.</summary>
     public string RecordRefusal(Creator creator, long bytes)
@@ -155,7 +156,7 @@ internal sealed partial class StateLimit
 
         // Count refused attempts too. A node that restarts at its limit creates nothing, so only the attempts identify
         // the responsible client.
-        _creators.Add(creator, Kind.ItemBytes);
+        _creators.Add(creator, Kind.TypicalItemBytes);
         if (_refusalLogThrottle.MaySay(out var suppressed))
             LogRefused(_log, Kind.Noun, Describe(), suppressed);
         return RefusalMessage;

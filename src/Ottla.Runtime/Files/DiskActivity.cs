@@ -51,7 +51,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     private static readonly TimeSpan _recoveryDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The instance with <see cref="RestartsAtEachFsync"/> on which the current thread last began an operation.
+    /// The instance with <see cref="ResetsAgeAtEachFsync"/> on which the current thread last began an operation.
     /// <see cref="RecordFsync"/> uses it to find that operation.
     /// </summary>
     [ThreadStatic]
@@ -59,7 +59,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
 
     private readonly long[] _startedAtBySlot = new long[SlotCount];
 
-    /// <summary>The ID of each slot's thread. Null unless <see cref="RestartsAtEachFsync"/> is set.</summary>
+    /// <summary>The ID of each slot's thread. Null unless <see cref="ResetsAgeAtEachFsync"/> is set.</summary>
     private readonly int[]? _threadIdBySlot;
 
     private readonly long _stallTicks = (long)(Stall.TotalSeconds * time.TimestampFrequency);
@@ -76,7 +76,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// Whether an operation's age restarts at each fsync that it completes, so that an operation with many slow fsyncs
     /// is not mistaken for a hang.
     /// </summary>
-    internal bool RestartsAtEachFsync
+    internal bool ResetsAgeAtEachFsync
     {
         init => _threadIdBySlot = value ? new int[SlotCount] : null;
     }

@@ -15,7 +15,7 @@ namespace Ottla.Runtime.Loops;
 /// <para>
 /// At the end, the batched work (<see cref="AtEnd"/>) runs first, and then the continuations (<see cref="Resume"/>).
 /// Only the turn's own thread adds to these queues. If that thread blocks, another thread runs the remaining items with
-/// <see cref="RunNext"/>, so items may run concurrently.
+/// <see cref="RunNextDeferredItem"/>, so items may run concurrently.
 /// </para>
 /// <para>
 /// A thread reuses one instance for all its turns. Code gets it from its connection
@@ -43,7 +43,7 @@ public sealed class Turn
     /// <summary>Await this to continue after the turn's batched work.</summary>
     public TurnEnd Ended => new(this);
 
-    internal bool HasWork => _pendingCount > 0;
+    internal bool HasDeferredWork => _pendingCount > 0;
 
     /// <summary>Starts a turn on the thread that created this instance.</summary>
     /// <param name="isShared">Whether several sockets are ready.</param>
@@ -99,17 +99,17 @@ public sealed class Turn
     internal void RunDeferredWorkAndEnd(Action? beforeEachItem)
     {
         _allowsBatching = false;
-        while (HasWork)
+        while (HasDeferredWork)
         {
             beforeEachItem?.Invoke();
-            RunNext();
+            RunNextDeferredItem();
         }
 
         _current = null;
     }
 
     /// <summary>Runs one item, if any is left. Any thread.</summary>
-    internal void RunNext()
+    internal void RunNextDeferredItem()
     {
         Action? next;
         lock (_gate)

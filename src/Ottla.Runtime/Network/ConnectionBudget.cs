@@ -82,7 +82,7 @@ internal sealed class ConnectionBudget(long limit)
                 _evictableByAddress[lease.Address] = usage = new();
             usage.Amount += lease.Amount;
             _evictableAmount += lease.Amount;
-            lease.Position = usage.Leases.AddLast(lease);
+            lease.EvictionListNode = usage.Leases.AddLast(lease);
             lease.LastUsed = ++_useCounter;
         }
     }
@@ -111,13 +111,13 @@ internal sealed class ConnectionBudget(long limit)
 
     private void RemoveFromEvictable(ConnectionLease lease)
     {
-        if (lease.Position is null)
+        if (lease.EvictionListNode is null)
             return;
         var usage = _evictableByAddress[lease.Address];
-        usage.Leases.Remove(lease.Position);
+        usage.Leases.Remove(lease.EvictionListNode);
         usage.Amount -= lease.Amount;
         _evictableAmount -= lease.Amount;
-        lease.Position = null;
+        lease.EvictionListNode = null;
         Invariant.That((usage.Amount == 0) == (usage.Leases.Count == 0));
         if (usage.Amount == 0)
             _evictableByAddress.Remove(lease.Address);

@@ -22,7 +22,7 @@ internal sealed class ConnectionLease : IDisposable
     /// The lease's node in its address's list of evictable leases. It is null while the lease is protected, and after
     /// its release.
     /// </summary>
-    internal LinkedListNode<ConnectionLease>? Position { get; set; }
+    internal LinkedListNode<ConnectionLease>? EvictionListNode { get; set; }
 
     internal long LastUsed { get; set; }
 

@@ -89,7 +89,7 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
         // Linux marks a page as clean even if its write has failed, and evicting it would then lose the data unnoticed.
         // So first wait for the writeback, which throws after a failure.
         if (TryWriteBack(position, length, waits: true))
-            PageCacheCalls.Drop(handle, position, length);
+            PageCacheCalls.EvictCleanPages(handle, position, length);
     }
 
     /// <summary>
@@ -106,7 +106,7 @@ internal sealed class OsFile(string path, SafeFileHandle handle, DiskDelay? dela
     /// </summary>
     private FlushFailedException DropPagesAfterFailure(IOException fault)
     {
-        PageCacheCalls.Drop(handle, 0, BeyondTheEnd);
+        PageCacheCalls.EvictCleanPages(handle, 0, BeyondTheEnd);
         return new(path, fault);
     }
 

@@ -135,7 +135,7 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     }
 
     /// <summary>The CPU time of the main polling thread, or null if the epoll poller is not in use.</summary>
-    public TimeSpan? Busy => _poller?.LeaderCpuTime;
+    public TimeSpan? Busy => _poller?.PrimaryCpuTime;
 
     public void Dispose()
     {
@@ -355,7 +355,7 @@ internal sealed class OsServerSocket(Socket socket) : IServerSocket
     {
         // Closing alone does not stop listening while a starting child process has a copy of the descriptor.
         if (OperatingSystem.IsLinux())
-            PollCalls.Shutdown(socket.SafeHandle);
+            LinuxSocketCalls.Shutdown(socket.SafeHandle);
         socket.Dispose();
     }
 

@@ -45,7 +45,7 @@ internal static partial class PageCacheCalls
     /// call that waits can return any error of an earlier write, so for such a call only ENOSYS means unavailable.
     /// gVisor returns ENOSYS for waiting calls.
     /// </summary>
-    public static bool AllowsFallback(int error, bool waits) =>
+    public static bool MeansUnsupported(int error, bool waits) =>
         error switch
         {
             NotImplemented => true,
@@ -66,7 +66,7 @@ internal static partial class PageCacheCalls
         while (SyncFileRange(file, position, length, waits ? SyncRangeWaitBefore : SyncRangeWrite) != 0)
         {
             var error = Marshal.GetLastPInvokeError();
-            if (AllowsFallback(error, waits))
+            if (MeansUnsupported(error, waits))
                 return false;
             if (error != Interrupted)
                 throw DiskFault.FromErrno(error, "sync_file_range");
@@ -79,7 +79,7 @@ internal static partial class PageCacheCalls
     /// Evicts a range's clean pages from the page cache. Dirty pages stay. The call is only advice to the kernel, so a
     /// failure is ignored.
     /// </summary>
-    public static void Drop(SafeHandle file, long position, long length)
+    public static void EvictCleanPages(SafeHandle file, long position, long length)
     {
         if (IsAvailable)
             _ = Advise(file, position, length, FadviseDontNeed);

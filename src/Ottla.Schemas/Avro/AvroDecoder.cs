@@ -60,7 +60,7 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
                 for (var count = ReadBlockCount(ref cursor); count > 0; count = ReadBlockCount(ref cursor))
                 {
                     while (count-- > 0)
-                        WriteMember(Utf8Text(cursor.Take(cursor.ZigZag())), type.Items!, ref cursor);
+                        WriteMember(Utf8Text(cursor.ReadBytes(cursor.ReadZigZag())), type.Items!, ref cursor);
                 }
 
                 json.WriteEndObject();
@@ -85,7 +85,7 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
 
     private void WriteUnion(AvroType union, ref BinaryCursor cursor)
     {
-        var branch = ElementAtChecked(union.Branches, cursor.ZigZag());
+        var branch = ElementAtChecked(union.Branches, cursor.ReadZigZag());
         if (!IsAmbiguous(union, branch, cursor))
         {
             WriteValue(branch, ref cursor);
@@ -108,11 +108,11 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
             return false;
         // An object whose only key is the name of a branch looks like the wrapper {"branch": value}.
         var isSingleEntryMap = branch.Kind == "map" && ReadBlockCount(ref ahead) == 1;
-        if (isSingleEntryMap && HasBranch(union, Utf8Text(ahead.Take(ahead.ZigZag()))))
+        if (isSingleEntryMap && HasBranch(union, Utf8Text(ahead.ReadBytes(ahead.ReadZigZag()))))
             return true;
         var others = union.Branches.Where(other => other != branch && other.Kind != "null");
         // For a record or map, the remaining checks depend only on the types, so their result is cached.
-        if (branch.IsObject)
+        if (branch.IsRecordOrMap)
         {
             if (_isAmbiguousCache.TryGetValue((union, branch), out var known))
                 return known;
@@ -139,7 +139,7 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
     {
         // A map can have any keys, so it can be confused with every record or map.
         if (!type.IsRecord || !decodedType.IsRecord)
-            return type.IsObject;
+            return type.IsRecordOrMap;
         var unmatchedNames = decodedType.Fields.Select(field => field.Name).ToHashSet();
         foreach (var expected in type.Fields)
         {
@@ -158,26 +158,26 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
             case "null":
                 return null;
             case "boolean":
-                var flag = cursor.Take(1)[0];
+                var flag = cursor.ReadBytes(1)[0];
                 return flag <= 1 ? JsonValue.Create(flag == 1) : throw new InvalidDataException("Invalid boolean.");
             case "int" or "long":
-                var number = cursor.ZigZag();
+                var number = cursor.ReadZigZag();
                 if (type.Kind == "int" && number != (int)number)
                     throw new InvalidDataException("An int has more than 32 bits.");
                 return type.Logical?.Decode(number) ?? JsonValue.Create(number);
             case "float":
-                return Number(BitConverter.UInt32BitsToSingle(cursor.Fixed32()));
+                return Number(BitConverter.UInt32BitsToSingle(cursor.ReadFixed32()));
             case "double":
-                return Number(BitConverter.UInt64BitsToDouble(cursor.Fixed64()));
+                return Number(BitConverter.UInt64BitsToDouble(cursor.ReadFixed64()));
             case "string":
-                return JsonValue.Create(Utf8Text(cursor.Take(cursor.ZigZag())));
+                return JsonValue.Create(Utf8Text(cursor.ReadBytes(cursor.ReadZigZag())));
             case "bytes" or "fixed":
-                var bytes = cursor.Take(type.Kind == "fixed" ? type.Size : cursor.ZigZag());
+                var bytes = cursor.ReadBytes(type.Kind == "fixed" ? type.Size : cursor.ReadZigZag());
                 // Avro's JSON encoding has one character for each byte.
                 return type.Logical?.Decode(bytes) ?? JsonValue.Create(Encoding.Latin1.GetString(bytes));
             // The only remaining kind is enum.
             default:
-                return JsonValue.Create(ElementAtChecked(type.Symbols, cursor.ZigZag()));
+                return JsonValue.Create(ElementAtChecked(type.Symbols, cursor.ReadZigZag()));
         }
     }
 
@@ -187,10 +187,10 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
     /// </summary>
     private static long ReadBlockCount(ref BinaryCursor cursor)
     {
-        var count = cursor.ZigZag();
+        var count = cursor.ReadZigZag();
         if (count >= 0)
             return count;
-        cursor.ZigZag();
+        cursor.ReadZigZag();
         return -count;
     }
 

@@ -35,7 +35,7 @@ internal sealed class AvroEncoder(long stepsMax)
     public static byte[] Encode(AvroType type, JsonElement value)
     {
         var output = new BinaryOutput();
-        var encoder = new AvroEncoder(StepsFor(value));
+        var encoder = new AvroEncoder(StepLimitFor(value));
         var problem = encoder.Write(output, type, value, "$", 0) ?? encoder._ambiguityError;
         return problem is null ? output.ToArray() : throw new InvalidDataException(problem);
     }
@@ -57,7 +57,7 @@ internal sealed class AvroEncoder(long stepsMax)
                 return WriteMap(output, type.Items!, value, path, depth + 1);
             default:
                 var isWritten = TryWriteScalar(output, type, value) is not null;
-                return isWritten ? null : Expected(path, type.FullName, value);
+                return isWritten ? null : MismatchMessage(path, type.FullName, value);
         }
     }
 
@@ -65,7 +65,7 @@ internal sealed class AvroEncoder(long stepsMax)
     private string? WriteArray(BinaryOutput output, AvroType itemType, JsonElement value, string path, int depth)
     {
         if (value.GetArrayLength() > 0)
-            output.ZigZag(value.GetArrayLength());
+            output.WriteZigZag(value.GetArrayLength());
 
         foreach (var (index, item) in value.EnumerateArray().Index())
         {
@@ -73,14 +73,14 @@ internal sealed class AvroEncoder(long stepsMax)
                 return mismatch;
         }
 
-        output.ZigZag(0);
+        output.WriteZigZag(0);
         return null;
     }
 
     private string? WriteMap(BinaryOutput output, AvroType valueType, JsonElement value, string path, int depth)
     {
         if (value.GetPropertyCount() > 0)
-            output.ZigZag(value.GetPropertyCount());
+            output.WriteZigZag(value.GetPropertyCount());
 
         foreach (var entry in value.EnumerateObject())
         {
@@ -89,7 +89,7 @@ internal sealed class AvroEncoder(long stepsMax)
                 return mismatch;
         }
 
-        output.ZigZag(0);
+        output.WriteZigZag(0);
         return null;
     }
 
@@ -105,7 +105,7 @@ internal sealed class AvroEncoder(long stepsMax)
             case "null" when value.ValueKind == JsonValueKind.Null:
                 return output;
             case "boolean" when value.ValueKind is JsonValueKind.True or JsonValueKind.False:
-                return output.Varint(value.GetBoolean() ? 1UL : 0);
+                return output.WriteVarint(value.GetBoolean() ? 1UL : 0);
             case "int" or "long":
                 long? number = null;
                 if (text is not null)
@@ -115,16 +115,16 @@ internal sealed class AvroEncoder(long stepsMax)
                 if (number is not { } whole)
                     return null;
                 var isInRange = type.Kind == "long" || whole == (int)whole;
-                return isInRange ? output.ZigZag(whole) : null;
+                return isInRange ? output.WriteZigZag(whole) : null;
             case "float" when FloatOf(value) is { } real:
-                return output.Fixed32(BitConverter.SingleToUInt32Bits(real));
-            case "double" when RealOf(value) is { } real:
-                return output.Fixed64(BitConverter.DoubleToUInt64Bits(real));
+                return output.WriteFixed32(BitConverter.SingleToUInt32Bits(real));
+            case "double" when DoubleOf(value) is { } real:
+                return output.WriteFixed64(BitConverter.DoubleToUInt64Bits(real));
             case "string" when text is not null:
                 return WriteBytes(output, Encoding.UTF8.GetBytes(text));
             case "enum" when text is not null:
                 var index = type.Symbols.IndexOf(text);
-                return index >= 0 ? output.ZigZag(index) : null;
+                return index >= 0 ? output.WriteZigZag(index) : null;
             case "bytes" or "fixed":
                 var bytes = type.Logical?.Encode(value, type.Kind == "fixed" ? type.Size : null);
 
@@ -135,7 +135,7 @@ internal sealed class AvroEncoder(long stepsMax)
                     return null;
                 if (type.Kind == "bytes")
                     return WriteBytes(output, bytes);
-                return bytes.Length == type.Size ? output.Raw(bytes) : null;
+                return bytes.Length == type.Size ? output.WriteRaw(bytes) : null;
             default:
                 return null;
         }
@@ -200,16 +200,16 @@ internal sealed class AvroEncoder(long stepsMax)
         if (fittingBranches.Count > 0)
             return null;
         return nestedMismatch
-            ?? Expected(path, string.Join(" or ", type.Branches.Select(branch => branch.FullName)), value);
+            ?? MismatchMessage(path, string.Join(" or ", type.Branches.Select(branch => branch.FullName)), value);
 
         bool TryWriteBranch(int index, JsonElement item)
         {
             // Write to a separate buffer, so that a branch that does not fit leaves nothing in the output.
-            var trial = new BinaryOutput().ZigZag(index);
+            var trial = new BinaryOutput().WriteZigZag(index);
             var ambiguityBefore = _ambiguityError;
             if (Write(trial, type.Branches[index], item, path, depth) is not { } mismatch)
             {
-                output.Raw(trial.Written);
+                output.WriteRaw(trial.Written);
                 return true;
             }
 
@@ -223,5 +223,6 @@ internal sealed class AvroEncoder(long stepsMax)
         }
     }
 
-    private static BinaryOutput WriteBytes(BinaryOutput output, byte[] bytes) => output.ZigZag(bytes.Length).Raw(bytes);
+    private static BinaryOutput WriteBytes(BinaryOutput output, byte[] bytes) =>
+        output.WriteZigZag(bytes.Length).WriteRaw(bytes);
 }

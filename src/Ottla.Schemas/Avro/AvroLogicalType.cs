@@ -73,17 +73,17 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
             case "decimal":
                 return FormatDecimal(bytes, scale);
             case "big-decimal":
-                var unscaled = cursor.Take(cursor.ZigZag());
-                return FormatDecimal(unscaled, cursor.ZigZag());
+                var unscaled = cursor.ReadBytes(cursor.ReadZigZag());
+                return FormatDecimal(unscaled, cursor.ReadZigZag());
             case "uuid":
                 return JsonValue.Create(new Guid(bytes, bigEndian: true).ToString());
             default:
                 // The only remaining type is duration.
                 return new JsonObject
                 {
-                    ["months"] = cursor.Fixed32(),
-                    ["days"] = cursor.Fixed32(),
-                    ["milliseconds"] = cursor.Fixed32(),
+                    ["months"] = cursor.ReadFixed32(),
+                    ["days"] = cursor.ReadFixed32(),
+                    ["milliseconds"] = cursor.ReadFixed32(),
                 };
         }
     }
@@ -141,7 +141,7 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
             if (!count.TryGetUInt32(out var number))
                 return null;
 
-            output.Fixed32(number);
+            output.WriteFixed32(number);
         }
 
         return output.ToArray();
@@ -154,7 +154,7 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
             return null;
 
         var unscaled = number.Unscaled.ToByteArray(isBigEndian: true);
-        return new BinaryOutput().ZigZag(unscaled.Length).Raw(unscaled).ZigZag(number.Places).ToArray();
+        return new BinaryOutput().WriteZigZag(unscaled.Length).WriteRaw(unscaled).WriteZigZag(number.Places).ToArray();
     }
 
     private byte[]? EncodeDecimal(JsonElement value, int? fixedSize)

@@ -50,20 +50,20 @@ internal sealed class AvroSchema : Schema
     {
         // Confluent's serializers write a top-level bytes value without its length.
         if (isRegistered && IsRawBytes)
-            payload = new BinaryOutput().ZigZag(payload.Length).Raw(payload).Written;
+            payload = new BinaryOutput().WriteZigZag(payload.Length).WriteRaw(payload).Written;
         return AvroDecoder.Decode(_root, payload);
     }
 
     private bool IsRawBytes => _root is { Kind: "bytes", Logical: null };
 
     private protected override void Compare(Schema writer, Comparison comparison) =>
-        new AvroResolution(comparison).Compare(_root, ((AvroSchema)writer)._root, "$");
+        new AvroCompatibility(comparison).Compare(_root, ((AvroSchema)writer)._root, "$");
 
     private protected override byte[] Encode(JsonElement value)
     {
         var encoded = AvroEncoder.Encode(_root, value);
         var cursor = new BinaryCursor(encoded);
         // Strip the length of a top-level bytes value, as Confluent's serializers do.
-        return IsRawBytes ? cursor.Take(cursor.ZigZag()).ToArray() : encoded;
+        return IsRawBytes ? cursor.ReadBytes(cursor.ReadZigZag()).ToArray() : encoded;
     }
 }

@@ -58,7 +58,7 @@ internal sealed class AvroType(string kind, JsonElement json)
     public AvroLogicalType? Logical { get; set; }
 
     /// <summary>Its values are objects in JSON.</summary>
-    public bool IsObject => IsRecord || kind == "map" || Logical?.IsDuration == true;
+    public bool IsRecordOrMap => IsRecord || kind == "map" || Logical?.IsDuration == true;
 
     public bool IsRecord => kind is "record" or "error";
 }

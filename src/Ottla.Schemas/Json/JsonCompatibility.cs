@@ -31,15 +31,15 @@ internal sealed class JsonCompatibility
     private readonly Comparison _comparison;
 
     /// <summary>Selects whether the keywords that a schema's draft ignores are applied.</summary>
-    private readonly JsonReading _interpretation;
+    private readonly KeywordInterpretation _interpretation;
     private readonly JsonValidator _validator;
     private readonly ShapeEquality _equality;
 
     /// <summary>Turns a list of constraints into the set of values that satisfy them all.</summary>
-    private readonly WrittenValuesTable _valueSets;
+    private readonly WriterValueSetCache _valueSets;
     private readonly KeywordCompatibility _keywords;
 
-    public JsonCompatibility(Comparison comparison, JsonReading interpretation)
+    public JsonCompatibility(Comparison comparison, KeywordInterpretation interpretation)
     {
         (_comparison, _interpretation) = (comparison, interpretation);
         _validator = new(interpretation, ValidationStepsMax);
@@ -51,22 +51,22 @@ internal sealed class JsonCompatibility
     public void Compare(JsonShape reader, JsonShape writer)
     {
         if (!_equality.AreSame(reader, writer))
-            Compare(reader, _valueSets.Of(writer), "$");
+            Compare(reader, _valueSets.Satisfying(writer), "$");
     }
 
-    private void Compare(JsonShape reader, WrittenValues writer, string path)
+    private void Compare(JsonShape reader, WriterValueSet writer, string path)
     {
-        reader = _interpretation.Of(reader);
+        reader = _interpretation.Interpret(reader);
         if (reader == JsonShape.Any || writer.Types == JsonTypes.None)
             return;
         _comparison.CompareOnce(reader, writer, () => CompareNewPair(reader, writer, path));
     }
 
-    private void CompareNewPair(JsonShape reader, WrittenValues writer, string path)
+    private void CompareNewPair(JsonShape reader, WriterValueSet writer, string path)
     {
         // Scanning the constraints counts toward the comparison's work limit.
         const int constraintsPerStep = 8;
-        _comparison.CountSteps(writer.Facts.Count / constraintsPerStep);
+        _comparison.CountSteps(writer.Constraints.Count / constraintsPerStep);
 
         // A conjunction, such as `allOf`, accepts the values if each of its parts does.
         if (reader.Parts is { } parts)
@@ -75,11 +75,11 @@ internal sealed class JsonCompatibility
             return;
         }
 
-        var writerHasSameConstraint = writer.Facts.Exists(constraint => _equality.AreSame(reader, constraint));
+        var writerHasSameConstraint = writer.Constraints.Exists(constraint => _equality.AreSame(reader, constraint));
         if (writerHasSameConstraint)
             return;
 
-        if (writer.PlainFacts.Find(constraint => constraint.AllowedValues is not null) is { } enumConstraint)
+        if (writer.PlainConstraints.Find(constraint => constraint.AllowedValues is not null) is { } enumConstraint)
             CompareEnumValues(reader, writer, enumConstraint, path);
         else if (writer.Choices.Count > 0)
             CompareByAnyChoice(reader, writer, path);
@@ -87,16 +87,16 @@ internal sealed class JsonCompatibility
             CompareWithoutCases(reader, writer, path);
     }
 
-    private bool Accepts(JsonShape reader, WrittenValues writer) =>
+    private bool Accepts(JsonShape reader, WriterValueSet writer) =>
         _comparison.RunTrial(() => Compare(reader, writer, ""));
 
     /// <summary>Whether the constraints provably allow no value at all.</summary>
-    private bool AllowsNoValue(WrittenValues values) => Accepts(JsonShape.False, values);
+    private bool AllowsNoValue(WriterValueSet values) => Accepts(JsonShape.False, values);
 
-    private WrittenValues WithConstraint(WrittenValues values, JsonShape constraint) =>
-        _valueSets.Of(values.Facts.Append(constraint));
+    private WriterValueSet WithConstraint(WriterValueSet values, JsonShape constraint) =>
+        _valueSets.Satisfying(values.Constraints.Append(constraint));
 
-    private void CompareEnumValues(JsonShape reader, WrittenValues writer, JsonShape enumConstraint, string path)
+    private void CompareEnumValues(JsonShape reader, WriterValueSet writer, JsonShape enumConstraint, string path)
     {
         // The writer allows only a fixed list of values, so each value is validated against the reader directly.
         var notProvenValid = enumConstraint.AllowedValues!.Values.Where(value =>
@@ -120,19 +120,19 @@ internal sealed class JsonCompatibility
         }
 
         bool MayBeWritten(JsonElement value) =>
-            writer.Facts.TrueForAll(constraint => _validator.IsValid(constraint, value) != false);
+            writer.Constraints.TrueForAll(constraint => _validator.IsValid(constraint, value) != false);
     }
 
     /// <summary>
     /// Tries one proof for each of the writer's choices, and one without cases. Combining choices would take
     /// exponential time.
     /// </summary>
-    private void CompareByAnyChoice(JsonShape reader, WrittenValues writer, string path)
+    private void CompareByAnyChoice(JsonShape reader, WriterValueSet writer, string path)
     {
         var proofs = writer.Choices.ConvertAll<Action>(choice => () => CompareCases(reader, writer, choice, path));
         // The proof without cases goes last if the reader is a union, or if the writer has no plain keywords to compare
         // with the reader's.
-        var prefersCases = reader.Branches is [_, ..] || (reader.IsPlain && writer.PlainFacts.Count == 0);
+        var prefersCases = reader.Branches is [_, ..] || (reader.IsPlain && writer.PlainConstraints.Count == 0);
         proofs.Insert(prefersCases ? proofs.Count : 0, () => CompareWithoutCases(reader, writer, path));
         if (proofs.Exists(_comparison.RunTrial))
             return;
@@ -148,13 +148,13 @@ internal sealed class JsonCompatibility
     /// <summary>
     /// Splits the writer's values into the cases of one choice, and checks that the reader accepts each case.
     /// </summary>
-    private void CompareCases(JsonShape reader, WrittenValues writer, JsonShape choice, string path)
+    private void CompareCases(JsonShape reader, WriterValueSet writer, JsonShape choice, string path)
     {
-        var common = _valueSets.Of(writer.WithoutChoices);
+        var common = _valueSets.Satisfying(writer.WithoutChoices);
         if (choice.Condition is var (test, then, otherwise))
         {
-            CompareCase(reader, _valueSets.Of([.. common.Facts, test, then]), path);
-            CompareCase(reader, _valueSets.Of([.. common.Facts, _valueSets.Not(test), otherwise]), path);
+            CompareCase(reader, _valueSets.Satisfying([.. common.Constraints, test, then]), path);
+            CompareCase(reader, _valueSets.Satisfying([.. common.Constraints, _valueSets.Not(test), otherwise]), path);
         }
         else if (reader.Branches is [_, ..])
         {
@@ -167,7 +167,7 @@ internal sealed class JsonCompatibility
         }
     }
 
-    private void CompareCase(JsonShape reader, WrittenValues values, string path)
+    private void CompareCase(JsonShape reader, WriterValueSet values, string path)
     {
         // The last call repeats the failed trial to report its reasons.
         if (!Accepts(reader, values) && !AllowsNoValue(values))
@@ -180,7 +180,7 @@ internal sealed class JsonCompatibility
     /// needs a proof, against B2 or else D.
     /// </summary>
     /// <param name="common">The writer's constraints that hold for all its alternatives.</param>
-    private void CompareUnions(JsonShape reader, WrittenValues common, JsonShape writerUnion, string path)
+    private void CompareUnions(JsonShape reader, WriterValueSet common, JsonShape writerUnion, string path)
     {
         var readerBranches = reader.Branches!;
         var writerBranches = writerUnion.Branches!;
@@ -223,7 +223,7 @@ internal sealed class JsonCompatibility
     /// Whether none of the values can satisfy a shape. They are known to satisfy none of the
     /// <paramref name="excluded"/> shapes.
     /// </summary>
-    private bool Excludes(WrittenValues values, JsonShape shape, IEnumerable<JsonShape> excluded)
+    private bool Excludes(WriterValueSet values, JsonShape shape, IEnumerable<JsonShape> excluded)
     {
         var both = WithConstraint(values, shape);
         _comparison.CountSteps();
@@ -233,7 +233,7 @@ internal sealed class JsonCompatibility
     /// <summary>
     /// Compares the reader with the writer's values as a whole, without splitting them by the writer's choices.
     /// </summary>
-    private void CompareWithoutCases(JsonShape reader, WrittenValues writer, string path)
+    private void CompareWithoutCases(JsonShape reader, WriterValueSet writer, string path)
     {
         if (reader.IsFalse)
             _keywords.Require(
@@ -252,7 +252,7 @@ internal sealed class JsonCompatibility
             _keywords.Fail("META_SCHEMA_ADDED", path, $"the value must match {url}");
         else
             _keywords.Compare(
-                reader.IsPlain ? reader : UnevaluatedBounds.Stricter(reader, _interpretation),
+                reader.IsPlain ? reader : UnevaluatedApproximation.Stricter(reader, _interpretation),
                 writer,
                 path
             );
@@ -262,17 +262,18 @@ internal sealed class JsonCompatibility
     /// Whether the plain keywords contradict each other, or a `not` excludes everything that the other constraints
     /// allow.
     /// </summary>
-    private bool IsContradictory(WrittenValues values) =>
+    private bool IsContradictory(WriterValueSet values) =>
         _keywords.AreContradictory(values)
-        || values.Facts.Exists(constraint =>
-            constraint.Not is { } not && Accepts(not, _valueSets.Of(values.Facts.Where(other => other != constraint)))
+        || values.Constraints.Exists(constraint =>
+            constraint.Not is { } not
+            && Accepts(not, _valueSets.Satisfying(values.Constraints.Where(other => other != constraint)))
         );
 
     /// <summary>
     /// Checks that an alternative of the reader accepts the writer's values, and for a `oneOf`, that no second
     /// alternative can match them.
     /// </summary>
-    private void CompareBranches(JsonShape reader, WrittenValues writer, string path)
+    private void CompareBranches(JsonShape reader, WriterValueSet writer, string path)
     {
         var branches = reader.Branches!;
         var acceptingIndex = branches.FindIndex(branch => Accepts(branch, writer));
@@ -288,7 +289,7 @@ internal sealed class JsonCompatibility
             _comparison.Report(
                 "COMBINED_TYPE_CHANGED",
                 path,
-                $"a value of {_comparison.Writer} may match both alternative {acceptingIndex + 1} and {overlapping + 1} of oneOf in {_comparison.Reader}. "
+                $"a value of {_comparison.WriterLabel} may match both alternative {acceptingIndex + 1} and {overlapping + 1} of oneOf in {_comparison.ReaderLabel}. "
                     + "Use anyOf, or give each alternative a type and a required property with its own const"
             );
         }
@@ -296,7 +297,7 @@ internal sealed class JsonCompatibility
         {
             // Each of the writer's types may match a different alternative.
             foreach (var type in writer.Types.Named())
-                Compare(reader, WithConstraint(writer, JsonShape.Of(type.Value)), path);
+                Compare(reader, WithConstraint(writer, JsonShape.OfTypes(type.Value)), path);
         }
         else
         {
@@ -308,14 +309,14 @@ internal sealed class JsonCompatibility
     /// Checks that the values that satisfy the reader's `if` satisfy its `then`, and that all others satisfy its
     /// `else`.
     /// </summary>
-    private void CompareCondition(JsonShape reader, WrittenValues writer, string path)
+    private void CompareCondition(JsonShape reader, WriterValueSet writer, string path)
     {
         var (test, then, otherwise) = reader.Condition!.Value;
         var holds =
             Holds(then, WithConstraint(writer, test)) && Holds(otherwise, WithConstraint(writer, _valueSets.Not(test)));
         _keywords.Require(holds, "CONDITION_CHANGED", path, "'if', 'then' and 'else' may be stricter");
 
-        bool Holds(JsonShape consequence, WrittenValues values) =>
+        bool Holds(JsonShape consequence, WriterValueSet values) =>
             Accepts(consequence, values) || AllowsNoValue(values);
     }
 

@@ -20,7 +20,7 @@ internal sealed class JsonDraft(string? url)
     public bool IgnoresSiblingsOfRef => _number < 2019;
 
     /// <summary>Whether the draft defines a keyword. An unknown draft has all keywords.</summary>
-    public bool Has(string keyword) =>
+    public bool DefinesKeyword(string keyword) =>
         _number == 0
         || keyword switch
         {
@@ -47,24 +47,24 @@ internal sealed class JsonDraft(string? url)
 /// only with the keywords that their draft applies. Validator libraries differ in this. For example, draft 7 ignores
 /// keywords next to a `$ref`, but some libraries apply them. Each compatibility check has its own instance.
 /// </summary>
-internal sealed class JsonReading(bool skipsIgnoredKeywords)
+internal sealed class KeywordInterpretation(bool skipsIgnoredKeywords)
 {
     /// <summary>
-    /// Whether any shape passed to <see cref="Of"/> means something different under the other interpretation.
+    /// Whether any shape passed to <see cref="Interpret"/> means something different under the other interpretation.
     /// </summary>
-    public bool IsAmbiguous { get; private set; }
+    public bool HasSeenIgnoredKeywords { get; private set; }
 
     /// <summary>
     /// The shape as this interpretation sees it. A conjunction of one part, such as a `$ref`, is replaced by that part.
     /// </summary>
-    public JsonShape Of(JsonShape shape)
+    public JsonShape Interpret(JsonShape shape)
     {
         while (true)
         {
             // Only a shape with keywords that its draft ignores has a second variant without them.
-            IsAmbiguous |= shape.ByDraft is not null;
+            HasSeenIgnoredKeywords |= shape.WithoutIgnoredKeywords is not null;
             if (skipsIgnoredKeywords)
-                shape = shape.ByDraft ?? shape;
+                shape = shape.WithoutIgnoredKeywords ?? shape;
             if (shape.Parts is [])
                 return JsonShape.Any;
             if (shape.Parts is not [var only])

@@ -83,7 +83,7 @@ internal sealed class JsonPattern(string text)
     /// Returns true if this pattern matches every string that the other matches, false if it matches none of them, and
     /// null if that is unknown. For example, `^a` gives true for `^ab`, and false for `^b`.
     /// </summary>
-    public bool? MatchesThoseOf(JsonPattern other)
+    public bool? Includes(JsonPattern other)
     {
         if (text == other.Text || text is "" or ".*")
             return true;

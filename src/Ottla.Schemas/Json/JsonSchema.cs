@@ -35,11 +35,11 @@ internal sealed class JsonSchema : Schema
         {
             // The cache flattens the root's `allOf` and `$ref`, so that their properties are included. It uses the
             // Comparison only to count steps, so the schema names can be empty.
-            var valueSets = new WrittenValuesTable(
-                new JsonReading(skipsIgnoredKeywords: false),
+            var valueSets = new WriterValueSetCache(
+                new KeywordInterpretation(skipsIgnoredKeywords: false),
                 new Comparison("", "")
             );
-            return valueSets.Of(_root).PlainFacts.SelectMany(shape => shape.Properties.Keys);
+            return valueSets.Satisfying(_root).PlainConstraints.SelectMany(shape => shape.Properties.Keys);
         }
     }
 
@@ -85,13 +85,13 @@ internal sealed class JsonSchema : Schema
         {
             // Validators differ in whether they apply keywords that a schema's draft ignores. The first comparison
             // applies them. If it meets any, the schemas must also be compatible without them.
-            var interpretation = new JsonReading(skipsIgnoredKeywords: false);
+            var interpretation = new KeywordInterpretation(skipsIgnoredKeywords: false);
             new JsonCompatibility(comparison, interpretation).Compare(_root, writerSchema._root);
-            if (!interpretation.IsAmbiguous || comparison.Reasons.Count > 0)
+            if (!interpretation.HasSeenIgnoredKeywords || comparison.Reasons.Count > 0)
                 return;
             var strictComparison = new Comparison(
-                comparison.Reader,
-                $"{comparison.Writer} (without the keywords that its draft ignores)"
+                comparison.ReaderLabel,
+                $"{comparison.WriterLabel} (without the keywords that its draft ignores)"
             );
             new JsonCompatibility(strictComparison, new(skipsIgnoredKeywords: true)).Compare(_root, writerSchema._root);
             comparison.Reasons.AddRange(strictComparison.Reasons);
@@ -104,9 +104,9 @@ internal sealed class JsonSchema : Schema
 
     private protected override byte[] Encode(JsonElement value)
     {
-        var validator = new JsonValidator(new(skipsIgnoredKeywords: false), JsonValues.StepsFor(value));
+        var validator = new JsonValidator(new(skipsIgnoredKeywords: false), JsonValues.StepLimitFor(value));
         var problem = validator.FindProblem(_root, value);
-        if (validator.UnknownPattern is { } pattern)
+        if (validator.UnsupportedPattern is { } pattern)
             problem = $"The pattern {SchemaException.Excerpt(pattern.Text)} cannot be evaluated.";
         return problem is null
             ? Encoding.UTF8.GetBytes(CompactJson.Of(value))

@@ -95,12 +95,16 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         var hasOwnKeywordsOrId = shape.Parts is not [] || baseUri != outerBaseUri;
         if (Draft.IgnoresSiblingsOfRef && json.TryGetProperty("$ref", out var reference) && hasOwnKeywordsOrId)
         {
-            shape.ByDraft = new() { Parts = [] };
-            _unresolvedRefs.Enqueue(new(shape.ByDraft, reference, outerBaseUri, baseUri));
+            shape.WithoutIgnoredKeywords = new() { Parts = [] };
+            _unresolvedRefs.Enqueue(new(shape.WithoutIgnoredKeywords, reference, outerBaseUri, baseUri));
         }
-        else if (shape.Parts is not null && !json.EnumerateObject().All(member => Draft.Has(member.Name)))
+        else if (shape.Parts is not null && !json.EnumerateObject().All(member => Draft.DefinesKeyword(member.Name)))
         {
-            shape.ByDraft = Build(json, json.EnumerateObject().Where(member => Draft.Has(member.Name)), baseUri);
+            shape.WithoutIgnoredKeywords = Build(
+                json,
+                json.EnumerateObject().Where(member => Draft.DefinesKeyword(member.Name)),
+                baseUri
+            );
         }
     }
 
@@ -121,7 +125,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
 
         var hasOnlyType = keywordCount == 1 && plain.Types != JsonTypes.All;
         if (keywordCount > 0)
-            shape.Parts.Add(hasOnlyType ? JsonShape.Of(plain.Types) : plain);
+            shape.Parts.Add(hasOnlyType ? JsonShape.OfTypes(plain.Types) : plain);
         var refCountBefore = _unresolvedRefs.Count;
         foreach (var member in members)
             ReadCombinator(shape, member.Name, member.Value, json, baseUri);
@@ -348,7 +352,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
             return chainLength;
         foreach (var part in shape.ShapesOfSameValue)
             chainLength = Math.Max(chainLength, 1 + CheckRefChain(part, json, chainLengths, depth + 1));
-        if (shape.ByDraft is { } byDraft)
+        if (shape.WithoutIgnoredKeywords is { } byDraft)
             chainLength = Math.Max(chainLength, CheckRefChain(byDraft, json, chainLengths, depth));
         return chainLengths[shape] = chainLength;
     }

@@ -23,7 +23,7 @@ internal sealed class JsonShape
     ];
 
     /// <summary>Accepts every value.</summary>
-    public static JsonShape Any => Of(JsonTypes.All);
+    public static JsonShape Any => OfTypes(JsonTypes.All);
 
     /// <summary>The schema `false`, which accepts no value.</summary>
     public static JsonShape False { get; } = new() { Branches = [] };
@@ -55,7 +55,7 @@ internal sealed class JsonShape
     /// <summary>
     /// The shape without the keywords that its draft ignores; null if it has none. Validators differ in applying them.
     /// </summary>
-    public JsonShape? ByDraft { get; set; }
+    public JsonShape? WithoutIgnoredKeywords { get; set; }
 
     public JsonTypes Types { get; set; } = JsonTypes.All;
 
@@ -110,21 +110,22 @@ internal sealed class JsonShape
     /// <summary>
     /// The canonical form by which shapes are compared for equality. It is built at first use, by any thread.
     /// </summary>
-    public ShapeOutline Outline => field ??= new(this);
+    public CanonicalShape CanonicalForm => field ??= new(this);
 
     /// <summary>A shared shape that restricts only the type.</summary>
-    public static JsonShape Of(JsonTypes types) => _sharedByTypes[(int)types];
+    public static JsonShape OfTypes(JsonTypes types) => _sharedByTypes[(int)types];
 
     /// <summary>A text that is the same for values that JSON Schema considers equal.</summary>
     public static string EqualityKeyOf(JsonElement value) => AppendKey(new(), value).ToString();
 
     /// <summary>The value of a keyword such as `minLength`, or its default.</summary>
     /// <param name="keywordSuffix">`Length`, `Items`, `Properties` or `Contains`.</param>
-    public long Min(string keywordSuffix) =>
+    public long MinCount(string keywordSuffix) =>
         Bounds.GetValueOrDefault("min" + keywordSuffix)?.AsCount ?? (keywordSuffix == "Contains" ? 1 : 0);
 
     /// <summary>The value of a keyword such as `maxLength`, or <see cref="long.MaxValue"/> if it is not set.</summary>
-    public long Max(string keywordSuffix) => Bounds.GetValueOrDefault("max" + keywordSuffix)?.AsCount ?? long.MaxValue;
+    public long MaxCount(string keywordSuffix) =>
+        Bounds.GetValueOrDefault("max" + keywordSuffix)?.AsCount ?? long.MaxValue;
 
     public JsonShape ItemAt(int index) => index < PrefixItems.Count ? PrefixItems[index] : Items ?? Any;
 

@@ -9,7 +9,7 @@ namespace Ottla.Schemas.Json;
 /// specification's default.
 /// </summary>
 /// <param name="interpretation">Selects whether the keywords that a schema's draft ignores are applied.</param>
-internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
+internal sealed class JsonValidator(KeywordInterpretation interpretation, long stepsMax)
 {
     /// <summary>Each level of a value takes a few levels of shapes.</summary>
     private const int DepthMax = 600;
@@ -18,7 +18,7 @@ internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
     private int _depth;
 
     /// <summary>A pattern that could not be evaluated, and was taken to match.</summary>
-    public JsonPattern? UnknownPattern { get; private set; }
+    public JsonPattern? UnsupportedPattern { get; private set; }
 
     /// <summary>
     /// Whether validation met a `$ref` to a meta-schema. Its content is not available, so it accepted the value
@@ -32,9 +32,9 @@ internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
     /// </summary>
     public bool? IsValid(JsonShape shape, JsonElement value)
     {
-        (UnknownPattern, HasReachedMetaSchema) = (null, false);
+        (UnsupportedPattern, HasReachedMetaSchema) = (null, false);
         var isValid = FindProblem(shape, value) is null;
-        return UnknownPattern is null && !HasReachedMetaSchema ? isValid : null;
+        return UnsupportedPattern is null && !HasReachedMetaSchema ? isValid : null;
     }
 
     /// <summary>Validates a value. Returns the first problem, or null if the value is valid.</summary>
@@ -43,7 +43,7 @@ internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
     {
         if (++_steps > stepsMax || ++_depth > DepthMax)
             throw new InvalidDataException("The value is too complex to validate.");
-        shape = interpretation.Of(shape);
+        shape = interpretation.Interpret(shape);
         HasReachedMetaSchema |= shape.MetaSchema is not null;
         var problem = shape switch
         {
@@ -67,11 +67,11 @@ internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
     private string? CheckKeywords(JsonShape shape, JsonElement value, string path)
     {
         if (!shape.Types.HasFlag(JsonTypeNames.TypeOf(value)))
-            return JsonValues.Expected(path, shape.Types.Describe(), value);
+            return JsonValues.MismatchMessage(path, shape.Types.Describe(), value);
         if (shape.AllowedValues?.ContainsKey(JsonShape.EqualityKeyOf(value)) == false)
         {
             var allowedList = string.Join(", ", shape.AllowedValues.Values.Take(50).Select(one => one.GetRawText()));
-            return JsonValues.Expected(path, $"one of {SchemaException.Excerpt(allowedList)}", value);
+            return JsonValues.MismatchMessage(path, $"one of {SchemaException.Excerpt(allowedList)}", value);
         }
 
         return value.ValueKind switch
@@ -91,7 +91,7 @@ internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
             return problem;
         if (shape.Pattern is not { } pattern || Matches(pattern, value.GetString()!))
             return null;
-        return JsonValues.Expected(path, $"a match of {pattern.Text}", value);
+        return JsonValues.MismatchMessage(path, $"a match of {pattern.Text}", value);
     }
 
     private string? CheckBranches(JsonShape shape, List<JsonShape> branches, JsonElement value, string path)
@@ -215,7 +215,7 @@ internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
     /// </summary>
     private void CollectAppliedShapes(JsonShape shape, JsonElement value, HashSet<JsonShape> applied)
     {
-        shape = interpretation.Of(shape);
+        shape = interpretation.Interpret(shape);
         if (!applied.Add(shape))
             return;
         var inner = shape switch
@@ -247,13 +247,13 @@ internal sealed class JsonValidator(JsonReading interpretation, long stepsMax)
 
     /// <summary>
     /// Tests a pattern. One that cannot be evaluated counts as matching, and is recorded in
-    /// <see cref="UnknownPattern"/>.
+    /// <see cref="UnsupportedPattern"/>.
     /// </summary>
     private bool Matches(JsonPattern pattern, string text)
     {
         var matches = pattern.Matches(text);
         if (matches is null)
-            UnknownPattern = pattern;
+            UnsupportedPattern = pattern;
         return matches ?? true;
     }
 

@@ -17,14 +17,14 @@ namespace Ottla.Schemas.Json;
 /// <param name="compareSubschema">Compares a subschema, which can have combinators.</param>
 internal sealed class KeywordCompatibility(
     Comparison comparison,
-    WrittenValuesTable valueSets,
-    Action<JsonShape, WrittenValues, string> compareSubschema
+    WriterValueSetCache valueSets,
+    Action<JsonShape, WriterValueSet, string> compareSubschema
 )
 {
     private static readonly RangeEnd _lowerEnd = new("minimum", "exclusiveMinimum", Sign: -1);
     private static readonly RangeEnd _upperEnd = new("maximum", "exclusiveMaximum", Sign: 1);
 
-    public void Compare(JsonShape reader, WrittenValues writer, string path)
+    public void Compare(JsonShape reader, WriterValueSet writer, string path)
     {
         var types = writer.Types;
         if (!reader.Types.HasFlag(types))
@@ -32,7 +32,7 @@ internal sealed class KeywordCompatibility(
             comparison.Report(
                 reader.Types.Overlaps(types) ? "TYPE_NARROWED" : "TYPE_CHANGED",
                 path,
-                $"the type is {reader.Types.Describe()} in {comparison.Reader} but {types.Describe()} in {comparison.Writer}"
+                $"the type is {reader.Types.Describe()} in {comparison.ReaderLabel} but {types.Describe()} in {comparison.WriterLabel}"
             );
             return;
         }
@@ -54,15 +54,15 @@ internal sealed class KeywordCompatibility(
     }
 
     /// <summary>Whether the plain keywords provably leave no value.</summary>
-    public bool AreContradictory(WrittenValues values) =>
+    public bool AreContradictory(WriterValueSet values) =>
         values.Types.Named().All(type => HasNoValueOfType(values, type.Value));
 
-    private bool HasNoValueOfType(WrittenValues values, JsonTypes type) =>
+    private bool HasNoValueOfType(WriterValueSet values, JsonTypes type) =>
         type switch
         {
             JsonTypes.Integer or JsonTypes.Number => IsNumberRangeEmpty(values),
-            JsonTypes.String => values.Min("Length") > values.Max("Length") || HaveDisjointPatterns(values),
-            JsonTypes.Array => values.Min("Items") > values.Max("Items"),
+            JsonTypes.String => values.MinCount("Length") > values.MaxCount("Length") || HaveDisjointPatterns(values),
+            JsonTypes.Array => values.MinCount("Items") > values.MaxCount("Items"),
             JsonTypes.Object => values.Required.Any(name =>
                 Accepts(JsonShape.False, valueSets.OfProperty(values, name))
             ),
@@ -70,7 +70,7 @@ internal sealed class KeywordCompatibility(
         };
 
     /// <summary>Whether an upper bound excludes every number that a lower bound allows.</summary>
-    private static bool IsNumberRangeEmpty(WrittenValues values) =>
+    private static bool IsNumberRangeEmpty(WriterValueSet values) =>
         values.Bounds(_lowerEnd.Inclusive).Any(min => _upperEnd.IsImpliedBy(values, min, isExclusive: true))
         || values.Bounds(_lowerEnd.Exclusive).Any(min => _upperEnd.IsImpliedBy(values, min, isExclusive: false));
 
@@ -81,43 +81,43 @@ internal sealed class KeywordCompatibility(
     }
 
     public void Fail(string code, string path, string restriction) =>
-        comparison.Report(code, path, $"{restriction} in {comparison.Reader}, unlike in {comparison.Writer}");
+        comparison.Report(code, path, $"{restriction} in {comparison.ReaderLabel}, unlike in {comparison.WriterLabel}");
 
-    private bool Accepts(JsonShape reader, WrittenValues writer) =>
+    private bool Accepts(JsonShape reader, WriterValueSet writer) =>
         comparison.RunTrial(() => compareSubschema(reader, writer, ""));
 
     /// <summary>Whether the reader's `enum` or `const` contains every value that the writer allows.</summary>
-    private static bool EnumCoversWriter(JsonShape reader, WrittenValues writer) =>
+    private static bool EnumCoversWriter(JsonShape reader, WriterValueSet writer) =>
         writer.Types switch
         {
             JsonTypes.Null => reader.AllowedValues!.ContainsKey("null"),
             JsonTypes.Boolean => reader.AllowedValues!.ContainsKey("true") && reader.AllowedValues.ContainsKey("false"),
-            _ => writer.PlainFacts.Exists(constraint =>
+            _ => writer.PlainConstraints.Exists(constraint =>
                 constraint.AllowedValues?.Keys.All(reader.AllowedValues!.ContainsKey) == true
             ),
         };
 
-    private static List<JsonPattern> PatternsOf(WrittenValues values) =>
-        [.. values.PlainFacts.Select(constraint => constraint.Pattern).OfType<JsonPattern>()];
+    private static List<JsonPattern> PatternsOf(WriterValueSet values) =>
+        [.. values.PlainConstraints.Select(constraint => constraint.Pattern).OfType<JsonPattern>()];
 
     /// <summary>
     /// Whether no string can match both the last pattern and an earlier one. Missing another conflict is safe: it only
     /// loses a proof.
     /// </summary>
-    private static bool HaveDisjointPatterns(WrittenValues values) =>
-        PatternsOf(values) is [.. var others, var last] && others.Exists(other => other.MatchesThoseOf(last) == false);
+    private static bool HaveDisjointPatterns(WriterValueSet values) =>
+        PatternsOf(values) is [.. var others, var last] && others.Exists(other => other.Includes(last) == false);
 
-    private void CompareStrings(JsonShape reader, WrittenValues writer, string path)
+    private void CompareStrings(JsonShape reader, WriterValueSet writer, string path)
     {
         CompareCounts(reader, writer, "Length", path);
         if (reader.Pattern is not { } pattern)
             return;
         var written = PatternsOf(writer);
-        var holds = written.Exists(other => pattern.MatchesThoseOf(other) == true);
+        var holds = written.Exists(other => pattern.Includes(other) == true);
         Require(holds, written.Count == 0 ? "PATTERN_ADDED" : "PATTERN_CHANGED", path, "this pattern applies");
     }
 
-    private void CompareNumbers(JsonShape reader, WrittenValues writer, string path)
+    private void CompareNumbers(JsonShape reader, WriterValueSet writer, string path)
     {
         foreach (var (name, limit) in reader.Bounds)
         {
@@ -134,18 +134,20 @@ internal sealed class KeywordCompatibility(
         }
     }
 
-    private void CompareArrays(JsonShape reader, WrittenValues writer, string path)
+    private void CompareArrays(JsonShape reader, WriterValueSet writer, string path)
     {
         CompareCounts(reader, writer, "Items", path);
-        var writerMaxItems = writer.Max("Items");
-        var areUnique = writerMaxItems <= 1 || writer.PlainFacts.Exists(constraint => constraint.HasUniqueItems);
+        var writerMaxItems = writer.MaxCount("Items");
+        var areUnique = writerMaxItems <= 1 || writer.PlainConstraints.Exists(constraint => constraint.HasUniqueItems);
         Require(!reader.HasUniqueItems || areUnique, "UNIQUE_ITEMS_ADDED", path, "the items must be unique");
-        var prefixLength = writer.PlainFacts.Append(reader).Max(shape => shape.PrefixItems.Count);
+        var prefixLength = writer.PlainConstraints.Append(reader).Max(shape => shape.PrefixItems.Count);
 
         // Compare each prefix position, and one more that represents all later items.
         foreach (var at in Enumerable.Range(0, (int)Math.Min(prefixLength + 1, writerMaxItems)))
         {
-            var writtenItems = valueSets.Of(writer.PlainFacts.Select(constraint => constraint.ItemAt(at)));
+            var writtenItems = valueSets.Satisfying(
+                writer.PlainConstraints.Select(constraint => constraint.ItemAt(at))
+            );
             compareSubschema(reader.ItemAt(at), writtenItems, at < prefixLength ? $"{path}[{at}]" : $"{path}[]");
         }
 
@@ -153,27 +155,27 @@ internal sealed class KeywordCompatibility(
             CompareContains(reader, contains, writer, path);
     }
 
-    private void CompareContains(JsonShape reader, JsonShape contains, WrittenValues writer, string path)
+    private void CompareContains(JsonShape reader, JsonShape contains, WriterValueSet writer, string path)
     {
         // For minContains, every item that matches the writer's `contains` must also match the reader's. For
         // maxContains, every item that matches the reader's must also match the writer's.
-        var min = reader.Min("Contains");
-        var max = reader.Max("Contains");
-        var constraintsWithContains = writer.PlainFacts.FindAll(constraint => constraint.Contains is not null);
+        var min = reader.MinCount("Contains");
+        var max = reader.MaxCount("Contains");
+        var constraintsWithContains = writer.PlainConstraints.FindAll(constraint => constraint.Contains is not null);
         var hasEnough =
             min == 0
             || constraintsWithContains.Exists(constraint =>
-                constraint.Min("Contains") >= min && Accepts(contains, valueSets.Of(constraint.Contains!))
+                constraint.MinCount("Contains") >= min && Accepts(contains, valueSets.Satisfying(constraint.Contains!))
             );
         var hasFewEnough =
-            writer.Max("Items") <= max
+            writer.MaxCount("Items") <= max
             || constraintsWithContains.Exists(constraint =>
-                constraint.Max("Contains") <= max && Accepts(constraint.Contains!, valueSets.Of(contains))
+                constraint.MaxCount("Contains") <= max && Accepts(constraint.Contains!, valueSets.Satisfying(contains))
             );
         Require(hasEnough && hasFewEnough, "CONTAINS_NARROWED", path, "'contains' may be stricter");
     }
 
-    private void CompareObjects(JsonShape reader, WrittenValues writer, string path)
+    private void CompareObjects(JsonShape reader, WriterValueSet writer, string path)
     {
         CompareCounts(reader, writer, "Properties", path);
         foreach (var name in reader.Required.Except(writer.Required))
@@ -187,14 +189,14 @@ internal sealed class KeywordCompatibility(
     }
 
     /// <summary>Checks the reader's `patternProperties` and `additionalProperties`.</summary>
-    private void CompareUnlistedProperties(JsonShape reader, WrittenValues writer, string path)
+    private void CompareUnlistedProperties(JsonShape reader, WriterValueSet writer, string path)
     {
         // A null name selects the properties that the writer does not list. The callback states whether a pattern of
         // the writer matches them, or null if that is unknown.
         foreach (var (pattern, shape) in reader.PatternProperties)
             compareSubschema(
                 shape,
-                valueSets.OfProperty(writer, null, other => other.MatchesThoseOf(pattern)),
+                valueSets.OfProperty(writer, null, other => other.Includes(pattern)),
                 $"{path}./{pattern.Text}/"
             );
         // A closed content model (`additionalProperties: false`) has its own error code.
@@ -213,14 +215,14 @@ internal sealed class KeywordCompatibility(
         }
     }
 
-    private void CompareDependencies(JsonShape reader, WrittenValues writer, string path)
+    private void CompareDependencies(JsonShape reader, WriterValueSet writer, string path)
     {
-        var anObject = JsonShape.Of(JsonTypes.Object);
+        var anObject = JsonShape.OfTypes(JsonTypes.Object);
         foreach (var (name, needed) in reader.Dependencies)
         {
-            var writerDependency = valueSets.Of(
+            var writerDependency = valueSets.Satisfying(
                 writer
-                    .PlainFacts.Select(constraint => constraint.Dependencies.GetValueOrDefault(name, anObject))
+                    .PlainConstraints.Select(constraint => constraint.Dependencies.GetValueOrDefault(name, anObject))
                     .Append(anObject)
             );
             // It holds if the writer's own dependency implies it, if all written objects satisfy it, or if the writer
@@ -233,29 +235,29 @@ internal sealed class KeywordCompatibility(
         }
     }
 
-    private void ComparePropertyNames(JsonShape reader, WrittenValues writer, string path)
+    private void ComparePropertyNames(JsonShape reader, WriterValueSet writer, string path)
     {
         if (reader.PropertyNames is not { } names)
             return;
         var writtenNames = writer
-            .PlainFacts.Select(constraint => constraint.PropertyNames ?? JsonShape.Any)
-            .Append(JsonShape.Of(JsonTypes.String));
-        compareSubschema(names, valueSets.Of(writtenNames), $"{path}.propertyNames");
+            .PlainConstraints.Select(constraint => constraint.PropertyNames ?? JsonShape.Any)
+            .Append(JsonShape.OfTypes(JsonTypes.String));
+        compareSubschema(names, valueSets.Satisfying(writtenNames), $"{path}.propertyNames");
     }
 
     /// <summary>Compares the properties that the reader or the writer names in `properties`.</summary>
-    private void CompareListedProperties(JsonShape reader, WrittenValues writer, string path)
+    private void CompareListedProperties(JsonShape reader, WriterValueSet writer, string path)
     {
         // Null unless the writer is a single shape and neither side has patternProperties, which allows the shortcut
         // below.
         var onlyWriterShape =
-            writer.PlainFacts is [{ PatternProperties: [] } only] && reader.PatternProperties is [] ? only : null;
+            writer.PlainConstraints is [{ PatternProperties: [] } only] && reader.PatternProperties is [] ? only : null;
         var writerOnlyNames = writer
-            .PlainFacts.SelectMany(constraint => constraint.Properties.Keys)
+            .PlainConstraints.SelectMany(constraint => constraint.Properties.Keys)
             .Where(name => !reader.Properties.ContainsKey(name));
         // Charge the comparison's work limit. Most properties take the shortcut, so each counts only a fraction of a
         // step.
-        comparison.CountSteps(writer.PlainFacts.Append(reader).Sum(shape => shape.Properties.Count) / 16);
+        comparison.CountSteps(writer.PlainConstraints.Append(reader).Sum(shape => shape.Properties.Count) / 16);
         foreach (var (name, shape) in reader.Properties)
         {
             // Skip the common cases: the property has the same shared shape on both sides, or the writer forbids it.
@@ -272,11 +274,11 @@ internal sealed class KeywordCompatibility(
     /// Compares one property with each of the reader's subschemas that may apply to it. If a pattern cannot be
     /// evaluated for the name, the property is compared both as matching the pattern and as an additional property.
     /// </summary>
-    private void CompareProperty(JsonShape reader, WrittenValues writer, string name, string parent)
+    private void CompareProperty(JsonShape reader, WriterValueSet writer, string name, string parent)
     {
         if (comparison.HasTrialFailed)
             return;
-        comparison.CountSteps(1 + reader.PatternProperties.Count + (writer.PlainFacts.Count / 8));
+        comparison.CountSteps(1 + reader.PatternProperties.Count + (writer.PlainConstraints.Count / 8));
         var path = $"{parent}.{name}";
         var isAdditional = !reader.Properties.TryGetValue(name, out var own);
         if (own is not null)
@@ -286,7 +288,7 @@ internal sealed class KeywordCompatibility(
             var isMatch = pattern.Matches(name);
             isAdditional &= isMatch != true;
             if (isMatch != false)
-                CompareWith(shape, other => other.MatchesThoseOf(pattern));
+                CompareWith(shape, other => other.Includes(pattern));
         }
 
         if (isAdditional && reader.AdditionalProperties is { } others)
@@ -297,14 +299,15 @@ internal sealed class KeywordCompatibility(
         {
             var written = valueSets.OfProperty(writer, name, pattern => pattern.Matches(name) ?? assumption(pattern));
             var writerAllowsAnyValue =
-                written.Facts is [] && !writer.PlainFacts.Exists(constraint => constraint.Properties.ContainsKey(name));
+                written.Constraints is []
+                && !writer.PlainConstraints.Exists(constraint => constraint.Properties.ContainsKey(name));
             if (writerAllowsAnyValue && !Accepts(shape, written))
             {
                 comparison.Report(
                     "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
                     path,
-                    $"{comparison.Reader} restricts the property, "
-                        + $"but {comparison.Writer} allows any value for it, as it lacks \"additionalProperties\": false"
+                    $"{comparison.ReaderLabel} restricts the property, "
+                        + $"but {comparison.WriterLabel} allows any value for it, as it lacks \"additionalProperties\": false"
                 );
             }
             else if (shape.IsFalse)
@@ -328,21 +331,21 @@ internal sealed class KeywordCompatibility(
     /// patterns covers it, and otherwise null (unknown).
     /// </summary>
     private static bool? MatchesAdditional(JsonShape reader, JsonPattern pattern) =>
-        reader.PatternProperties.Exists(entry => entry.Pattern.MatchesThoseOf(pattern) == true) ? false : null;
+        reader.PatternProperties.Exists(entry => entry.Pattern.Includes(pattern) == true) ? false : null;
 
     /// <summary>Compares a pair of count keywords, such as `minItems` and `maxItems` for the suffix "Items".</summary>
-    private void CompareCounts(JsonShape reader, WrittenValues writer, string keywordSuffix, string path)
+    private void CompareCounts(JsonShape reader, WriterValueSet writer, string keywordSuffix, string path)
     {
         if (reader.Bounds.Count == 0)
             return;
-        if (reader.Min(keywordSuffix) > writer.Min(keywordSuffix))
+        if (reader.MinCount(keywordSuffix) > writer.MinCount(keywordSuffix))
             FailBound(reader, writer, "min" + keywordSuffix, path);
-        if (reader.Max(keywordSuffix) < writer.Max(keywordSuffix))
+        if (reader.MaxCount(keywordSuffix) < writer.MaxCount(keywordSuffix))
             FailBound(reader, writer, "max" + keywordSuffix, path);
     }
 
     /// <summary>Reports a bound that is stricter in the reader, with a code such as MAX_LENGTH_DECREASED.</summary>
-    private void FailBound(JsonShape reader, WrittenValues writer, string name, string path)
+    private void FailBound(JsonShape reader, WriterValueSet writer, string name, string path)
     {
         // For example, maxLength becomes MAX_LENGTH.
         var code = string.Concat(
@@ -364,7 +367,7 @@ internal sealed class KeywordCompatibility(
     private sealed record RangeEnd(string Inclusive, string Exclusive, int Sign)
     {
         /// <summary>Whether the values have a bound at this end that is at least as strict as the limit.</summary>
-        public bool IsImpliedBy(WrittenValues values, JsonNumber limit, bool isExclusive)
+        public bool IsImpliedBy(WriterValueSet values, JsonNumber limit, bool isExclusive)
         {
             // A bound that equals the limit suffices, unless the bound allows that number and the limit does not.
             return values.Bounds(Exclusive).Any(bound => IsTighter(bound) || bound.CompareTo(limit) == 0)

@@ -7,7 +7,7 @@ namespace Ottla.Schemas.Json;
 /// keywords they use.
 /// </summary>
 /// <remarks>It belongs to one comparison. It does not recurse, so the depth of a schema does not limit it.</remarks>
-internal sealed class ShapeEquality(JsonReading interpretation, Comparison comparison)
+internal sealed class ShapeEquality(KeywordInterpretation interpretation, Comparison comparison)
 {
     /// <summary>Deep enough to reach the property that tells the alternatives of a union apart.</summary>
     private const int HashedLevels = 4;
@@ -19,13 +19,16 @@ internal sealed class ShapeEquality(JsonReading interpretation, Comparison compa
     {
         // Take the variant of each shape that this comparison uses: with or without the keywords that its
         // draft ignores.
-        (one, other) = (interpretation.Of(one), interpretation.Of(other));
+        (one, other) = (interpretation.Interpret(one), interpretation.Interpret(other));
         if (one == other)
             return true;
         // A shape's canonical form consists of a text of its own keywords, and a list of its subschemas.
-        if (one.Properties.Count != other.Properties.Count || one.Outline.Keywords != other.Outline.Keywords)
+        if (
+            one.Properties.Count != other.Properties.Count
+            || one.CanonicalForm.Keywords != other.CanonicalForm.Keywords
+        )
             return false;
-        if (one.Outline.Children.Count == 0)
+        if (one.CanonicalForm.Children.Count == 0)
             return true;
         return AreAllDescendantsSame(one, other);
     }
@@ -42,7 +45,7 @@ internal sealed class ShapeEquality(JsonReading interpretation, Comparison compa
             var isKnown = _areSameCache.TryGetValue(pair, out var isSame);
             if (isKnown && isSame)
                 continue;
-            var differs = isKnown || pair.One.Outline.Keywords != pair.Other.Outline.Keywords;
+            var differs = isKnown || pair.One.CanonicalForm.Keywords != pair.Other.CanonicalForm.Keywords;
             if (differs)
             {
                 // This pair differs, and so does every pair on the path to it.
@@ -51,8 +54,8 @@ internal sealed class ShapeEquality(JsonReading interpretation, Comparison compa
                 return false;
             }
 
-            var childrenOfOne = pair.One.Outline.Children.Select(interpretation.Of);
-            var childrenOfOther = pair.Other.Outline.Children.Select(interpretation.Of);
+            var childrenOfOne = pair.One.CanonicalForm.Children.Select(interpretation.Interpret);
+            var childrenOfOther = pair.Other.CanonicalForm.Children.Select(interpretation.Interpret);
             foreach (var children in childrenOfOne.Zip(childrenOfOther))
             {
                 if (children.First == children.Second || !seen.Add(children))
@@ -90,11 +93,11 @@ internal sealed class ShapeEquality(JsonReading interpretation, Comparison compa
 
     private int HashOf(JsonShape shape, int levels)
     {
-        shape = interpretation.Of(shape);
+        shape = interpretation.Interpret(shape);
         if (_hashes.TryGetValue((shape, levels), out var hash))
             return hash;
-        hash = shape.Outline.Keywords.GetHashCode(StringComparison.Ordinal);
-        foreach (var child in levels > 0 ? shape.Outline.Children : [])
+        hash = shape.CanonicalForm.Keywords.GetHashCode(StringComparison.Ordinal);
+        foreach (var child in levels > 0 ? shape.CanonicalForm.Children : [])
             hash = HashCode.Combine(hash, HashOf(child, levels - 1));
         return _hashes[(shape, levels)] = hash;
     }

@@ -7,7 +7,7 @@ namespace Ottla.Schemas.Protobuf;
 /// </remarks>
 internal static class BuiltInImports
 {
-    public const string Descriptor = "google/protobuf/descriptor.proto";
+    public const string DescriptorPath = "google/protobuf/descriptor.proto";
 
     /// <summary>Embedded resources, each after its imports.</summary>
     private static readonly string[] _wellKnown =
@@ -151,7 +151,7 @@ internal static class BuiltInImports
 
         void Add(string path, string text)
         {
-            var tokens = new ProtoTokens(text);
+            var tokens = new ProtoTokenizer(text);
             var parsed = new ProtoParser(tokens, isPasted: false).Parse();
             new ProtoLinker(tokens, "").Link(parsed, files.Values);
             files.Add(path, parsed[0]);

@@ -107,7 +107,7 @@ internal sealed class DescriptorReader
             {
                 "string" => ProtoValue.String(text),
                 // The default of a bytes field is stored with C escapes, so it is parsed like a string literal.
-                "bytes" => new ProtoTokens($"\"{text}\"").ReadString(),
+                "bytes" => new ProtoTokenizer($"\"{text}\"").ReadString(),
                 _ => ProtoValue.Word(text),
             };
             options.Insert(0, new ProtoOption("default", defaultValue));
@@ -202,9 +202,9 @@ internal sealed class DescriptorReader
             {
                 var (number, wireType) = ProtobufDecoder.ReadTag(ref cursor);
                 if (wireType == ProtoWireType.Varint)
-                    _numbers.Add((number, (int)cursor.Varint()));
+                    _numbers.Add((number, (int)cursor.ReadVarint()));
                 else if (wireType == ProtoWireType.LengthPrefixed)
-                    _bytes.Add((number, cursor.Take((long)cursor.Varint()).ToArray()));
+                    _bytes.Add((number, cursor.ReadBytes((long)cursor.ReadVarint()).ToArray()));
                 else
                     ProtobufDecoder.Skip(ref cursor, wireType);
             }

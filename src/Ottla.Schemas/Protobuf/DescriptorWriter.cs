@@ -14,40 +14,40 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
     {
         // A stored schema has no file name, and Confluent's clients expect this one.
         var output = new BinaryOutput()
-            .Field(FileProto.Name, "default")
-            .Field(FileProto.Package, file.FullName.Length > 0 ? file.FullName : null);
+            .WriteField(FileProto.Name, "default")
+            .WriteField(FileProto.Package, file.FullName.Length > 0 ? file.FullName : null);
         var imports = file.Imports.FindAll(import => import.Modifier != "option");
         foreach (var import in imports)
-            output.Field(FileProto.Dependency, import.Path);
+            output.WriteField(FileProto.Dependency, import.Path);
         foreach (var message in file.Messages)
-            output.Field(FileProto.MessageType, EncodeMessage(message).Written);
+            output.WriteField(FileProto.MessageType, EncodeMessage(message).Written);
         foreach (var type in file.Enums)
-            output.Field(FileProto.EnumType, EncodeEnum(type).Written);
+            output.WriteField(FileProto.EnumType, EncodeEnum(type).Written);
         foreach (var service in file.Services)
-            output.Field(FileProto.Service, EncodeService(service).Written);
+            output.WriteField(FileProto.Service, EncodeService(service).Written);
         foreach (var field in file.Extensions)
-            output.Field(FileProto.Extension, EncodeField(field, file, null).Written);
+            output.WriteField(FileProto.Extension, EncodeField(field, file, null).Written);
         AddOptions(output, FileProto.Options, "File", file, file);
         foreach (var (index, import) in imports.Index())
         {
             if (import.Modifier is not null)
-                output.Field(
+                output.WriteField(
                     import.Modifier == "public" ? FileProto.PublicDependency : FileProto.WeakDependency,
                     index
                 );
         }
 
-        output.Field(FileProto.Syntax, file.IsEdition ? "editions" : file.Syntax);
+        output.WriteField(FileProto.Syntax, file.IsEdition ? "editions" : file.Syntax);
         if (file.IsEdition)
-            output.Field(FileProto.Edition, ProtoFile.Editions[file.Syntax]);
+            output.WriteField(FileProto.Edition, ProtoFile.Editions[file.Syntax]);
         foreach (var import in file.Imports.Where(import => import.Modifier == "option"))
-            output.Field(FileProto.OptionDependency, import.Path);
+            output.WriteField(FileProto.OptionDependency, import.Path);
         return output.ToArray();
     }
 
     private BinaryOutput EncodeMessage(ProtoMessage message)
     {
-        var output = new BinaryOutput().Field(MessageProto.Name, message.Name);
+        var output = new BinaryOutput().WriteField(MessageProto.Name, message.Name);
 
         // Each optional field of proto3 has a oneof of its own, after the real ones.
         var oneofs = message.Oneofs.ToList();
@@ -65,13 +65,13 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
                 oneofIndex = indexByOneof[field.Oneof];
             }
 
-            output.Field(MessageProto.Field, EncodeField(field, message, oneofIndex).Written);
+            output.WriteField(MessageProto.Field, EncodeField(field, message, oneofIndex).Written);
         }
 
         foreach (var inner in message.Messages)
-            output.Field(MessageProto.NestedType, EncodeMessage(inner).Written);
+            output.WriteField(MessageProto.NestedType, EncodeMessage(inner).Written);
         foreach (var type in message.Enums)
-            output.Field(MessageProto.EnumType, EncodeEnum(type).Written);
+            output.WriteField(MessageProto.EnumType, EncodeEnum(type).Written);
         // A range that ends at the largest field number extends to the largest extension number that this message
         // allows.
         var ranges = message.ExtensionRanges.ConvertAll(range =>
@@ -79,12 +79,12 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
         );
         AddRanges(output, MessageProto.ExtensionRange, ranges, endAdjustment: 1);
         foreach (var field in message.Extensions)
-            output.Field(MessageProto.Extension, EncodeField(field, message, null).Written);
+            output.WriteField(MessageProto.Extension, EncodeField(field, message, null).Written);
         AddOptions(output, MessageProto.Options, "Message", message, message);
         foreach (var oneof in oneofs)
         {
-            var encoded = new BinaryOutput().Field(OneofProto.Name, oneof.Name);
-            output.Field(
+            var encoded = new BinaryOutput().WriteField(OneofProto.Name, oneof.Name);
+            output.WriteField(
                 MessageProto.OneofDecl,
                 AddOptions(encoded, OneofProto.Options, "Oneof", oneof, message).Written
             );
@@ -92,8 +92,8 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
 
         AddRanges(output, MessageProto.ReservedRange, message.Reserved.Ranges, endAdjustment: 1);
         foreach (var name in message.Reserved.Names)
-            output.Field(MessageProto.ReservedName, name);
-        return output.Field(MessageProto.Visibility, VisibilityOf(message));
+            output.WriteField(MessageProto.ReservedName, name);
+        return output.WriteField(MessageProto.Visibility, VisibilityOf(message));
     }
 
     private BinaryOutput EncodeField(ProtoField field, ProtoScope scope, int? oneofIndex)
@@ -119,28 +119,31 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
             var scalar => ProtoField.Scalars.IndexOf(scalar),
         };
         var output = new BinaryOutput()
-            .Field(FieldProto.Name, field.Name)
-            .Field(FieldProto.Extendee, field.Extendee?.FullName)
-            .Field(FieldProto.Number, field.Number)
-            .Field(FieldProto.Label, label)
-            .Field(FieldProto.Type, type)
-            .Field(FieldProto.TypeName, field.Type.Target is null ? null : field.Type.FullName)
-            .Field(FieldProto.DefaultValue, DefaultValueText(field));
+            .WriteField(FieldProto.Name, field.Name)
+            .WriteField(FieldProto.Extendee, field.Extendee?.FullName)
+            .WriteField(FieldProto.Number, field.Number)
+            .WriteField(FieldProto.Label, label)
+            .WriteField(FieldProto.Type, type)
+            .WriteField(FieldProto.TypeName, field.Type.Target is null ? null : field.Type.FullName)
+            .WriteField(FieldProto.DefaultValue, DefaultValueText(field));
         return AddOptions(output, FieldProto.Options, "Field", field, scope)
-            .Field(FieldProto.OneofIndex, oneofIndex)
-            .Field(FieldProto.JsonName, field.Option("json_name")?.DecodeUtf8() ?? ProtoField.CamelCase(field.Name))
-            .Field(FieldProto.Proto3Optional, IsProto3Optional(field) ? 1 : (long?)null);
+            .WriteField(FieldProto.OneofIndex, oneofIndex)
+            .WriteField(
+                FieldProto.JsonName,
+                field.FindOption("json_name")?.DecodeUtf8() ?? ProtoField.CamelCase(field.Name)
+            )
+            .WriteField(FieldProto.Proto3Optional, IsProto3Optional(field) ? 1 : (long?)null);
     }
 
     private BinaryOutput EncodeEnum(ProtoEnum type)
     {
-        var output = new BinaryOutput().Field(EnumProto.Name, type.Name);
+        var output = new BinaryOutput().WriteField(EnumProto.Name, type.Name);
         foreach (var value in type.Values)
         {
             var encoded = new BinaryOutput()
-                .Field(EnumValueProto.Name, value.Name)
-                .Field(EnumValueProto.Number, value.Number);
-            output.Field(
+                .WriteField(EnumValueProto.Name, value.Name)
+                .WriteField(EnumValueProto.Number, value.Number);
+            output.WriteField(
                 EnumProto.Value,
                 AddOptions(encoded, EnumValueProto.Options, "EnumValue", value, type).Written
             );
@@ -149,25 +152,25 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
         AddOptions(output, EnumProto.Options, "Enum", type, type);
         AddRanges(output, EnumProto.ReservedRange, type.Reserved.Ranges, endAdjustment: 0);
         foreach (var name in type.Reserved.Names)
-            output.Field(EnumProto.ReservedName, name);
-        return output.Field(EnumProto.Visibility, VisibilityOf(type));
+            output.WriteField(EnumProto.ReservedName, name);
+        return output.WriteField(EnumProto.Visibility, VisibilityOf(type));
     }
 
     private BinaryOutput EncodeService(ProtoService service)
     {
-        var output = new BinaryOutput().Field(ServiceProto.Name, service.Name);
+        var output = new BinaryOutput().WriteField(ServiceProto.Name, service.Name);
         foreach (var method in service.Methods)
         {
             var encodedMethod = new BinaryOutput()
-                .Field(MethodProto.Name, method.Name)
-                .Field(MethodProto.InputType, method.Input.Type.FullName)
-                .Field(MethodProto.OutputType, method.Output.Type.FullName);
+                .WriteField(MethodProto.Name, method.Name)
+                .WriteField(MethodProto.InputType, method.Input.Type.FullName)
+                .WriteField(MethodProto.OutputType, method.Output.Type.FullName);
             AddOptions(encodedMethod, MethodProto.Options, "Method", method, file);
             if (method.Input.IsStream)
-                encodedMethod.Field(MethodProto.ClientStreaming, 1);
+                encodedMethod.WriteField(MethodProto.ClientStreaming, 1);
             if (method.Output.IsStream)
-                encodedMethod.Field(MethodProto.ServerStreaming, 1);
-            output.Field(ServiceProto.Method, encodedMethod.Written);
+                encodedMethod.WriteField(MethodProto.ServerStreaming, 1);
+            output.WriteField(ServiceProto.Method, encodedMethod.Written);
         }
 
         return AddOptions(output, ServiceProto.Options, "Service", service, file);
@@ -175,14 +178,14 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
 
     private static string? DefaultValueText(ProtoField field)
     {
-        if (field.Option("default") is not { } defaultValue)
+        if (field.FindOption("default") is not { } defaultValue)
             return null;
 
         return field.Kind switch
         {
             "bytes" => ProtoPrinter.Escape(defaultValue.ToBytes(), keepsUnicode: false),
             "string" => defaultValue.DecodeUtf8(),
-            _ => ProtoTokens.ParseInteger(defaultValue.Text)?.ToString(CultureInfo.InvariantCulture)
+            _ => ProtoTokenizer.ParseInteger(defaultValue.Text)?.ToString(CultureInfo.InvariantCulture)
                 ?? defaultValue.Text,
         };
     }
@@ -204,16 +207,19 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
         ProtoElement scope
     ) =>
         options.Encode(kind, element.Options, scope.FullName).Written is { IsEmpty: false } bytes
-            ? output.Field(number, bytes)
+            ? output.WriteField(number, bytes)
             : output;
 
     /// <summary>Writes ranges. The adjustment is 1 where the descriptor's end is exclusive, as in a message.</summary>
     private static void AddRanges(BinaryOutput output, int number, List<(int From, int To)> ranges, int endAdjustment)
     {
         foreach (var (from, to) in ranges)
-            output.Field(
+            output.WriteField(
                 number,
-                new BinaryOutput().Field(RangeProto.Start, from).Field(RangeProto.End, to + endAdjustment).Written
+                new BinaryOutput()
+                    .WriteField(RangeProto.Start, from)
+                    .WriteField(RangeProto.End, to + endAdjustment)
+                    .Written
             );
     }
 }

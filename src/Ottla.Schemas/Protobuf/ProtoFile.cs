@@ -53,7 +53,7 @@ internal abstract class ProtoElement
 
     public string NameInPackage => FullName[(File?.FullName.Length ?? 0)..].TrimStart('.');
 
-    public ProtoValue? Option(string name) => Options.Find(option => option.Name == name)?.Value;
+    public ProtoValue? FindOption(string name) => Options.Find(option => option.Name == name)?.Value;
 
     /// <summary>
     /// A feature of an edition that is set on this element, by its own option or within `features = { }`.
@@ -62,9 +62,9 @@ internal abstract class ProtoElement
     {
         if (Options.Count == 0)
             return null;
-        if (Option($"features.{name}") is { } ownOption)
+        if (FindOption($"features.{name}") is { } ownOption)
             return ownOption.Text;
-        return Option("features")?.Parts.Find(part => part.Name == name)?.Value.Text;
+        return FindOption("features")?.Parts.Find(part => part.Name == name)?.Value.Text;
     }
 }
 
@@ -224,9 +224,9 @@ internal sealed class ProtoMessage : ProtoScope
     /// The highest number of an extension. The old MessageSet format allows more than other messages.
     /// </summary>
     public int ExtensionMax =>
-        Option("message_set_wire_format")?.Text == "true" ? int.MaxValue - 1 : ProtoField.NumberMax;
+        FindOption("message_set_wire_format")?.Text == "true" ? int.MaxValue - 1 : ProtoField.NumberMax;
 
-    public bool IsMapEntry => Options.Count > 0 && Option("map_entry")?.Text == "true";
+    public bool IsMapEntry => Options.Count > 0 && FindOption("map_entry")?.Text == "true";
 }
 
 internal sealed class ProtoEnumValue : ProtoElement
@@ -279,7 +279,7 @@ internal sealed class ProtoFile : ProtoScope
             ["2026"] = 1002,
         };
 
-    public bool IsSince2024 => IsEdition && Syntax != "2023";
+    public bool IsEdition2024OrLater => IsEdition && Syntax != "2023";
 
     public bool IsEdition => Syntax is not ("proto2" or "proto3");
 

@@ -43,7 +43,7 @@ internal sealed class ProtoSymbols
 /// <summary>Resolves the type names of parsed files, and checks their names and numbers.</summary>
 /// <param name="tokens">For the positions of errors.</param>
 /// <param name="unknownTypeAdvice">What to do about an unknown type.</param>
-internal sealed class ProtoLinker(ProtoTokens tokens, string unknownTypeAdvice)
+internal sealed class ProtoLinker(ProtoTokenizer tokens, string unknownTypeAdvice)
 {
     /// <summary>A name is searched once in each enclosing scope, so long names would take quadratic time.</summary>
     private const int FullNameLengthMax = 2_000;
@@ -130,7 +130,7 @@ internal sealed class ProtoLinker(ProtoTokens tokens, string unknownTypeAdvice)
             field is { IsRepeated: true, IsNumeric: true } && Feature("repeated_field_encoding") != "EXPANDED";
         var isPackedByDefault = file.Syntax != "proto2";
         field.IsPacked =
-            canBePacked && (field.Option("packed") is { } packed ? packed.Text == "true" : isPackedByDefault);
+            canBePacked && (field.FindOption("packed") is { } packed ? packed.Text == "true" : isPackedByDefault);
 
         string? Feature(string name) => file.IsEdition ? field.Feature(name) ?? file.Feature(name) : null;
     }
@@ -160,7 +160,7 @@ internal sealed class ProtoLinker(ProtoTokens tokens, string unknownTypeAdvice)
             throw tokens.Error(type.Values[0].Position, "the first value of a proto3 enum must be 0");
         var names = new HashSet<string>();
         var numbers = new HashSet<int>();
-        var allowsAliases = type.Option("allow_alias")?.Text == "true";
+        var allowsAliases = type.FindOption("allow_alias")?.Text == "true";
         foreach (var value in type.Values)
         {
             if (!names.Add(value.Name))

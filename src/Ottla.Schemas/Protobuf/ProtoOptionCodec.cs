@@ -24,7 +24,7 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
 
     /// <param name="kind">Such as `Field` for `google.protobuf.FieldOptions`.</param>
     public static ProtoMessage BuiltInOptionsType(string kind) =>
-        (ProtoMessage)BuiltInImports.Files[BuiltInImports.Descriptor].Symbols[$"google.protobuf.{kind}Options"];
+        (ProtoMessage)BuiltInImports.Files[BuiltInImports.DescriptorPath].Symbols[$"google.protobuf.{kind}Options"];
 
     /// <param name="kind">Such as `Field` for `google.protobuf.FieldOptions`.</param>
     /// <param name="bytes">The options message.</param>
@@ -76,7 +76,7 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
                 var encodedOption = new BinaryOutput();
                 var json = JsonValues.ToUtf8(ToJson(field, [value], scope));
                 ProtobufEncoder.WriteField(encodedOption, field, JsonElement.Parse(json.Span), name);
-                output.Raw(encodedOption.Written);
+                output.WriteRaw(encodedOption.Written);
             }
             catch (Exception unfit) when (unfit is InvalidDataException or JsonException)
             {
@@ -131,7 +131,7 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
         {
             // Built-in options are sorted by field number. Their order ends up in the schema text that the registry
             // stores, so it must not depend on the declaration order in descriptor.proto.
-            var isBuiltIn = original.File == BuiltInImports.Files[BuiltInImports.Descriptor];
+            var isBuiltIn = original.File == BuiltInImports.Files[BuiltInImports.DescriptorPath];
             var ownFields = original.Fields.OrderBy(field => isBuiltIn ? field.Number : 0);
             foreach (var field in ownFields.Concat(_extensionsByExtendee[original.FullName]))
             {
@@ -234,6 +234,6 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
         }
 
         // An integer may be hexadecimal or octal, so it is rewritten in decimal.
-        return JsonValue.Create(ProtoTokens.ParseInteger(word)?.ToString(CultureInfo.InvariantCulture) ?? word);
+        return JsonValue.Create(ProtoTokenizer.ParseInteger(word)?.ToString(CultureInfo.InvariantCulture) ?? word);
     }
 }

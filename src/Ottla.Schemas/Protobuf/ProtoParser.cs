@@ -13,7 +13,7 @@ namespace Ottla.Schemas.Protobuf;
 /// Whether a user pasted the text, rather than registering it. Such text is parsed leniently: it may contain several
 /// concatenated files, and proto2 fields need no label.
 /// </param>
-internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
+internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
 {
     private ProtoFile _file = new();
 
@@ -69,7 +69,8 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
 
     private ProtoImport ReadImport(int position)
     {
-        var hasModifier = tokens.Current is "public" or "weak" || (tokens.Current == "option" && _file.IsSince2024);
+        var hasModifier =
+            tokens.Current is "public" or "weak" || (tokens.Current == "option" && _file.IsEdition2024OrLater);
         var modifier = hasModifier ? tokens.ReadToken() : null;
         return new(ThenExpect(tokens.ReadString().DecodeUtf8()), modifier, position);
     }
@@ -80,7 +81,7 @@ internal sealed class ProtoParser(ProtoTokens tokens, bool isPasted)
     private bool TryReadMember(ProtoScope scope, int depth)
     {
         // The lookahead rules out `local message = 1;`, which is a field named `message` of the type `local`.
-        var mayBeVisibility = _file.IsSince2024 && (tokens.Current is "export" or "local");
+        var mayBeVisibility = _file.IsEdition2024OrLater && (tokens.Current is "export" or "local");
         var hasVisibility =
             mayBeVisibility && (tokens.PeekToken(1) is "message" or "enum") && tokens.PeekToken(2) != "=";
         var visibility = hasVisibility ? tokens.ReadToken() : null;

@@ -19,7 +19,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     /// Prints the text as older releases stored it: without visibility keywords, and without the options that they
     /// dropped.
     /// </summary>
-    public bool IsReduced { get; init; }
+    public bool UsesLegacyFormat { get; init; }
 
     public string Print()
     {
@@ -40,7 +40,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
             WriteLine("");
         WriteOptions(file);
         WriteLine("");
-        WriteMessages(new NestedMessages(file));
+        WriteMessages(new NestedMessageQueue(file));
         WriteEnumsAndExtensions(file);
         foreach (var service in file.Services)
             WriteBlock("service", service, () => service.Methods.ForEach(WriteMethod));
@@ -74,7 +74,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     {
         WriteReserved(message.Reserved, ProtoField.NumberMax);
         WriteRanges("extensions", message.ExtensionRanges, ProtoField.NumberMax);
-        var nested = new NestedMessages(message);
+        var nested = new NestedMessageQueue(message);
         // Keep the fields of each oneof together. Any other field is its own key.
         var fieldsByOneof = SortFieldsIfNormalizing(message.Fields)
             .GroupBy(field => field.Oneof ?? (ProtoElement)field);
@@ -100,7 +100,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     /// Writes the nested messages that were not written yet. One that an ordinary map or group field defines is
     /// skipped, because it is written with that field.
     /// </summary>
-    private void WriteMessages(NestedMessages nested, ProtoMessage? upTo = null)
+    private void WriteMessages(NestedMessageQueue nested, ProtoMessage? upTo = null)
     {
         foreach (var (message, field) in nested.Take(upTo))
         {
@@ -187,7 +187,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
 
     private void WriteBlock(string keyword, ProtoElement element, Action writeContent) =>
         WriteBlock(
-            $"{(IsReduced ? null : element.Visibility)} {keyword} {element.Name}".TrimStart(),
+            $"{(UsesLegacyFormat ? null : element.Visibility)} {keyword} {element.Name}".TrimStart(),
             writeContent,
             element
         );
@@ -235,7 +235,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     }
 
     private List<ProtoOption> OptionsOf(ProtoElement element) =>
-        IsReduced ? FormerlyDroppedOptions.RemoveFrom(element.Options) : element.Options;
+        UsesLegacyFormat ? FormerlyDroppedOptions.RemoveFrom(element.Options) : element.Options;
 
     private string FormatTypeName(ProtoTypeName type) => normalize ? type.FullName : type.Text;
 

@@ -8,7 +8,7 @@ namespace Ottla.Schemas.Protobuf;
 /// type names must already be resolved.
 /// </summary>
 /// <remarks>Custom options are not checked: the files that define them are often not registered.</remarks>
-internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
+internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
 {
     private readonly HashSet<ProtoFile> _visibleFiles = [file];
     private readonly HashSet<(ProtoElement?, int)> _usedExtensionNumbers = [];
@@ -97,7 +97,7 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
         message.Fields.ForEach(CheckField);
         var allowsJsonNameConflicts =
             file.Syntax == "proto2"
-            || message.Option("deprecated_legacy_json_field_conflicts") is not null
+            || message.FindOption("deprecated_legacy_json_field_conflicts") is not null
             || (
                 file.IsEdition
                 && (message.Feature("json_format") ?? file.Feature("json_format")) == "LEGACY_BEST_EFFORT"
@@ -107,7 +107,7 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
         var names = new HashSet<string>();
         foreach (var field in message.Fields)
         {
-            var jsonName = field.Option("json_name")?.Text ?? ProtoField.CamelCase(field.Name);
+            var jsonName = field.FindOption("json_name")?.Text ?? ProtoField.CamelCase(field.Name);
             Require(names.Add(jsonName), field, "has the JSON name of another field");
         }
     }
@@ -122,19 +122,19 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
             "cannot be optional in an edition; use features.field_presence"
         );
         Require(
-            !file.IsEdition || field.Option("packed") is null,
+            !file.IsEdition || field.FindOption("packed") is null,
             field,
             "cannot be packed in an edition; use a feature"
         );
         Require(
-            field.Option("packed")?.Text != "true" || (field.IsRepeated && field.IsNumeric),
+            field.FindOption("packed")?.Text != "true" || (field.IsRepeated && field.IsNumeric),
             field,
             "is packed but not a repeated number"
         );
         var usesClosedEnumInProto3 =
             IsProto3 && field.Extendee is null && field.Enum is not null && !IsOpen(field.Enum);
         Require(!usesClosedEnumInProto3, field, "cannot use a closed enum in proto3");
-        if (field.Option("default") is not { } value)
+        if (field.FindOption("default") is not { } value)
             return;
         Require(!IsProto3 && !field.IsRepeated && !field.HasImplicitPresence, field, "cannot have a default");
         Require(IsValidValue(field, value), field, $"has a default that is not of type {field.Type.Text}");
@@ -148,7 +148,7 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
         CheckRanges(type, type.Reserved.Ranges, int.MinValue);
         Require(!IsOpen(type) || type.Values[0].Number == 0, type, "is an open enum, so its first value must be 0");
         var hasAliases = type.Values.DistinctBy(value => value.Number).Count() < type.Values.Count;
-        Require(hasAliases || type.Option("allow_alias")?.Text != "true", type, "has allow_alias but no alias");
+        Require(hasAliases || type.FindOption("allow_alias")?.Text != "true", type, "has allow_alias but no alias");
     }
 
     private void CheckService(ProtoService service)
@@ -277,8 +277,8 @@ internal sealed class ProtoValidator(ProtoTokens tokens, ProtoFile file)
             "bool" => value.Text is "true" or "false",
             "enum" => field.Enum!.Values.Exists(known => known.Name == value.Text),
             "float" or "double" => value.Text.TrimStart('-') is "inf" or "nan"
-                || ProtoTokens.ParseInteger(value.Text) is not null
+                || ProtoTokenizer.ParseInteger(value.Text) is not null
                 || double.TryParse(value.Text, CultureInfo.InvariantCulture, out _),
-            _ => ProtoTokens.ParseInteger(value.Text) is { } number && ProtobufEncoder.IsInRange(field.Kind, number),
+            _ => ProtoTokenizer.ParseInteger(value.Text) is { } number && ProtobufEncoder.IsInRange(field.Kind, number),
         };
 }

@@ -32,7 +32,7 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
                 comparison.Report(
                     "MESSAGE_REMOVED",
                     writerMessage.FullName,
-                    $"the message of {comparison.Writer} is missing in {comparison.Reader}"
+                    $"the message of {comparison.WriterLabel} is missing in {comparison.ReaderLabel}"
                 );
             }
         }
@@ -57,7 +57,7 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
                 comparison.Report(
                     "REQUIRED_FIELD_ADDED",
                     PathOf(reader, field),
-                    $"field {field.Number} is required in {comparison.Reader} but not in {comparison.Writer}"
+                    $"field {field.Number} is required in {comparison.ReaderLabel} but not in {comparison.WriterLabel}"
                 );
             if (writerField is not null && !IsSameScalar(field, writerField))
                 CompareFields(field, writerField, PathOf(reader, field));
@@ -89,7 +89,7 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
                 comparison.Report(
                     code,
                     PathOf(writer, field),
-                    $"field {field.Number} of {comparison.Writer} is missing in {comparison.Reader}"
+                    $"field {field.Number} of {comparison.WriterLabel} is missing in {comparison.ReaderLabel}"
                 );
         }
     }
@@ -116,7 +116,7 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
         comparison.Report(
             existsInWriter ? "FIELD_MOVED_TO_EXISTING_ONEOF" : "MULTIPLE_FIELDS_MOVED_TO_ONEOF",
             PathOf(reader, oneof.Key),
-            $"{SchemaException.Excerpt(string.Join(", ", moved.Select(field => field.Name)))} must be set alone in {comparison.Reader} but not in {comparison.Writer}"
+            $"{SchemaException.Excerpt(string.Join(", ", moved.Select(field => field.Name)))} must be set alone in {comparison.ReaderLabel} but not in {comparison.WriterLabel}"
         );
     }
 
@@ -174,7 +174,7 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
         comparison.Report(
             code,
             path,
-            $"the {what} is {read} in {comparison.Reader} but {written} in {comparison.Writer}"
+            $"the {what} is {read} in {comparison.ReaderLabel} but {written} in {comparison.WriterLabel}"
         );
 
     private static bool IsSameScalar(ProtoField reader, ProtoField writer) =>

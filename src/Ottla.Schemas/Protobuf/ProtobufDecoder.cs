@@ -85,7 +85,7 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
 
     public static (int Number, int WireType) ReadTag(ref BinaryCursor cursor)
     {
-        var tag = cursor.Varint();
+        var tag = cursor.ReadVarint();
         var fieldNumber = tag >> 3;
         if (fieldNumber is 0 or > int.MaxValue)
             throw new InvalidDataException("There is no such field.");
@@ -97,16 +97,16 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
         switch (wireType)
         {
             case ProtoWireType.Varint:
-                cursor.Varint();
+                cursor.ReadVarint();
                 break;
             case ProtoWireType.Fixed64:
-                cursor.Take(8);
+                cursor.ReadBytes(8);
                 break;
             case ProtoWireType.LengthPrefixed:
-                cursor.Take((long)cursor.Varint());
+                cursor.ReadBytes((long)cursor.ReadVarint());
                 break;
             case ProtoWireType.Fixed32:
-                cursor.Take(4);
+                cursor.ReadBytes(4);
                 break;
             default:
                 throw new InvalidDataException("The value is not Protobuf.");
@@ -216,7 +216,7 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
             return;
         }
 
-        var packed = new BinaryCursor(cursor.Take((long)cursor.Varint()));
+        var packed = new BinaryCursor(cursor.ReadBytes((long)cursor.ReadVarint()));
         while (!packed.IsAtEnd)
             list.Add(ReadValue(field, field.WireType, ref packed, depth));
     }
@@ -267,39 +267,41 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
         switch (field.Kind)
         {
             case "int32":
-                return JsonValue.Create((int)cursor.Varint());
+                return JsonValue.Create((int)cursor.ReadVarint());
             case "uint32":
-                return JsonValue.Create((uint)cursor.Varint());
+                return JsonValue.Create((uint)cursor.ReadVarint());
             case "int64":
-                return JsonValue.Create((long)cursor.Varint());
+                return JsonValue.Create((long)cursor.ReadVarint());
             case "uint64":
-                return JsonValue.Create(cursor.Varint());
+                return JsonValue.Create(cursor.ReadVarint());
             case "sint32" or "sint64":
-                return JsonValue.Create(cursor.ZigZag());
+                return JsonValue.Create(cursor.ReadZigZag());
             case "bool":
-                return JsonValue.Create(cursor.Varint() != 0);
+                return JsonValue.Create(cursor.ReadVarint() != 0);
             case "fixed32":
-                return JsonValue.Create(cursor.Fixed32());
+                return JsonValue.Create(cursor.ReadFixed32());
             case "sfixed32":
-                return JsonValue.Create((int)cursor.Fixed32());
+                return JsonValue.Create((int)cursor.ReadFixed32());
             case "fixed64":
-                return JsonValue.Create(cursor.Fixed64());
+                return JsonValue.Create(cursor.ReadFixed64());
             case "sfixed64":
-                return JsonValue.Create((long)cursor.Fixed64());
+                return JsonValue.Create((long)cursor.ReadFixed64());
             case "float":
-                return Number(BitConverter.UInt32BitsToSingle(cursor.Fixed32()));
+                return Number(BitConverter.UInt32BitsToSingle(cursor.ReadFixed32()));
             case "double":
-                return Number(BitConverter.UInt64BitsToDouble(cursor.Fixed64()));
+                return Number(BitConverter.UInt64BitsToDouble(cursor.ReadFixed64()));
             case "string":
-                return JsonValue.Create(Utf8Text(cursor.Take((long)cursor.Varint())));
+                return JsonValue.Create(Utf8Text(cursor.ReadBytes((long)cursor.ReadVarint())));
             case "bytes":
-                return JsonValue.Create(Convert.ToBase64String(cursor.Take((long)cursor.Varint())));
+                return JsonValue.Create(Convert.ToBase64String(cursor.ReadBytes((long)cursor.ReadVarint())));
             case "enum":
-                return JsonValue.Create(field.Enum!.NameOf((int)cursor.Varint()));
+                return JsonValue.Create(field.Enum!.NameOf((int)cursor.ReadVarint()));
         }
 
         // The only remaining kind is a message.
-        var bytes = field.IsGroupEncoded ? TakeGroup(ref cursor, field.Number) : cursor.Take((long)cursor.Varint());
+        var bytes = field.IsGroupEncoded
+            ? TakeGroup(ref cursor, field.Number)
+            : cursor.ReadBytes((long)cursor.ReadVarint());
         if (!addsDefaults || !IsJsonWrapperType(field.Message!))
             return DecodeInto(field.Message!, bytes, depth + 1, mergeTarget ?? []);
         // Unwrap the only field. Clearing the wrapper detaches it, so that it can get a new parent.

@@ -20,14 +20,14 @@ internal static class ProtobufEncoder
     public static ProtoField? FieldOf(ProtoMessage message, string name) =>
         message.Fields.Find(field => field.Name == name)
         ?? message.Fields.Find(field =>
-            (field.Option("json_name")?.DecodeUtf8() ?? ProtoField.CamelCase(field.Name)) == name
+            (field.FindOption("json_name")?.DecodeUtf8() ?? ProtoField.CamelCase(field.Name)) == name
         );
 
     /// <exception cref="InvalidDataException">The value does not match the type.</exception>
     public static BinaryOutput Encode(ProtoMessage message, JsonElement value, string path = "$")
     {
         if (value.ValueKind != JsonValueKind.Object)
-            throw new InvalidDataException(Expected(path, message.FullName, value));
+            throw new InvalidDataException(MismatchMessage(path, message.FullName, value));
         var output = new BinaryOutput();
         var setFieldsAndOneofs = new HashSet<ProtoElement>();
         foreach (var member in value.EnumerateObject())
@@ -58,7 +58,7 @@ internal static class ProtobufEncoder
             var scalar = new BinaryOutput();
             WriteValue(scalar, field, member.Value, $"{path}.{name}");
             if (scalar.Written.ContainsAnyExcept((byte)0))
-                output.Tag(field.Number, field.WireType).Raw(scalar.Written);
+                output.WriteTag(field.Number, field.WireType).WriteRaw(scalar.Written);
         }
 
         var missing = message.Fields.Find(field => field.IsRequired && !setFieldsAndOneofs.Contains(field));
@@ -80,7 +80,7 @@ internal static class ProtobufEncoder
         }
         else
         {
-            WriteValue(output.Tag(field.Number, field.WireType), field, value, path);
+            WriteValue(output.WriteTag(field.Number, field.WireType), field, value, path);
         }
     }
 
@@ -97,24 +97,24 @@ internal static class ProtobufEncoder
             var keyJson = JsonElement.Parse(isBooleanKey ? member.Name : $"\"{JsonEncodedText.Encode(member.Name)}\"");
             WriteField(entry, key, keyJson, path);
             WriteField(entry, item, member.Value, $"{path}.{member.Name}");
-            output.Field(field.Number, entry.Written);
+            output.WriteField(field.Number, entry.Written);
         }
     }
 
     private static void WriteRepeated(BinaryOutput output, ProtoField field, JsonElement value, string path)
     {
         if (value.ValueKind != JsonValueKind.Array)
-            throw new InvalidDataException(Expected(path, field.IsMap ? "an object" : "an array", value));
+            throw new InvalidDataException(MismatchMessage(path, field.IsMap ? "an object" : "an array", value));
         var packed = field.IsPacked ? new BinaryOutput() : null;
         foreach (var (index, item) in value.EnumerateArray().Index())
         {
             // Packed items share one tag; otherwise each has its own.
-            var target = packed ?? output.Tag(field.Number, field.WireType);
+            var target = packed ?? output.WriteTag(field.Number, field.WireType);
             WriteValue(target, field, item, $"{path}[{index}]");
         }
 
         if (packed is { Written.Length: > 0 })
-            output.Field(field.Number, packed.Written);
+            output.WriteField(field.Number, packed.Written);
     }
 
     private static void WriteValue(BinaryOutput output, ProtoField field, JsonElement value, string path)
@@ -124,29 +124,33 @@ internal static class ProtobufEncoder
         _ = field.Kind switch
         {
             "message" when field.IsGroupEncoded => output
-                .Raw(EncodeEmbedded(field.Message!, value, path).Written)
-                .Tag(field.Number, ProtoWireType.EndGroup),
+                .WriteRaw(EncodeEmbedded(field.Message!, value, path).Written)
+                .WriteTag(field.Number, ProtoWireType.EndGroup),
             "message" => WriteLengthPrefixed(output, EncodeEmbedded(field.Message!, value, path).Written),
             "string" when text is not null => WriteLengthPrefixed(output, Encoding.UTF8.GetBytes(text)),
             "bytes" when text is not null && Base64.IsValid(text) => WriteLengthPrefixed(
                 output,
                 Convert.FromBase64String(text)
             ),
-            "bool" when value.ValueKind is JsonValueKind.True or JsonValueKind.False => output.Varint(
+            "bool" when value.ValueKind is JsonValueKind.True or JsonValueKind.False => output.WriteVarint(
                 value.GetBoolean() ? 1UL : 0
             ),
-            "float" when FloatOf(value) is { } real => output.Fixed32(BitConverter.SingleToUInt32Bits(real)),
-            "double" when RealOf(value) is { } real => output.Fixed64(BitConverter.DoubleToUInt64Bits(real)),
-            "enum" when field.Enum!.Values.Find(known => known.Name == text) is { } known => output.Varint(
+            "float" when FloatOf(value) is { } real => output.WriteFixed32(BitConverter.SingleToUInt32Bits(real)),
+            "double" when DoubleOf(value) is { } real => output.WriteFixed64(BitConverter.DoubleToUInt64Bits(real)),
+            "enum" when field.Enum!.Values.Find(known => known.Name == text) is { } known => output.WriteVarint(
                 (ulong)known.Number
             ),
-            "sint32" or "sint64" when ParseInteger(field.Kind, value) is { } number => output.ZigZag((long)number),
-            "fixed32" or "sfixed32" when ParseInteger(field.Kind, value) is { } number => output.Fixed32((uint)number),
-            "fixed64" or "sfixed64" when ParseInteger(field.Kind, value) is { } number => output.Fixed64((ulong)number),
+            "sint32" or "sint64" when ParseInteger(field.Kind, value) is { } number => output.WriteZigZag((long)number),
+            "fixed32" or "sfixed32" when ParseInteger(field.Kind, value) is { } number => output.WriteFixed32(
+                (uint)number
+            ),
+            "fixed64" or "sfixed64" when ParseInteger(field.Kind, value) is { } number => output.WriteFixed64(
+                (ulong)number
+            ),
             "int32" or "int64" or "uint32" or "uint64" or "enum" when ParseInteger(field.Kind, value) is { } number =>
-                output.Varint((ulong)number),
+                output.WriteVarint((ulong)number),
             _ => throw new InvalidDataException(
-                Expected(path, field.Kind == "bytes" ? "Base64" : field.Type.Text, value)
+                MismatchMessage(path, field.Kind == "bytes" ? "Base64" : field.Type.Text, value)
             ),
         };
     }
@@ -165,9 +169,9 @@ internal static class ProtobufEncoder
         var output = new BinaryOutput();
         var isNullValue = isValueMessage && value.ValueKind == JsonValueKind.Null;
         if (isNullValue)
-            return output.Field(number, 0);
+            return output.WriteField(number, 0);
         var field = message.FieldsByNumber.GetValueOrDefault(number)
-            ?? throw new InvalidDataException(Expected(path, message.FullName, value));
+            ?? throw new InvalidDataException(MismatchMessage(path, message.FullName, value));
         WriteField(output, field, value, path);
         return output;
     }
@@ -213,5 +217,5 @@ internal static class ProtobufEncoder
         };
 
     private static BinaryOutput WriteLengthPrefixed(BinaryOutput output, ReadOnlySpan<byte> bytes) =>
-        output.Varint((ulong)bytes.Length).Raw(bytes);
+        output.WriteVarint((ulong)bytes.Length).WriteRaw(bytes);
 }

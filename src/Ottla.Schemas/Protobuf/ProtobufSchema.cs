@@ -22,9 +22,9 @@ public sealed class ProtobufSchema : Schema
     private readonly ProtoMessage? _chosenMessage;
 
     /// <summary>For the positions of errors.</summary>
-    private readonly ProtoTokens _tokens;
+    private readonly ProtoTokenizer _tokens;
 
-    private ProtobufSchema(ProtoTokens tokens, List<ProtoFile> files, ProtoMessage? chosen = null) =>
+    private ProtobufSchema(ProtoTokenizer tokens, List<ProtoFile> files, ProtoMessage? chosen = null) =>
         (_tokens, _file, _fileAndImports, _chosenMessage) = (tokens, files[0], files, chosen);
 
     public override string Format => ProtobufFormat;
@@ -57,7 +57,7 @@ public sealed class ProtobufSchema : Schema
     /// <exception cref="SchemaException">The text is invalid.</exception>
     internal static ProtobufSchema ParsePasted(string text)
     {
-        var tokens = new ProtoTokens(text);
+        var tokens = new ProtoTokenizer(text);
         var files = new ProtoParser(tokens, isPasted: true).Parse();
         new ProtoLinker(tokens, "Paste the imported file below the schema").Link(files, BuiltInImports.Files.Values);
         return files[0].Messages.Count > 0
@@ -74,7 +74,7 @@ public sealed class ProtobufSchema : Schema
         // lacks.
         if (!text.Contains(' ', StringComparison.Ordinal) && Base64.IsValid(text))
             text = TextOfDescriptor(Convert.FromBase64String(text), references);
-        var tokens = new ProtoTokens(text);
+        var tokens = new ProtoTokenizer(text);
         var parsed = new ProtoParser(tokens, isPasted: false).Parse();
         HashSet<ProtoFile> imported = [];
         foreach (var import in parsed[0].Imports)
@@ -104,7 +104,8 @@ public sealed class ProtobufSchema : Schema
     /// <summary>
     /// The text that an older release stored for this file's descriptor, without the options that it did not know.
     /// </summary>
-    public string ToReducedText(bool normalize) => new ProtoPrinter(_file, normalize) { IsReduced = true }.Print();
+    public string ToReducedText(bool normalize) =>
+        new ProtoPrinter(_file, normalize) { UsesLegacyFormat = true }.Print();
 
     /// <summary>The file as a FileDescriptorProto.</summary>
     public byte[] ToDescriptor() =>
@@ -173,10 +174,10 @@ public sealed class ProtobufSchema : Schema
         var output = new BinaryOutput();
         // The count and the indexes. The first message is abbreviated to a single 0.
         if (indexes is not [0])
-            output.ZigZag(indexes.Count);
+            output.WriteZigZag(indexes.Count);
         foreach (var index in indexes)
-            output.ZigZag(index);
-        return output.Raw(ProtobufEncoder.Encode(message, value).Written).ToArray();
+            output.WriteZigZag(index);
+        return output.WriteRaw(ProtobufEncoder.Encode(message, value).Written).ToArray();
     }
 
     /// <summary>
@@ -187,7 +188,9 @@ public sealed class ProtobufSchema : Schema
         if (value.ValueKind != JsonValueKind.Object || !value.TryGetProperty(ProtobufEncoder.TypeMember, out var name))
             return null;
         return _file.Symbols.GetValueOrDefault(name.ToString()) as ProtoMessage
-            ?? throw new InvalidDataException(JsonValues.Expected("$.@type", "the full name of a message type", name));
+            ?? throw new InvalidDataException(
+                JsonValues.MismatchMessage("$.@type", "the full name of a message type", name)
+            );
     }
 
     /// <summary>
@@ -225,13 +228,13 @@ public sealed class ProtobufSchema : Schema
     /// </summary>
     private static List<long> ReadMessageIndexes(ref BinaryCursor cursor)
     {
-        var count = cursor.ZigZag();
+        var count = cursor.ReadZigZag();
         if (count == 0)
             return [0];
 
         List<long> indexes = [];
         while (indexes.Count < Math.Min(count, SchemaLimits.ProtobufDepthMax))
-            indexes.Add(cursor.ZigZag());
+            indexes.Add(cursor.ReadZigZag());
 
         return indexes;
     }

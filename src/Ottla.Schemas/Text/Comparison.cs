@@ -52,9 +52,9 @@ internal sealed class Comparison(string reader, string writer)
         Reported,
     }
 
-    public string Reader => reader;
+    public string ReaderLabel => reader;
 
-    public string Writer => writer;
+    public string WriterLabel => writer;
 
     public List<string> Reasons { get; } = [];
 

@@ -13,7 +13,7 @@ internal ref struct BinaryCursor(ReadOnlySpan<byte> rest)
 
     public readonly ReadOnlySpan<byte> Rest => _rest;
 
-    public ReadOnlySpan<byte> Take(long count)
+    public ReadOnlySpan<byte> ReadBytes(long count)
     {
         if (count < 0 || count > _rest.Length)
             throw new InvalidDataException("The value ends too early.");
@@ -23,12 +23,12 @@ internal ref struct BinaryCursor(ReadOnlySpan<byte> rest)
     }
 
     /// <summary>Reads an unsigned varint: seven bits per byte, least significant first.</summary>
-    public ulong Varint()
+    public ulong ReadVarint()
     {
         var value = 0UL;
         for (var shift = 0; shift < 70; shift += 7)
         {
-            var part = Take(1)[0];
+            var part = ReadBytes(1)[0];
             value |= (ulong)(part & 0x7F) << shift;
             if (part < 0x80)
                 return value;
@@ -37,11 +37,11 @@ internal ref struct BinaryCursor(ReadOnlySpan<byte> rest)
         throw new InvalidDataException("A number has too many bytes.");
     }
 
-    public long ZigZag() => UnZigZag(Varint());
+    public long ReadZigZag() => UnZigZag(ReadVarint());
 
     public static long UnZigZag(ulong value) => (long)(value >> 1) ^ -(long)(value & 1);
 
-    public uint Fixed32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(4));
+    public uint ReadFixed32() => BinaryPrimitives.ReadUInt32LittleEndian(ReadBytes(4));
 
-    public ulong Fixed64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8));
+    public ulong ReadFixed64() => BinaryPrimitives.ReadUInt64LittleEndian(ReadBytes(8));
 }

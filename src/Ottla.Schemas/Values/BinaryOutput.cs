@@ -16,40 +16,41 @@ internal sealed class BinaryOutput
 
     public byte[] ToArray() => Written.ToArray();
 
-    public BinaryOutput Raw(ReadOnlySpan<byte> bytes)
+    public BinaryOutput WriteRaw(ReadOnlySpan<byte> bytes)
     {
         _bytes.Write(bytes);
         return this;
     }
 
-    public BinaryOutput Varint(ulong value)
+    public BinaryOutput WriteVarint(ulong value)
     {
         for (; value >= 0x80; value >>= 7)
-            Raw([(byte)(value | 0x80)]);
-        return Raw([(byte)value]);
+            WriteRaw([(byte)(value | 0x80)]);
+        return WriteRaw([(byte)value]);
     }
 
-    public BinaryOutput ZigZag(long value) => Varint((ulong)((value << 1) ^ (value >> 63)));
+    public BinaryOutput WriteZigZag(long value) => WriteVarint((ulong)((value << 1) ^ (value >> 63)));
 
-    public BinaryOutput Fixed32(uint value)
+    public BinaryOutput WriteFixed32(uint value)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(_bytes.GetSpan(sizeof(uint)), value);
         _bytes.Advance(sizeof(uint));
         return this;
     }
 
-    public BinaryOutput Fixed64(ulong value) => Fixed32((uint)value).Fixed32((uint)(value >> 32));
+    public BinaryOutput WriteFixed64(ulong value) => WriteFixed32((uint)value).WriteFixed32((uint)(value >> 32));
 
-    public BinaryOutput Tag(int number, int wireType) => Varint(((ulong)number << 3) | (uint)wireType);
+    public BinaryOutput WriteTag(int number, int wireType) => WriteVarint(((ulong)number << 3) | (uint)wireType);
 
     /// <summary>A Protobuf field of bytes or of a message.</summary>
-    public BinaryOutput Field(int number, ReadOnlySpan<byte> bytes) =>
-        Tag(number, Delimited).Varint((ulong)bytes.Length).Raw(bytes);
+    public BinaryOutput WriteField(int number, ReadOnlySpan<byte> bytes) =>
+        WriteTag(number, Delimited).WriteVarint((ulong)bytes.Length).WriteRaw(bytes);
 
     /// <summary>A Protobuf string field, unless the text is null.</summary>
-    public BinaryOutput Field(int number, string? text) =>
-        text is null ? this : Field(number, Encoding.UTF8.GetBytes(text));
+    public BinaryOutput WriteField(int number, string? text) =>
+        text is null ? this : WriteField(number, Encoding.UTF8.GetBytes(text));
 
     /// <summary>A Protobuf varint field, unless the value is null.</summary>
-    public BinaryOutput Field(int number, long? value) => value is null ? this : Tag(number, 0).Varint((ulong)value);
+    public BinaryOutput WriteField(int number, long? value) =>
+        value is null ? this : WriteTag(number, 0).WriteVarint((ulong)value);
 }

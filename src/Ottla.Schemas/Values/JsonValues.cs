@@ -26,7 +26,7 @@ internal static class JsonValues
     public static Utf8JsonWriter WriterFor(IBufferWriter<byte> json) => new(json, _readable);
 
     /// <summary>The work that one value may take. Nested alternatives could otherwise take exponential time.</summary>
-    public static long StepsFor(JsonElement value) => 1_000_000 + (16L * JsonMarshal.GetRawUtf8Value(value).Length);
+    public static long StepLimitFor(JsonElement value) => 1_000_000 + (16L * JsonMarshal.GetRawUtf8Value(value).Length);
 
     public static ReadOnlyMemory<byte> ToUtf8(JsonNode? node)
     {
@@ -55,7 +55,7 @@ internal static class JsonValues
         float.IsFinite(value) ? JsonValue.Create(value) : Number((double)value);
 
     /// <summary>The reverse of <see cref="Number(double)"/>; null for any other value.</summary>
-    public static double? RealOf(JsonElement value) =>
+    public static double? DoubleOf(JsonElement value) =>
         value.ValueKind switch
         {
             JsonValueKind.Number => double.Parse(value.GetRawText(), CultureInfo.InvariantCulture),
@@ -72,7 +72,7 @@ internal static class JsonValues
     /// <summary>Null also for a number that is too large for a float.</summary>
     public static float? FloatOf(JsonElement value)
     {
-        if (RealOf(value) is not { } real)
+        if (DoubleOf(value) is not { } real)
             return null;
 
         var overflows = double.IsFinite(real) && !float.IsFinite((float)real);
@@ -84,6 +84,6 @@ internal static class JsonValues
             ? Encoding.UTF8.GetString(bytes)
             : throw new InvalidDataException("A string is not valid UTF-8.");
 
-    public static string Expected(string path, string what, JsonElement found) =>
+    public static string MismatchMessage(string path, string what, JsonElement found) =>
         $"{path}: expected {what} but found {SchemaException.Excerpt(found.GetRawText())}.";
 }

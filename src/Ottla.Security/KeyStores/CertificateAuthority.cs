@@ -116,7 +116,7 @@ public sealed class CertificateAuthority : IDisposable
     }
 
     internal bool HasIssued(CertificateId certificate) =>
-        certificate.Issuer == CertificateId.IssuerOf(_root.SubjectName);
+        certificate.Issuer == CertificateId.NormalizeName(_root.SubjectName);
 
     public void Dispose() => _root.Dispose();
 

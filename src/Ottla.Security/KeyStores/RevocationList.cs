@@ -93,7 +93,7 @@ internal sealed record RevocationList(string Issuer, DateTimeOffset? NextUpdate,
             list.ReadEncodedValue();
         list.ReadSequence();
         var name = new X500DistinguishedName(list.ReadEncodedValue().Span);
-        var issuer = CertificateId.IssuerOf(name);
+        var issuer = CertificateId.NormalizeName(name);
         var issuedAt = ReadTime(list) ?? throw new AsnContentException();
         var nextUpdate = ReadTime(list);
         var result = new RevocationList(name.Name, nextUpdate, Revoked: []) { IssuedAt = issuedAt };

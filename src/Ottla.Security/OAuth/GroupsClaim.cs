@@ -30,7 +30,7 @@ internal sealed record GroupsClaim(string Name)
         return [.. items.Select(item => item.GetString()!).Distinct()];
     }
 
-    public bool IsIn(JsonElement claims) => Find(claims, Name) is { ValueKind: not JsonValueKind.Null };
+    public bool IsPresentIn(JsonElement claims) => Find(claims, Name) is { ValueKind: not JsonValueKind.Null };
 
     /// <summary>
     /// Whether the provider reports that the user has groups which it has left out, usually because there are too many.

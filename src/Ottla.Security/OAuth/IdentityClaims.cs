@@ -70,7 +70,7 @@ internal sealed class IdentityClaims
             return null;
         if (_groupsClaim.IsMarkedAsOmitted(token))
             return $"the provider has left the user's {_groupsClaim.Name} out of the token";
-        if (_requiresGroups && !_groupsClaim.IsIn(token))
+        if (_requiresGroups && !_groupsClaim.IsPresentIn(token))
             return $"the token has no {_groupsClaim.Name} claim, and {GroupsRequiredConfig} is true";
         if (_groupsClaim.Read(token) is not { } groups)
             return $"the token's {_groupsClaim.Name} claim is not a list of at most {GroupsClaim.CountMax} names";
@@ -85,7 +85,7 @@ internal sealed class IdentityClaims
     /// </summary>
     public bool NeedsUserInfo(JsonElement token)
     {
-        var lacksGroups = _groupsClaim is not null && !_groupsClaim.IsIn(token);
+        var lacksGroups = _groupsClaim is not null && !_groupsClaim.IsPresentIn(token);
         if (lacksGroups)
             return true;
         return ContactClaimOf(token) is { } contact && !token.TryGetProperty($"{contact}_verified", out _);
@@ -98,7 +98,7 @@ internal sealed class IdentityClaims
     public string? WhyIncomplete(JsonElement token, JsonElement userInfo)
     {
         // An invalid or omitted claim (null) also means that the user may have groups.
-        var tokenLacksGroups = _groupsClaim is not null && !_groupsClaim.IsIn(token);
+        var tokenLacksGroups = _groupsClaim is not null && !_groupsClaim.IsPresentIn(token);
         var userInfoMayAddGroups = tokenLacksGroups && GroupsOf(userInfo)?.Count != 0;
         if (userInfoMayAddGroups)
             return $"the user's {_groupsClaim!.Name} are in UserInfo, but not in the token. Configure the provider to include that claim in the token";

@@ -36,7 +36,7 @@ internal sealed class JwtAssertion
         try
         {
             // Create one now, so that a configuration error shows before the first login.
-            assertion.Create();
+            assertion.ReadOrSign();
             return assertion;
         }
         catch (IOException failure)
@@ -50,7 +50,7 @@ internal sealed class JwtAssertion
     }
 
     /// <exception cref="IOException">A file cannot be read or used.</exception>
-    public string Create()
+    public string ReadOrSign()
     {
         if (_properties.Text(AssertionFileProperty) is not null)
             return ReadFileOfProperty(AssertionFileProperty);

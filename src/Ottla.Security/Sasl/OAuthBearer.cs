@@ -72,9 +72,10 @@ internal sealed class OAuthBearerServer(ITokenValidator validator) : ISaslServer
 }
 
 /// <summary>The client's side of OAUTHBEARER. The extensions are sent with the token.</summary>
-internal sealed class OAuthBearerClient(AccessTokens tokens, IEnumerable<KeyValuePair<string, string>> extensions)
-    : ISaslClient,
-        IRenewableCredentials
+internal sealed class OAuthBearerClient(
+    AccessTokenProvider tokens,
+    IEnumerable<KeyValuePair<string, string>> extensions
+) : ISaslClient, IRenewableCredentials
 {
     private const string ExtensionOption = "extension_";
 
@@ -83,7 +84,7 @@ internal sealed class OAuthBearerClient(AccessTokens tokens, IEnumerable<KeyValu
     );
 
     /// <summary>Takes the extensions from the `extension_NAME` options of a login module.</summary>
-    public OAuthBearerClient(AccessTokens tokens, JaasModule module)
+    public OAuthBearerClient(AccessTokenProvider tokens, JaasModule module)
         : this(
             tokens,
             module
@@ -100,13 +101,13 @@ internal sealed class OAuthBearerClient(AccessTokens tokens, IEnumerable<KeyValu
         AccessToken token;
         try
         {
-            token = await tokens.Get().ConfigureAwait(false);
+            token = await tokens.GetToken().ConfigureAwait(false);
         }
         catch (IOException failure)
         {
             throw new SaslException($"cannot get an access token: {failure.Message}", failure)
             {
-                IsRetriable = tokens.MayRecover(failure),
+                IsRetriable = tokens.IsRetriable(failure),
             };
         }
 

@@ -56,7 +56,7 @@ public static class SaslMechanisms
         properties.BuiltInClass("sasl.login.class");
         properties.BuiltInClass("sasl.client.callback.handler.class");
         if (mechanism == "OAUTHBEARER")
-            return new OAuthBearerClient(new AccessTokens(properties, login), login.Module);
+            return new OAuthBearerClient(new AccessTokenProvider(properties, login), login.Module);
         properties.BuiltInClass("sasl.login.callback.handler.class");
         if (mechanism != GssapiName)
             return CreatePasswordClient(
@@ -81,7 +81,7 @@ public static class SaslMechanisms
         Func<Task<(string Token, double? LifetimeSeconds)>> request,
         IEnumerable<KeyValuePair<string, string>> extensions,
         SecurityEnvironment environment
-    ) => new OAuthBearerClient(new AccessTokens(environment, request), extensions);
+    ) => new OAuthBearerClient(new AccessTokenProvider(environment, request), extensions);
 
     /// <summary>A client for PLAIN or SCRAM.</summary>
     public static ISaslClient CreatePasswordClient(

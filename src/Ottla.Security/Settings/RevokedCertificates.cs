@@ -9,12 +9,12 @@ namespace Ottla.Security.Settings;
 internal sealed record CertificateId(string Issuer, BigInteger Serial)
 {
     public static CertificateId Of(X509Certificate2 certificate) =>
-        new(IssuerOf(certificate.IssuerName), new(certificate.SerialNumberBytes.Span, isBigEndian: true));
+        new(NormalizeName(certificate.IssuerName), new(certificate.SerialNumberBytes.Span, isBigEndian: true));
 
     /// <summary>
     /// A name in the form in which it is compared: case and extra spaces make no difference (RFC 5280, section 7.1).
     /// </summary>
-    public static string IssuerOf(X500DistinguishedName name)
+    public static string NormalizeName(X500DistinguishedName name)
     {
         var text = name.Decode(X500DistinguishedNameFlags.UseNewLines | X500DistinguishedNameFlags.DoNotUseQuotes)
             .ToUpperInvariant();

@@ -13,7 +13,7 @@ public sealed class ReloadableTls
 {
     private readonly Lock _gate = new();
     private readonly bool _isServer;
-    private readonly StoreFileChanges _fileWatcher;
+    private readonly StoreFileWatcher _fileWatcher;
     private volatile TlsContext _current;
 
     /// <param name="properties">The `ssl.*` properties.</param>
@@ -55,7 +55,7 @@ public sealed class ReloadableTls
     {
         lock (_gate)
         {
-            var files = StoreFileChanges.ReadFiles(properties);
+            var files = StoreFileWatcher.ReadFiles(properties);
             _current = LoadAndTest(properties);
             _fileWatcher.MarkLoaded(files);
         }

@@ -35,7 +35,7 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
     public Action? BeforeHandshakeSend { get; set; }
 
     /// <summary>Whether the peer has sent any part of a handshake.</summary>
-    public bool HasReceived { get; private set; }
+    public bool HasReceivedHandshakeBytes { get; private set; }
 
     /// <summary>Bytes that wait for <see cref="Send"/>.</summary>
     public int UnsentBytes => _outputBytes;
@@ -113,9 +113,9 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
         {
             // The first byte of a TLS connection is the type of its first record, which must be a handshake or an
             // alert.
-            if (!HasReceived && receiveBuffer[0] is not (HandshakeContentType or AlertContentType))
+            if (!HasReceivedHandshakeBytes && receiveBuffer[0] is not (HandshakeContentType or AlertContentType))
                 throw new TlsException(TlsFailure.NotTls, "the peer does not use TLS");
-            HasReceived = true;
+            HasReceivedHandshakeBytes = true;
             // Continue the handshake on a crypto worker thread.
             await workers;
         }

@@ -71,7 +71,7 @@ public sealed class TlsStream : IByteStream
     public long Moved => _connection.Moved;
 
     /// <summary>Whether the peer has sent any part of a handshake.</summary>
-    public bool HasReceived => _recordStream.HasReceived;
+    public bool HasReceived => _recordStream.HasReceivedHandshakeBytes;
 
     /// <exception cref="TlsException">The handshake failed.</exception>
     /// <exception cref="ConnectionLostException">The connection ended during the handshake.</exception>

@@ -31,7 +31,7 @@ internal sealed class ClusterNetwork : IDisposable
     /// <exception cref="EmbeddedKafkaException">
     /// The port is in use, or this machine does not have the address.
     /// </exception>
-    public int Reserve(int nodeId, IPAddress? address = null, int requestedPort = 0)
+    public int ReservePort(int nodeId, IPAddress? address = null, int requestedPort = 0)
     {
         var endpoint = new IPEndPoint(address ?? IPAddress.Loopback, requestedPort);
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -64,7 +64,7 @@ internal sealed class ClusterNetwork : IDisposable
         }
     }
 
-    public int? NodeAt(int port)
+    public int? NodeIdOfPort(int port)
     {
         lock (_lock)
             return _nodeOfPort.TryGetValue(port, out var id) ? id : null;

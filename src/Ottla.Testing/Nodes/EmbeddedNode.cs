@@ -9,7 +9,7 @@ namespace Ottla.Testing;
 
 /// <summary>One node in this process, which can be started, stopped, frozen and killed any number of times.</summary>
 /// <remarks>
-/// Each run has its own <see cref="NodeGate"/>, which holds the node's work during a freeze,
+/// Each run has its own <see cref="SimulatedProcess"/>, which holds the node's work during a freeze,
 /// and closes its resources at a kill. The disk outlives the runs. One caller at a time may start or stop it.
 /// </remarks>
 /// <param name="onFatalError">
@@ -24,7 +24,7 @@ internal sealed class EmbeddedNode(
     Action<Exception> onFatalError
 )
 {
-    private volatile NodeGate? _process;
+    private volatile SimulatedProcess? _process;
     private volatile BrokerServer? _server;
 
     public int Id => id;
@@ -35,7 +35,7 @@ internal sealed class EmbeddedNode(
     public BrokerServer? Server => _server;
 
     /// <summary>Null before the first start.</summary>
-    public NodeGate? Gate => _process;
+    public SimulatedProcess? Process => _process;
 
     /// <summary>Wraps an accepted connection, given the listener's port.</summary>
     public Func<int, IByteStream, IByteStream>? DecorateConnection { get; set; }
@@ -44,17 +44,17 @@ internal sealed class EmbeddedNode(
     public Action<FileCall>? BeforeFileCall { get; set; }
 
     /// <summary>Simulates a slow disk by delaying every write. A stop or a kill removes the delay.</summary>
-    public DiskDelay Delay { get; } = new();
+    public DiskDelay DiskDelay { get; } = new();
 
     /// <summary>Whether the node collects metrics.</summary>
-    public bool IsMeasured { get; init; }
+    public bool CollectsMetrics { get; init; }
 
     /// <exception cref="BrokerStartException">
     /// The node cannot start. It is left killed, as after any other exception.
     /// </exception>
     public async Task Start(BrokerSettings settings, bool formatIfNeeded, CancellationToken cancellationToken)
     {
-        var process = _process = new NodeGate();
+        var process = _process = new SimulatedProcess();
         var host = NewHost(process);
         try
         {
@@ -87,7 +87,7 @@ internal sealed class EmbeddedNode(
                 return;
             // A frozen node, or one whose disk hangs, could not shut down.
             process.Resume();
-            Delay.PerWrite = TimeSpan.Zero;
+            DiskDelay.PerWrite = TimeSpan.Zero;
             var stopping = Task.Run(() => server.DisposeAsync().AsTask(), CancellationToken.None);
             var finished = await Task.WhenAny(stopping, process.Killed)
                 .WaitAsync(cancellationToken)
@@ -105,7 +105,7 @@ internal sealed class EmbeddedNode(
     {
         _server = null;
         var killed = _process?.Kill() ?? Task.CompletedTask;
-        Delay.PerWrite = TimeSpan.Zero;
+        DiskDelay.PerWrite = TimeSpan.Zero;
         return killed;
     }
 
@@ -113,34 +113,34 @@ internal sealed class EmbeddedNode(
     /// Builds the broker's environment: its files, sockets, timers, logs and event loops. Each is wrapped so that a
     /// freeze or kill of the simulated process affects it.
     /// </summary>
-    private BrokerHost NewHost(NodeGate process)
+    private BrokerHost NewHost(SimulatedProcess process)
     {
         var files = new FaultyFileSystem(disk, CheckFileCall)
         {
             Opened = file => process.DisposeOnKill(file),
             Closed = process.Unregister,
         };
-        var transport = new GatedTransport(id, process, network, DecorateConnection);
-        var time = new GatedTime(clock, process, ReportUnlessKilled);
+        var transport = new FreezableTransport(id, process, network, DecorateConnection);
+        var time = new FreezableTimeProvider(clock, process, ReportUnlessKilled);
         return new BrokerHost(
             files,
             transport,
             time,
             Machine.NewRandom(),
-            new GatedLogs(logs, $"Ottla.Node{id}.", process),
+            new NodeLoggerFactory(logs, $"Ottla.Node{id}.", process),
             ReportUnlessKilled
         )
         {
-            Loops = new GatedLoops(process),
+            Loops = new FreezableLoops(process),
             // Broker sessions use real time, so that advancing the test's clock does not fence brokers.
-            MembershipTime = new GatedTime(TimeProvider.System, process, ReportUnlessKilled),
-            IsMeasured = IsMeasured,
+            MembershipTime = new FreezableTimeProvider(TimeProvider.System, process, ReportUnlessKilled),
+            IsMeasured = CollectsMetrics,
         };
 
         void CheckFileCall(FileCall call)
         {
             if (call.Operation is FileOperation.Write or FileOperation.Replace)
-                Delay.Block();
+                DiskDelay.Block();
             // Code of a killed node may still be running, and must not touch the disk any more.
             if (process.IsKilled)
                 throw DiskFault.Broken(call.Path);

@@ -1,5 +1,5 @@
 using Ottla.Client.Admin;
-using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+using HelperCall = Ottla.Testing.ClusterHealth.HelperCall;
 
 namespace Ottla.Testing;
 
@@ -9,7 +9,7 @@ internal sealed class AccessOperations(EmbeddedCluster cluster, HelperClients cl
     /// <summary>The fewest that Kafka accepts.</summary>
     private const int ScramIterations = 4096;
 
-    public async Task CreateUsers(Attempt call)
+    public async Task CreateUsers(HelperCall call)
     {
         foreach (var (user, password) in cluster.Security.Users)
         {
@@ -23,7 +23,7 @@ internal sealed class AccessOperations(EmbeddedCluster cluster, HelperClients cl
         await WaitForBrokers(call).ConfigureAwait(false);
     }
 
-    public async Task Allow(Attempt call, string user, params (AclResourceType Type, string? Name)[] resources)
+    public async Task Allow(HelperCall call, string user, params (AclResourceType Type, string? Name)[] resources)
     {
         var entry = new AclEntry($"User:{user}", "*", AclOperation.All, AclPermission.Allow);
         var acls = resources
@@ -37,7 +37,7 @@ internal sealed class AccessOperations(EmbeddedCluster cluster, HelperClients cl
     /// Waits until every reachable broker has reached the highest metadata offset among them. That offset includes the
     /// change, because the broker that forwarded the request applies the change before it responds.
     /// </summary>
-    private Task WaitForBrokers(Attempt call)
+    private Task WaitForBrokers(HelperCall call)
     {
         var newest = cluster
             .ReachableBrokers.Select(broker => broker.Server.Image.Provenance.EndOffset)

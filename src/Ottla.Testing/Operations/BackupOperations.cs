@@ -12,7 +12,7 @@ namespace Ottla.Testing;
 internal sealed class BackupOperations(EmbeddedCluster cluster, HelperClients clients)
 {
     public Task Restore(EmbeddedKafkaOptions options, CancellationToken cancellationToken) =>
-        cluster.Health.Run(
+        cluster.Health.RunWithTimeout(
             $"restore the backup in {options.BackupDirectory}",
             call => Run(options, call.Token),
             cancellationToken

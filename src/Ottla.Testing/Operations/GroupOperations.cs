@@ -1,13 +1,13 @@
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
-using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+using HelperCall = Ottla.Testing.ClusterHealth.HelperCall;
 
 namespace Ottla.Testing;
 
 /// <summary>Measures the lag of consumer groups and share groups, and makes consumer groups rebalance.</summary>
 /// <remarks>
-/// A <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> repeats a condition, which
+/// A <see cref="HelperCall"/> carries the timeout of one call from a test. Its <c>Until</c> repeats a condition, which
 /// returns null when it is met, and otherwise a description of the state for the timeout message.
 /// </remarks>
 internal sealed class GroupOperations(
@@ -17,7 +17,7 @@ internal sealed class GroupOperations(
     RecordOperations records
 )
 {
-    public async Task<long> Lag(Attempt call, string groupId, string? topic)
+    public async Task<long> Lag(HelperCall call, string groupId, string? topic)
     {
         var unread = await UnreadRanges(call, groupId, topic).ConfigureAwait(false);
         return unread.Count > 0
@@ -27,7 +27,7 @@ internal sealed class GroupOperations(
             );
     }
 
-    public Task WaitUntilCaughtUp(Attempt call, string groupId, string? topic) =>
+    public Task WaitUntilCaughtUp(HelperCall call, string groupId, string? topic) =>
         call.Until(async ValueTask<string?> () =>
         {
             var image = await topics.NewestImage(call).ConfigureAwait(false);
@@ -55,7 +55,7 @@ internal sealed class GroupOperations(
     /// Forces a rebalance. Classic members get REBALANCE_IN_PROGRESS at their next heartbeat, so they can commit first.
     /// The consumer protocol (KIP-848) has no such response, so its members are removed.
     /// </summary>
-    public async Task Rebalance(Attempt call, string groupId)
+    public async Task Rebalance(HelperCall call, string groupId)
     {
         if (await Describe(call, groupId).ConfigureAwait(false) is not { Members.Count: > 0 } group)
             throw new EmbeddedKafkaException($"Group {groupId} has no members, so there is nothing to rebalance.");
@@ -73,7 +73,7 @@ internal sealed class GroupOperations(
     /// Injects a fault that fails each member's next heartbeat, and waits until every member has received that error or
     /// has left.
     /// </summary>
-    private async Task RejectNextHeartbeats(Attempt call, string groupId, GroupDescription group)
+    private async Task RejectNextHeartbeats(HelperCall call, string groupId, GroupDescription group)
     {
         var rejectHeartbeat = new FaultAction(IsAfterProcessing: false, Error: ErrorCode.RebalanceInProgress);
         var faults = group.Members.ToDictionary(
@@ -111,7 +111,7 @@ internal sealed class GroupOperations(
     /// Returns each partition's offset range after the group's committed offset. Without a topic, it covers every topic
     /// in which the group has committed offsets or assigned partitions.
     /// </summary>
-    private async Task<List<OffsetRange>> UnreadRanges(Attempt call, string groupId, string? topic)
+    private async Task<List<OffsetRange>> UnreadRanges(HelperCall call, string groupId, string? topic)
     {
         var (_, committed, assigned) = await ReadProgress(call, groupId).ConfigureAwait(false);
         var names = topic is null ? committed.Keys.Concat(assigned).Select(p => p.Topic).Distinct() : [topic];
@@ -125,7 +125,7 @@ internal sealed class GroupOperations(
     /// Reads the state, committed offsets and assignment of a consumer group, or else of a share group. A share group's
     /// start offsets count as its committed offsets.
     /// </summary>
-    private async Task<GroupProgress> ReadProgress(Attempt call, string groupId)
+    private async Task<GroupProgress> ReadProgress(HelperCall call, string groupId)
     {
         var group = await Describe(call, groupId).ConfigureAwait(false);
         if (group is null)
@@ -138,7 +138,7 @@ internal sealed class GroupOperations(
         );
     }
 
-    private async Task<GroupProgress> ReadShareGroupProgress(Attempt call, string groupId)
+    private async Task<GroupProgress> ReadShareGroupProgress(HelperCall call, string groupId)
     {
         var shares = clients.Admin.ShareGroups;
         var share = await NullIfGroupNotFound(shares.Describe(groupId, call.Token)).ConfigureAwait(false);
@@ -153,7 +153,7 @@ internal sealed class GroupOperations(
         );
     }
 
-    private Task<GroupDescription?> Describe(Attempt call, string groupId) =>
+    private Task<GroupDescription?> Describe(HelperCall call, string groupId) =>
         NullIfGroupNotFound(clients.Admin.Groups.Describe(groupId, call.Token));
 
     private static async Task<T?> NullIfGroupNotFound<T>(Task<T> describing)

@@ -67,7 +67,7 @@ internal sealed class HelperClients(EmbeddedCluster cluster) : ITransport
         );
 
     /// <summary>Closes the connections to the brokers that have become unreachable.</summary>
-    public void DropUnreachable()
+    public void DisconnectUnreachableBrokers()
     {
         HelperStream[] streams;
         lock (_lock)
@@ -99,14 +99,15 @@ internal sealed class HelperClients(EmbeddedCluster cluster) : ITransport
         );
         lock (_lock)
             _streams.Add(stream);
-        // The broker may have become unreachable before the stream was added, in which case DropUnreachable missed it.
+        // The broker may have become unreachable before the stream was added, in which case
+        // DisconnectUnreachableBrokers missed it.
         if (!IsReachable(port))
             stream.Close();
         return stream;
     }
 
     private bool IsReachable(int port) =>
-        cluster.Network.NodeAt(port) is { } id && cluster.ReachableBrokers.Any(broker => broker.Id == id);
+        cluster.Network.NodeIdOfPort(port) is { } id && cluster.ReachableBrokers.Any(broker => broker.Id == id);
 
     private ClientOptions Options() =>
         new()

@@ -3,7 +3,7 @@ using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
-using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+using HelperCall = Ottla.Testing.ClusterHealth.HelperCall;
 
 namespace Ottla.Testing;
 
@@ -18,7 +18,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
     private const int ShownRecords = 5,
         ShownChars = 200;
 
-    public async Task<List<EmbeddedRecord>> Produce(Attempt call, IReadOnlyList<EmbeddedRecord> records)
+    public async Task<List<EmbeddedRecord>> Produce(HelperCall call, IReadOnlyList<EmbeddedRecord> records)
     {
         foreach (var topic in records.Select(record => record.Topic).Distinct())
             await topics.CreateIfMissing(call, topic).ConfigureAwait(false);
@@ -44,7 +44,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
         return written;
     }
 
-    public async Task<List<EmbeddedRecord>> ReadAll(Attempt call, string topic)
+    public async Task<List<EmbeddedRecord>> ReadAll(HelperCall call, string topic)
     {
         var records = new List<EmbeddedRecord>();
         var ranges = await ReadableRanges(call, topic).ConfigureAwait(false);
@@ -52,7 +52,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
         return Sorted(records);
     }
 
-    public async Task<List<EmbeddedRecord>> WaitForRecords(Attempt call, string topic, int count)
+    public async Task<List<EmbeddedRecord>> WaitForRecords(HelperCall call, string topic, int count)
     {
         var records = new List<EmbeddedRecord>();
         var readUpTo = new Dictionary<TopicPartition, Offset>();
@@ -81,7 +81,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
     /// <summary>The readable offsets of each partition of a topic.</summary>
     /// <param name="from">Offsets to start at instead of the partitions' oldest.</param>
     public async Task<List<OffsetRange>> ReadableRanges(
-        Attempt call,
+        HelperCall call,
         string topic,
         IReadOnlyDictionary<TopicPartition, Offset>? from = null
     )
@@ -100,7 +100,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
     /// <summary>
     /// Adds the records of the ranges to a list, and stops early once it has <paramref name="stopAtCount"/>.
     /// </summary>
-    public async Task Read(Attempt call, List<OffsetRange> ranges, List<EmbeddedRecord> records, int stopAtCount)
+    public async Task Read(HelperCall call, List<OffsetRange> ranges, List<EmbeddedRecord> records, int stopAtCount)
     {
         var ends = ranges.Where(range => range.Length > 0).ToDictionary(range => range.Partition, range => range.End);
         if (ends.Count == 0)
@@ -151,7 +151,7 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
         };
 
     private async Task<Dictionary<TopicPartition, Offset>> ListOffsets(
-        Attempt call,
+        HelperCall call,
         List<TopicPartition> partitions,
         long timestamp
     )

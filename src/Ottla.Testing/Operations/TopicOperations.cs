@@ -1,7 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
-using Attempt = Ottla.Testing.ClusterHealth.Attempt;
+using HelperCall = Ottla.Testing.ClusterHealth.HelperCall;
 
 namespace Ottla.Testing;
 
@@ -10,14 +10,14 @@ namespace Ottla.Testing;
 /// </summary>
 /// <remarks>
 /// A broker is reachable unless the test has stopped it, frozen it or cut it off from the controller.
-/// A <see cref="Attempt"/> carries the timeout of one call from a test. Its <c>Until</c> and the cluster's
+/// A <see cref="HelperCall"/> carries the timeout of one call from a test. Its <c>Until</c> and the cluster's
 /// <c>WaitForMetadata</c> repeat a condition, which returns null when it is met, and otherwise a description of the
 /// state for the timeout message.
 /// </remarks>
 internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients clients)
 {
     /// <summary>The newest metadata of a reachable broker.</summary>
-    public async Task<MetadataImage> NewestImage(Attempt call)
+    public async Task<MetadataImage> NewestImage(HelperCall call)
     {
         MetadataImage? image = null;
         await call.Until(() =>
@@ -32,7 +32,7 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     }
 
     /// <exception cref="EmbeddedKafkaException">The topic does not exist.</exception>
-    public async Task<TopicImage> RequireTopic(Attempt call, string topic)
+    public async Task<TopicImage> RequireTopic(HelperCall call, string topic)
     {
         var topics = (await NewestImage(call).ConfigureAwait(false)).Topics;
         return topics.Find(topic)
@@ -42,7 +42,7 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     public static string Describe(TopicsImage topics) =>
         $"The topics are [{string.Join(", ", topics.ByName.Keys.Order(StringComparer.Ordinal))}]";
 
-    public async Task Create(Attempt call, NewTopic topic, bool mayExist)
+    public async Task Create(HelperCall call, NewTopic topic, bool mayExist)
     {
         call.DescribeLastState = cluster.DescribeNodes;
         var result = (await clients.Admin.CreateTopics([topic], validateOnly: false, call.Token).ConfigureAwait(false))[
@@ -58,14 +58,14 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     /// <summary>
     /// Creates a missing topic with the brokers' defaults, which is faster than waiting for automatic creation.
     /// </summary>
-    public async Task CreateIfMissing(Attempt call, string topic)
+    public async Task CreateIfMissing(HelperCall call, string topic)
     {
         if ((await NewestImage(call).ConfigureAwait(false)).Topics.Find(topic) is null)
             await Create(call, new NewTopic(topic), mayExist: true).ConfigureAwait(false);
     }
 
     /// <summary>Waits for a leader that is reachable, and that all reachable brokers agree on.</summary>
-    public async Task<int> WaitForLeader(Attempt call, TopicPartition partition)
+    public async Task<int> WaitForLeader(HelperCall call, TopicPartition partition)
     {
         // This throws if the partition does not exist.
         await RequirePartition(call, partition).ConfigureAwait(false);
@@ -89,7 +89,7 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     /// <summary>
     /// Makes a broker the preferred replica and elects it. If it is not a replica yet, it replaces the first one.
     /// </summary>
-    public async Task MoveLeader(Attempt call, TopicPartition partition, int brokerId)
+    public async Task MoveLeader(HelperCall call, TopicPartition partition, int brokerId)
     {
         var replicas = (await RequirePartition(call, partition).ConfigureAwait(false)).Replicas;
         var otherReplicas = replicas.Contains(brokerId) ? replicas.Where(id => id != brokerId) : replicas.Skip(1);
@@ -111,7 +111,7 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
         await WaitForPartitionState(call, partition, state => state.Leader == brokerId).ConfigureAwait(false);
     }
 
-    public Task WaitForReplication(Attempt call) =>
+    public Task WaitForReplication(HelperCall call) =>
         cluster.WaitForMetadata(call, image => DescribeUnhealthyPartitions(image).FirstOrDefault());
 
     private static IEnumerable<string> DescribeUnhealthyPartitions(MetadataImage image) =>
@@ -124,7 +124,7 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     private static string Describe(PartitionRegistration state) =>
         $"leader {state.Leader}, replicas [{string.Join(", ", state.Replicas)}] and in-sync replicas [{string.Join(", ", state.Isr)}]";
 
-    private async Task<PartitionRegistration> RequirePartition(Attempt call, TopicPartition partition)
+    private async Task<PartitionRegistration> RequirePartition(HelperCall call, TopicPartition partition)
     {
         var topic = await RequireTopic(call, partition.Topic).ConfigureAwait(false);
         return topic.Partition(partition.Partition)
@@ -134,7 +134,7 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     }
 
     private Task WaitForPartitionState(
-        Attempt call,
+        HelperCall call,
         TopicPartition partition,
         Func<PartitionRegistration, bool> condition
     ) => cluster.WaitForMetadata(call, image => image.Topics.Find(partition) switch

@@ -30,7 +30,7 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
     private const int FrameBytesMax = 100 << 20;
 
     /// <summary>Shows whether the test has frozen or killed the node.</summary>
-    private readonly NodeGate _process = node.Gate!;
+    private readonly SimulatedProcess _process = node.Process!;
     private byte[] _buffer = new byte[BufferBytes];
     private int _bufferStart;
     private int _bufferEnd;

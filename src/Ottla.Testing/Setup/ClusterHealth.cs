@@ -24,15 +24,15 @@ internal sealed class ClusterHealth(TimeSpan timeout)
     public TimeSpan Timeout => timeout;
 
     /// <summary>Records the first fatal error and ends all waits. False if there was one before.</summary>
-    public bool Fail(string what, Exception cause)
+    public bool TryRecordFatalError(string what, Exception cause)
     {
         if (Interlocked.CompareExchange(ref _fatalError, new(what, cause), null) is not null)
             return false;
-        End();
+        CancelAllOperations();
         return true;
     }
 
-    public void End() => _ = _ended.CancelAsync();
+    public void CancelAllOperations() => _ = _ended.CancelAsync();
 
     public void ThrowIfFailed()
     {
@@ -40,7 +40,7 @@ internal sealed class ClusterHealth(TimeSpan timeout)
             throw new EmbeddedKafkaException($"{what}, so the embedded cluster was shut down: {cause.Message}", cause);
     }
 
-    public void ThrowIfEnded()
+    public void ThrowIfFailedOrDisposed()
     {
         ThrowIfFailed();
         if (_ended.IsCancellationRequested)
@@ -49,19 +49,19 @@ internal sealed class ClusterHealth(TimeSpan timeout)
 
     /// <summary>Runs an operation within the timeout.</summary>
     /// <param name="goal">A verb phrase that completes "waiting to ..." in error messages.</param>
-    public async Task Run(string goal, Func<Attempt, Task> operation, CancellationToken cancellationToken)
+    public async Task RunWithTimeout(string goal, Func<HelperCall, Task> operation, CancellationToken cancellationToken)
     {
-        ThrowIfEnded();
+        ThrowIfFailedOrDisposed();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _ended.Token);
         limit.CancelAfter(timeout);
-        var call = new Attempt(limit.Token);
+        var call = new HelperCall(limit.Token);
         try
         {
             await operation(call).ConfigureAwait(false);
         }
         catch (Exception failed) when (limit.IsCancellationRequested)
         {
-            ThrowIfEnded();
+            ThrowIfFailedOrDisposed();
             cancellationToken.ThrowIfCancellationRequested();
             throw new TimeoutException(
                 $"Timed out after {timeout.TotalSeconds:0.###} s waiting to {goal}. Last seen: {call.DescribeLastState()}.",
@@ -75,18 +75,23 @@ internal sealed class ClusterHealth(TimeSpan timeout)
         }
     }
 
-    /// <inheritdoc cref="Run"/>
-    public async Task<T> Get<T>(string goal, Func<Attempt, Task<T>> operation, CancellationToken cancellationToken)
+    /// <inheritdoc cref="RunWithTimeout"/>
+    public async Task<T> GetWithTimeout<T>(
+        string goal,
+        Func<HelperCall, Task<T>> operation,
+        CancellationToken cancellationToken
+    )
     {
         Task<T>? result = null;
-        await Run(goal, call => result = operation(call), cancellationToken).ConfigureAwait(false);
+        await RunWithTimeout(goal, call => result = operation(call), cancellationToken).ConfigureAwait(false);
         return await result!.ConfigureAwait(false);
     }
 
     /// <summary>
-    /// The context of one call to <see cref="Run"/>: its cancellation token, and the state to report if it times out.
+    /// The context of one call to <see cref="RunWithTimeout"/>: its cancellation token, and the state to report if it
+    /// times out.
     /// </summary>
-    internal sealed class Attempt(CancellationToken token)
+    internal sealed class HelperCall(CancellationToken token)
     {
         public CancellationToken Token => token;
 

@@ -80,7 +80,7 @@ internal sealed class EmbeddedCluster
         // A single broker is also the controller. Several brokers get a separate one, so that a test can kill any of
         // them.
         var controllerId = options.Brokers == 1 ? 1 : SeparateControllerId;
-        var controllerPort = Network.Reserve(controllerId);
+        var controllerPort = Network.ReservePort(controllerId);
         if (options.Brokers > 1)
             AddNode(
                 options,
@@ -96,9 +96,9 @@ internal sealed class EmbeddedCluster
         var address = options.ResolveListenAddress();
         for (var id = 1; id <= options.Brokers; id++)
         {
-            var clientPort = Network.Reserve(id, address, RequestedPortOf(id, options.Port));
-            var internalPort = Network.Reserve(id);
-            var registryPort = Network.Reserve(id, address, RequestedPortOf(id, options.SchemaRegistryPort));
+            var clientPort = Network.ReservePort(id, address, RequestedPortOf(id, options.Port));
+            var internalPort = Network.ReservePort(id);
+            var registryPort = Network.ReservePort(id, address, RequestedPortOf(id, options.SchemaRegistryPort));
             AddNode(
                 options,
                 new NodeLayout(id, DirectoryOf(id), clientPort, internalPort, controllerId, controllerPort)
@@ -113,12 +113,12 @@ internal sealed class EmbeddedCluster
         Brokers = _nodes.FindAll(node => node.Layout.IsBroker);
 
         await Health
-            .Run("start the embedded cluster", call => StartNodes(options, call), cancellationToken)
+            .RunWithTimeout("start the embedded cluster", call => StartNodes(options, call), cancellationToken)
             .ConfigureAwait(false);
     }
 
     /// <summary>Starts the controller first, because the brokers are formatted with its cluster ID.</summary>
-    private async Task StartNodes(EmbeddedKafkaOptions options, ClusterHealth.Attempt call)
+    private async Task StartNodes(EmbeddedKafkaOptions options, ClusterHealth.HelperCall call)
     {
         call.DescribeLastState = DescribeNodes;
         await Controller.Node.Start(Controller.Settings, formatIfNeeded: true, call.Token).ConfigureAwait(false);
@@ -154,7 +154,7 @@ internal sealed class EmbeddedCluster
     /// Waits until a check of the metadata returns null on every reachable broker, of which there must be at least one.
     /// Any other result describes the state for the timeout message.
     /// </summary>
-    public Task WaitForMetadata(ClusterHealth.Attempt call, Func<MetadataImage, string?> check) =>
+    public Task WaitForMetadata(ClusterHealth.HelperCall call, Func<MetadataImage, string?> check) =>
         call.Until(() => CheckReachableBrokers(check));
 
     private string? CheckReachableBrokers(Func<MetadataImage, string?> check)
@@ -180,7 +180,7 @@ internal sealed class EmbeddedCluster
     public async Task Close()
     {
         Faults.Clear();
-        Health.End();
+        Health.CancelAllOperations();
         if (DataDirectory is not null && !_isTemporary)
         {
             using var limit = new CancellationTokenSource(Health.Timeout);
@@ -200,16 +200,16 @@ internal sealed class EmbeddedCluster
     /// <summary>The brokers use consecutive ports. If the first port is 0, each picks a free one.</summary>
     private static int RequestedPortOf(int brokerId, int firstPort) => firstPort == 0 ? 0 : firstPort + brokerId - 1;
 
-    private static bool IsFrozen(ClusterNode broker) => broker.Node.Gate!.PendingResume is not null;
+    private static bool IsFrozen(ClusterNode broker) => broker.Node.Process!.PendingResume is not null;
 
     private bool CanReachController(ClusterNode broker) => Network.SplitBetween(broker.Id, Controller.Id) is null;
 
     private string StateOf(ClusterNode broker) =>
         broker.Node switch
         {
-            { Server: null, Gate.IsKilled: false } => "is starting or stopping",
+            { Server: null, Process.IsKilled: false } => "is starting or stopping",
             { Server: null } => "is not running",
-            { Gate.PendingResume: not null } => "is frozen",
+            { Process.PendingResume: not null } => "is frozen",
             _ => CanReachController(broker) ? "is running" : "is split from the controller",
         };
 
@@ -226,7 +226,7 @@ internal sealed class EmbeddedCluster
             OnFatalError($"Node {layout.Id} has failed", failed)
         )
         {
-            IsMeasured = options.IsMeasured,
+            CollectsMetrics = options.CollectsMetrics,
         };
         // Injected request faults apply only to the client listener, so that replication and the helper methods are
         // unaffected.
@@ -270,7 +270,7 @@ internal sealed class EmbeddedCluster
     /// waiting for a broker that is killed meanwhile.
     /// </summary>
     private Task ApplyRetention(CancellationToken cancellationToken) =>
-        Health.Run(
+        Health.RunWithTimeout(
             "apply retention",
             call =>
             {
@@ -279,7 +279,7 @@ internal sealed class EmbeddedCluster
                     from broker in Brokers
                     let server = broker.Node.Server
                     where server is not null && !IsFrozen(broker)
-                    select Task.WhenAny(server.ApplyRetention(), broker.Node.Gate!.Killed);
+                    select Task.WhenAny(server.ApplyRetention(), broker.Node.Process!.Killed);
                 return Task.WhenAll(applying).WaitAsync(call.Token);
             },
             cancellationToken
@@ -290,7 +290,7 @@ internal sealed class EmbeddedCluster
     {
         // Kill on another thread. A kill waits for the node's running callbacks, and the caller may be one of them, or
         // may hold the node's locks.
-        if (Health.Fail(what, cause))
+        if (Health.TryRecordFatalError(what, cause))
             _killing = Task.Run(KillAll);
     }
 

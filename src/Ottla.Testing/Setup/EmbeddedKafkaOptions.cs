@@ -105,7 +105,7 @@ public sealed class EmbeddedKafkaOptions
     public LogLevel OutputLevel { get; set; } = LogLevel.Information;
 
     /// <summary>Whether the nodes collect metrics, for Ottla's own tests.</summary>
-    internal bool IsMeasured { get; set; }
+    internal bool CollectsMetrics { get; set; }
 
     internal IPAddress ResolveListenAddress()
     {

@@ -15,7 +15,7 @@ namespace Ottla.Tiering.Leading;
 /// </remarks>
 internal static class DisabledTier
 {
-    public static async Task Delete(LeaderContext context, IReplica replica, SegmentList segments)
+    public static async Task Delete(LeaderContext context, IReplica replica, RemoteSegmentList segments)
     {
         if (segments.All.FirstOrDefault(static segment => segment.State != SegmentState.DeleteStarted) is not { } live)
         {
@@ -38,7 +38,7 @@ internal static class DisabledTier
         }
         catch (RemoteStorageException failure)
         {
-            context.Activity.Failed(live.Name, RemoteOperation.Delete, failure);
+            context.Activity.RecordFailure(live.Name, RemoteOperation.Delete, failure);
         }
     }
 
@@ -46,9 +46,9 @@ internal static class DisabledTier
     /// Commits the fence record, and returns the partition's segments with the fence applied. The given segment only
     /// identifies the partition.
     /// </summary>
-    private static async Task<SegmentList> Fence(LeaderContext context, RemoteSegment any)
+    private static async Task<RemoteSegmentList> Fence(LeaderContext context, RemoteSegment any)
     {
-        using var slot = await context.Deletions.Take(any.Topic, context.Stopping).ConfigureAwait(false);
+        using var slot = await context.DeletionSlots.Take(any.Topic, context.Stopping).ConfigureAwait(false);
         var record = SegmentRecords.EncodeFence(any, context.Host.Self, context.Host.NowMs);
         return await context.Metadata.Write(any.Partition, [record], context.Stopping).ConfigureAwait(false);
     }

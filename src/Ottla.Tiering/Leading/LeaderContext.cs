@@ -30,9 +30,9 @@ internal sealed class LeaderContext(
 
     public CancellationToken Stopping => stopping;
 
-    public TopicSlots Copies { get; } = new(host.Settings().ConcurrentCopies);
+    public TopicSlots CopySlots { get; } = new(host.Settings().ConcurrentCopies);
 
-    public TopicSlots Deletions { get; } = new(host.Settings().ConcurrentDeletes);
+    public TopicSlots DeletionSlots { get; } = new(host.Settings().ConcurrentDeletes);
 
     public ByteBudget CopyQuota { get; } =
         new(host.Time, QuotaWindow.Of(host.Settings().CopyWindow.Samples, host.Settings().CopyWindow.Seconds));

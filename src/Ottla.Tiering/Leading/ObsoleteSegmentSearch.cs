@@ -12,8 +12,8 @@ namespace Ottla.Tiering.Leading;
 /// </param>
 /// <param name="hasExpired">Whether a segment is older than `retention.ms`.</param>
 internal sealed class ObsoleteSegmentSearch(
-    SegmentList remote,
-    Lineage epochHistory,
+    RemoteSegmentList remote,
+    EpochHistory epochHistory,
     long logStartOffset,
     LeaderEpoch leaderEpoch,
     Func<RemoteSegment, bool> hasExpired
@@ -67,12 +67,12 @@ internal sealed class ObsoleteSegmentSearch(
         // A damaged leader epoch checkpoint also causes a mismatch. So require that other records exist for the
         // segment's offsets, either in the local log or in another remote segment.
         var offset = FirstRetainedOffset(segment);
-        return offset >= epochHistory.LocalStart || remote.Find(offset, epochHistory) is not null;
+        return offset >= epochHistory.LocalLogStartOffset || remote.Find(offset, epochHistory) is not null;
     }
 
     private bool IsPastRetention(RemoteSegment segment)
     {
-        var epochAtLogStart = Lineage.At(epochHistory.Epochs, logStartOffset).Epoch;
+        var epochAtLogStart = EpochHistory.FindEpochAt(epochHistory.Epochs, logStartOffset).Epoch;
         return segment.LastEpoch < epochAtLogStart || hasExpired(segment);
     }
 
@@ -81,7 +81,7 @@ internal sealed class ObsoleteSegmentSearch(
         // Normally, the other segments must be finished, recorded in `__remote_log_metadata` and not fenced. But no
         // replica depends on an upload that was fenced before it finished, so its replacements may be fenced too.
         var wasFencedDuringUpload = segment.State == SegmentState.CopyStarted && segment.IsFenced;
-        var requirement = wasFencedDuringUpload ? CopyKind.Listed : CopyKind.Reliable;
+        var requirement = wasFencedDuringUpload ? CopyRequirement.InMetadataTopic : CopyRequirement.CanReplaceLocal;
         var coveredUpTo = remote.CopiedEnd(FirstRetainedOffset(segment), epochHistory, requirement);
         return coveredUpTo >= segment.NextOffset;
     }
@@ -90,15 +90,15 @@ internal sealed class ObsoleteSegmentSearch(
     private bool MatchesLeaderLog(RemoteSegment segment)
     {
         var offset = FirstRetainedOffset(segment);
-        var epochsAgreeUpTo = epochHistory.SharedEnd(segment, offset);
+        var epochsAgreeUpTo = epochHistory.MatchingEndOffset(segment, offset);
         return epochsAgreeUpTo > offset;
     }
 
     /// <summary>Where the epoch of the segment's first retained record ends in the leader's log.</summary>
     private long EpochEnd(RemoteSegment segment)
     {
-        var nextEpochStart = Lineage.At(epochHistory.Epochs, FirstRetainedOffset(segment)).Next;
-        return Math.Min(epochHistory.End, nextEpochStart);
+        var nextEpochStart = EpochHistory.FindEpochAt(epochHistory.Epochs, FirstRetainedOffset(segment)).Next;
+        return Math.Min(epochHistory.LogEndOffset, nextEpochStart);
     }
 
     private long FirstRetainedOffset(RemoteSegment segment) => Math.Max(logStartOffset, segment.FirstOffset);

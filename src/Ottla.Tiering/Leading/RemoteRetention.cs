@@ -12,7 +12,7 @@ namespace Ottla.Tiering.Leading;
 /// missing in the middle of the log.
 /// </para>
 /// <para>
-/// A "copy" is a segment in remote storage. <see cref="Lineage"/> has the leader's epoch history, its local log
+/// A "copy" is a segment in remote storage. <see cref="EpochHistory"/> has the leader's epoch history, its local log
 /// start offset and its log end offset. A copy belongs to the log only as far as its epochs match that history. For
 /// example, a copy has the offsets 100 to 199 in epoch 3. If epoch 4 begins at 150 after an unclean election, only 100
 /// to 149 of the copy count.
@@ -29,11 +29,11 @@ internal static class RemoteRetention
     /// There are two proofs: `__remote_log_metadata` has a record of the deletion, or the leader epoch cache begins at
     /// a later offset. That cache is truncated whenever the log start offset rises.
     /// </remarks>
-    public static long FirstAvailableOffset(SegmentList remote, in Lineage lineage, long logStartOffset)
+    public static long FirstAvailableOffset(RemoteSegmentList remote, in EpochHistory lineage, long logStartOffset)
     {
         var firstEpochStart = lineage.Epochs is [var first, ..] ? first.StartOffset.Value : 0;
         var deletedEnd = Math.Max(remote.DeletedEnd, firstEpochStart);
-        var deletedEndBelowLocalLog = Math.Min(deletedEnd, lineage.LocalStart);
+        var deletedEndBelowLocalLog = Math.Min(deletedEnd, lineage.LocalLogStartOffset);
         if (logStartOffset >= deletedEndBelowLocalLog)
             return logStartOffset;
 
@@ -51,8 +51,8 @@ internal static class RemoteRetention
     /// <param name="uncopiedBytes">The size of the local segments that have no copy.</param>
     /// <param name="nowMs">The current time, in milliseconds since 1970.</param>
     public static long LogStartAfterRetention(
-        SegmentList remote,
-        in Lineage lineage,
+        RemoteSegmentList remote,
+        in EpochHistory lineage,
         LogSettings settings,
         long logStartOffset,
         long uncopiedBytes,
@@ -83,8 +83,8 @@ internal static class RemoteRetention
 
     /// <summary>Returns the remote segments to delete.</summary>
     public static List<RemoteSegment> FindObsoleteSegments(
-        SegmentList remote,
-        Lineage lineage,
+        RemoteSegmentList remote,
+        EpochHistory lineage,
         long logStartOffset,
         LeaderEpoch leaderEpoch,
         LogSettings settings,

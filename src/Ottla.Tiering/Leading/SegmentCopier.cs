@@ -31,10 +31,10 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     /// The number and size of the closed local segments that still wait for a remote copy that
     /// allows replicas to delete the local segment.
     /// </summary>
-    public static (int Segments, long Bytes) CopyLag(PartitionLog log, SegmentList remote)
+    public static (int Segments, long Bytes) CopyLag(PartitionLog log, RemoteSegmentList remote)
     {
         var segments = log.State.Segments;
-        var waiting = segments[IndexOfFirstUncopied(log, segments, remote, CopyKind.Reliable)..^1];
+        var waiting = segments[IndexOfFirstUncopied(log, segments, remote, CopyRequirement.CanReplaceLocal)..^1];
         return (waiting.Length, waiting.Sum(static segment => (long)segment.Bytes));
     }
 
@@ -45,12 +45,12 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     public static int IndexOfFirstUncopied(
         PartitionLog log,
         Segment[] segments,
-        SegmentList remote,
-        CopyKind requirement
+        RemoteSegmentList remote,
+        CopyRequirement requirement
     ) =>
         LogState.FloorSegmentIndex(
             segments,
-            remote.CopiedEnd(log.LocalLogStartOffset.Value, Lineage.Of(log), requirement)
+            remote.CopiedEnd(log.LocalLogStartOffset.Value, EpochHistory.Of(log), requirement)
         );
 
     /// <summary>Copies until nothing is due, the leadership ends or something fails.</summary>
@@ -65,7 +65,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
                     return;
 
                 // The broker limits the number of concurrent copies.
-                using var slot = await context.Copies.Take(name.Topic, context.Stopping).ConfigureAwait(false);
+                using var slot = await context.CopySlots.Take(name.Topic, context.Stopping).ConfigureAwait(false);
                 await CopyNext(log, epoch).ConfigureAwait(false);
             }
         }
@@ -73,7 +73,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         {
             // A partition that was deleted or moved loses its files in the middle of a copy.
             if (replica.LeadingEpoch == epoch)
-                context.Activity.Failed(name, RemoteOperation.Copy, failure);
+                context.Activity.RecordFailure(name, RemoteOperation.Copy, failure);
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     {
         var settings = log.Settings;
         segments = log.State.Segments;
-        index = IndexOfFirstUncopied(log, segments, context.Metadata.Catalog.Of(key), CopyKind.Reliable);
+        index = IndexOfFirstUncopied(log, segments, context.Metadata.Catalog.Of(key), CopyRequirement.CanReplaceLocal);
         var isActiveSegment = index == segments.Length - 1;
         if (!settings.CopiesToRemote || isActiveSegment)
             return false;
@@ -157,7 +157,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         if (replica.LeadingEpoch != epoch || !TryFindSegmentToCopy(log, out var segments, out var index))
             return;
         context.CopyQuota.Spend(segments[index].Bytes, context.Host.Settings().CopyBytesPerSecond);
-        context.Activity.Requested(name.Topic, RemoteOperation.Copy);
+        context.Activity.RecordRequest(name.Topic, RemoteOperation.Copy);
         using var local = await context
             .Disk.Run(() => FlushAndOpen(log, segments, index), context.Stopping)
             .ConfigureAwait(false);
@@ -190,12 +190,12 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
             return;
         }
 
-        context.Activity.Transferred(name.Topic, RemoteOperation.Copy, segment.Bytes);
+        context.Activity.RecordBytes(name.Topic, RemoteOperation.Copy, segment.Bytes);
         TieringMessages.Copied(context.Host.Log, name, segment.BaseOffset, segment.NextOffset - 1, segment.Bytes);
         // A copy whose epochs differ from the log's does not count as copied, so Run would upload the segment again at
         // once.
         var firstLocal = Math.Max(segment.BaseOffset, log.LocalLogStartOffset.Value);
-        if (Lineage.Of(log).SharedEnd(segment, firstLocal) < segment.NextOffset)
+        if (EpochHistory.Of(log).MatchingEndOffset(segment, firstLocal) < segment.NextOffset)
             throw new RemoteStorageException(
                 $"segment {segment} was copied, but its leader epochs do not match the log"
             );
@@ -235,7 +235,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         if (local.BaseOffset > log.LogStartOffset.Value)
         {
             var remoteSegments = context.Metadata.Catalog.Of(key);
-            if (remoteSegments.Find(local.BaseOffset - 1, Lineage.Of(log)) is { } previous)
+            if (remoteSegments.Find(local.BaseOffset - 1, EpochHistory.Of(log)) is { } previous)
                 await context.Objects.RequireManifest(previous.Segment, context.Stopping).ConfigureAwait(false);
         }
 
@@ -293,9 +293,10 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     /// <summary>
     /// The segment's state in this broker's view of `__remote_log_metadata`, or null if it is not there.
     /// </summary>
-    private SegmentState? StateOf(RemoteSegment segment) => context.Metadata.Catalog.Current(segment)?.State;
+    private SegmentState? StateOf(RemoteSegment segment) => context.Metadata.Catalog.FindCurrent(segment)?.State;
 
-    private Task<SegmentList> CommitMetadata(byte[] record) => context.Metadata.Write(key, [record], context.Stopping);
+    private Task<RemoteSegmentList> CommitMetadata(byte[] record) =>
+        context.Metadata.Write(key, [record], context.Stopping);
 
     private sealed record CopyAttempt(LeaderEpoch Epoch, RemoteSegment Segment, BlockRange[] Blocks)
     {

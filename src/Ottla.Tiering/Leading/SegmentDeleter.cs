@@ -42,7 +42,7 @@ internal static class SegmentDeleter
         }
         catch (RemoteStorageException failure)
         {
-            context.Activity.Failed(segments[0].Name, RemoteOperation.Delete, failure);
+            context.Activity.RecordFailure(segments[0].Name, RemoteOperation.Delete, failure);
         }
     }
 
@@ -87,16 +87,16 @@ internal static class SegmentDeleter
 
     private static async Task<bool> TryDeleteObjects(LeaderContext context, RemoteSegment segment)
     {
-        using var slot = await context.Deletions.Take(segment.Topic, context.Stopping).ConfigureAwait(false);
+        using var slot = await context.DeletionSlots.Take(segment.Topic, context.Stopping).ConfigureAwait(false);
         try
         {
-            context.Activity.Requested(segment.Topic, RemoteOperation.Delete);
+            context.Activity.RecordRequest(segment.Topic, RemoteOperation.Delete);
             await context.Objects.Delete(segment, context.Stopping).ConfigureAwait(false);
             return true;
         }
         catch (RemoteStorageException failure)
         {
-            context.Activity.Failed(segment.Name, RemoteOperation.Delete, failure);
+            context.Activity.RecordFailure(segment.Name, RemoteOperation.Delete, failure);
             return false;
         }
     }
@@ -104,7 +104,7 @@ internal static class SegmentDeleter
     private static async Task CommitStateChange(LeaderContext context, RemoteSegment[] segments, SegmentState state)
     {
         Invariant.That(Array.TrueForAll(segments, segment => segment.Partition == segments[0].Partition));
-        using var slot = await context.Deletions.Take(segments[0].Topic, context.Stopping).ConfigureAwait(false);
+        using var slot = await context.DeletionSlots.Take(segments[0].Topic, context.Stopping).ConfigureAwait(false);
         var records = Array.ConvertAll(segments, segment =>
             SegmentRecords.EncodeStateChange(segment, state, context.Host.Self, context.Host.NowMs)
         );

@@ -20,7 +20,7 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
     /// </summary>
     public bool LacksMetadata { get; private set; }
 
-    private SegmentList Segments => context.Metadata.Catalog.Of(key);
+    private RemoteSegmentList Segments => context.Metadata.Catalog.Of(key);
 
     /// <summary>
     /// Raises the log start offset past the records that `retention.ms` and `retention.bytes` delete, and updates
@@ -39,7 +39,7 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         // Read the local log before the catalog. In the other order, local retention could delete a segment whose
         // remote copy this view of the catalog does not have yet.
         var settings = log.Settings;
-        var epochHistory = Lineage.Of(log);
+        var epochHistory = EpochHistory.Of(log);
         var remoteSegments = Segments;
         var logStart = log.LogStartOffset.Value;
         if (!settings.IsTiered || !isSynced(key) || replica.LeadingEpoch != epoch)
@@ -48,13 +48,13 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         var firstAvailableOffset = RemoteRetention.FirstAvailableOffset(remoteSegments, epochHistory, logStart);
         if (firstAvailableOffset > logStart)
             TieringMessages.StartCorrected(context.Host.Log, name, logStart, firstAvailableOffset);
-        var listedEnd = remoteSegments.CopiedEnd(firstAvailableOffset, epochHistory, CopyKind.Listed);
-        LacksMetadata = listedEnd < epochHistory.LocalStart;
+        var listedEnd = remoteSegments.CopiedEnd(firstAvailableOffset, epochHistory, CopyRequirement.InMetadataTopic);
+        LacksMetadata = listedEnd < epochHistory.LocalLogStartOffset;
         if (LacksMetadata)
-            context.Activity.MetadataMissing(name, listedEnd);
+            context.Activity.LogMissingMetadata(name, listedEnd);
         var localSegments = log.State.Segments;
         var uncopied = localSegments.Skip(
-            SegmentCopier.IndexOfFirstUncopied(log, localSegments, remoteSegments, CopyKind.Readable)
+            SegmentCopier.IndexOfFirstUncopied(log, localSegments, remoteSegments, CopyRequirement.Readable)
         );
         var uncopiedBytes = uncopied.Sum(static segment => (long)segment.Bytes);
         var newLogStart = RemoteRetention.LogStartAfterRetention(
@@ -79,7 +79,7 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         // Tiering was disabled with remote.log.delete.on.disable=true, so retention does not decide what to delete.
         if (log.Settings is { IsTiered: false, DeletesRemoteOnDisable: true })
             return DisabledTier.Delete(context, replica, Segments);
-        var obsolete = Obsolete(log, epoch);
+        var obsolete = GetSegmentsToDelete(log, epoch);
 
         // Check the settings after the segments are selected: disabling tiering also moves the log start offset, and
         // must delete nothing without remote.log.delete.on.disable.
@@ -89,10 +89,10 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
     }
 
     /// <summary>The segments that wait for deletion. Any thread.</summary>
-    public List<RemoteSegment> Obsolete(PartitionLog log, LeaderEpoch epoch) =>
+    public List<RemoteSegment> GetSegmentsToDelete(PartitionLog log, LeaderEpoch epoch) =>
         RemoteRetention.FindObsoleteSegments(
             Segments,
-            Lineage.Of(log),
+            EpochHistory.Of(log),
             log.State.ConfirmedLogStartOffset,
             epoch,
             log.Settings,

@@ -97,7 +97,7 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
         {
             writer.WriteBytes(SegmentRecords.EncodeSegment(segment), flexible: true);
             writer.WriteBool(segment.IsFenced);
-            writer.WriteBool(segment.IsUnlisted);
+            writer.WriteBool(segment.IsMetadataRecordLost);
         }
 
         writer.PatchInt32(0, unchecked((int)Crc32C.Compute(writer.WrittenSpan[sizeof(uint)..])));
@@ -137,7 +137,7 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
         {
             var segment = SegmentRecords.Read(reader.ReadBytes(flexible: true));
             if (version >= 2)
-                segment = segment with { IsFenced = reader.ReadBool(), IsUnlisted = reader.ReadBool() };
+                segment = segment with { IsFenced = reader.ReadBool(), IsMetadataRecordLost = reader.ReadBool() };
             Catalog.Add(segment);
         }
     }

@@ -26,7 +26,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     /// <summary>Replaying this many records takes a few milliseconds, which is not worth a snapshot.</summary>
     private const int SnapshotRecordsMin = 1_000;
 
-    private readonly MetadataTopic _topicClient = new(host);
+    private readonly RemoteMetadataTopicClient _topicClient = new(host);
     private readonly Lock _gate = new();
     private readonly string _snapshotPath = Path.Combine(host.Directory, CatalogSnapshot.FileName);
 
@@ -51,7 +51,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     /// <summary>
     /// Replays everything that was committed for a tiered partition before this call, and returns its segments.
     /// </summary>
-    public async Task<SegmentList> Sync(PartitionKey key, CancellationToken cancellation)
+    public async Task<RemoteSegmentList> Sync(PartitionKey key, CancellationToken cancellation)
     {
         var topic = Topic ?? throw TopicMissingError();
         var metadataPartition = SegmentRecords.MetadataPartition(key, topic.PartitionCount);
@@ -59,7 +59,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             .ListOffsets(topic, [metadataPartition], LatestTimestamp, cancellation)
             .ConfigureAwait(false);
         var (error, end) = ends[metadataPartition];
-        MetadataTopic.ThrowIfError(metadataPartition, error);
+        RemoteMetadataTopicClient.ThrowIfError(metadataPartition, error);
         await CatchUp(topic, metadataPartition, end, cancellation).ConfigureAwait(false);
         return Catalog.Of(key);
     }
@@ -109,7 +109,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
 
         async Task SyncPartition(int partition, ErrorCode listOffsetsError, long endOffset)
         {
-            MetadataTopic.ThrowIfError(partition, listOffsetsError);
+            RemoteMetadataTopicClient.ThrowIfError(partition, listOffsetsError);
             lossCountAtSync[partition] = await CatchUp(topic, partition, endOffset, cancellation).ConfigureAwait(false);
         }
 
@@ -129,7 +129,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     /// <summary>
     /// Commits metadata records for one tiered partition, reads them back, and returns its updated segments.
     /// </summary>
-    public async Task<SegmentList> Write(PartitionKey key, byte[][] records, CancellationToken cancellation)
+    public async Task<RemoteSegmentList> Write(PartitionKey key, byte[][] records, CancellationToken cancellation)
     {
         var topic = Topic ?? throw TopicMissingError();
         await _topicClient
@@ -200,7 +200,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             (position, lossCount) = ResetIfRecreatedAndGetPosition(topic, partition);
             var hasProgressed = (position, lossCount) != before;
             if (!hasProgressed && !mustVerifyPosition)
-                throw MetadataTopic.Failed(partition, $"returned no records at offset {position.Offset}");
+                throw RemoteMetadataTopicClient.Failed(partition, $"returned no records at offset {position.Offset}");
             mustVerifyPosition = false;
         }
 
@@ -216,7 +216,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         lock (_gate)
         {
             if (Topic?.Id != topic.Id)
-                throw MetadataTopic.Failed(partition, "was deleted");
+                throw RemoteMetadataTopicClient.Failed(partition, "was deleted");
             if (_state.TopicId != topic.Id)
             {
                 if (!_state.TopicId.IsZero)
@@ -246,7 +246,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             .ListOffsets(topic, [partition], EarliestTimestamp, cancellation)
             .ConfigureAwait(false);
         var (error, start) = starts[partition];
-        MetadataTopic.ThrowIfError(partition, error);
+        RemoteMetadataTopicClient.ThrowIfError(partition, error);
         lock (_gate)
         {
             var wasChangedConcurrently = _state.TopicId != topic.Id || PositionOf(partition) != position;
@@ -268,7 +268,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         Invariant.That(_gate.IsHeldByCurrentThread);
         _lossCount++;
         // The segments stay in the catalog, because it may be the only remaining record of them.
-        Catalog.MarkUnlisted(isAffected);
+        Catalog.MarkMetadataRecordsLost(isAffected);
         TieringMessages.MetadataLost(host.Log, what);
     }
 
@@ -297,7 +297,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             catch (Exception unreadable) when (unreadable is MalformedMessageException or UnsupportedVersionException)
             {
                 // Skipping a record that may describe a segment could cause other segments to be deleted.
-                throw MetadataTopic.Failed(
+                throw RemoteMetadataTopicClient.Failed(
                     partition,
                     $"has an unreadable batch at offset {nextOffset}: {unreadable.Message.TrimEnd('.')}"
                 );

@@ -10,7 +10,7 @@ using Ottla.Tiering.Stores;
 namespace Ottla.Tiering.Objects;
 
 /// <summary>Where a batch ends within its block, and the offset after it.</summary>
-internal readonly record struct BatchEnd(int Position, long NextOffset);
+internal readonly record struct BatchEnd(int EndPosition, long NextOffset);
 
 /// <summary>A validated block.</summary>
 /// <param name="Batches">At least one.</param>
@@ -49,7 +49,9 @@ internal static class SegmentBlocks
             var startsNewBlock =
                 blocks.Count == 0 || (long)blocks[^1].Length + batch.Bytes.Length > BlockRange.TargetBytes;
             if (startsNewBlock)
-                blocks.Add(new BlockRange(batch.Position, Length: 0, offset, Checksum: BlockRange.Seed(offset)));
+                blocks.Add(
+                    new BlockRange(batch.Position, Length: 0, offset, Checksum: BlockRange.ChecksumSeed(offset))
+                );
             var last = blocks[^1];
             blocks[^1] = last with
             {
@@ -63,7 +65,7 @@ internal static class SegmentBlocks
         // The scan has stopped early or at the wrong offset. Have the background scrubber verify the segment, unless
         // its damage is already known.
         if (segment.Segment.DamagedRanges.Length == 0)
-            segment.Segment.MarkSuspect();
+            segment.Segment.RequestScrub();
         throw new CorruptBatchException(segment.Path, verifier.Position, verifier.Problem);
     }
 
@@ -134,7 +136,7 @@ internal static class SegmentBlocks
         var hasChecksum = range.Checksum is not null;
         if (bytes.Length != range.Length)
             throw Invalid("the object is too short");
-        if (hasChecksum && Crc32C.Append(BlockRange.Seed(range.Offset), bytes) != range.Checksum)
+        if (hasChecksum && Crc32C.Append(BlockRange.ChecksumSeed(range.Offset), bytes) != range.Checksum)
             throw Invalid("the checksum does not match");
         var batches = new List<BatchEnd>();
         var nextOffset = segment.BaseOffset;
@@ -175,7 +177,7 @@ internal static class SegmentBlocks
     /// <summary>Checks the fields that a batch's own checksum does not cover.</summary>
     private static bool HasValidOffsetsAndEpoch(RemoteSegment segment, in BatchHeader batch, long earliest)
     {
-        var epoch = Lineage.At(segment.Epochs, batch.LastOffset.Value).Epoch;
+        var epoch = EpochHistory.FindEpochAt(segment.Epochs, batch.LastOffset.Value).Epoch;
         var hasValidOffsets =
             batch.BaseOffset.Value >= earliest
             && batch.BaseOffset.Value < segment.NextOffset

@@ -31,7 +31,9 @@ internal readonly record struct IndexRange(int Position, int Length, uint? Check
 /// <param name="Offset">
 /// The key by which the block is searched: an offset within the block that is above all records of earlier blocks.
 /// </param>
-/// <param name="Checksum">CRC-32C, seeded by <see cref="Seed"/>; null in segments that Apache Kafka copied.</param>
+/// <param name="Checksum">
+/// CRC-32C, seeded by <see cref="ChecksumSeed"/>; null in segments that Apache Kafka copied.
+/// </param>
 internal readonly record struct BlockRange(int Position, int Length, long Offset, uint? Checksum)
 {
     /// <summary>
@@ -43,7 +45,7 @@ internal readonly record struct BlockRange(int Position, int Length, long Offset
     /// The initial value of a block's CRC. Deriving it from the block's offset makes the checksum also detect a
     /// corrupted offset in the manifest, which could make readers skip records.
     /// </summary>
-    public static uint Seed(long offset) => unchecked((uint)offset ^ (uint)(offset >> 32));
+    public static uint ChecksumSeed(long offset) => unchecked((uint)offset ^ (uint)(offset >> 32));
 }
 
 /// <summary>

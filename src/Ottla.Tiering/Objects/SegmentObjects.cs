@@ -40,7 +40,7 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
         [
             local.OffsetIndex,
             local.TimeIndex,
-            local.Producers,
+            local.ProducerSnapshotBytes,
             LeaderEpochCheckpoint.Format(local.Epochs),
             local.TransactionIndex,
         ];

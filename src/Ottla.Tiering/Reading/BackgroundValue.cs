@@ -23,7 +23,7 @@ internal sealed class BackgroundValue<T>(TieringHost host, Action loaded, Action
     /// <summary>
     /// Returns the value. If it is not loaded yet, returns null and starts a load unless one is running or backing off.
     /// </summary>
-    public T? Get(Func<Task<T>> load)
+    public T? GetOrStartLoad(Func<Task<T>> load)
     {
         lock (_gate)
         {

@@ -93,12 +93,12 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
 
             block.IsRequested = true;
             block.IsAbandoned = false;
-            block.UsedMs = time.MonotonicMs();
+            block.LastUsedMs = time.MonotonicMs();
             if (block.Buffer is null)
                 StartLoadOrAbandonIdleBlocks(block);
             if (block.Contents is null)
                 return null;
-            block.Pins++;
+            block.PinCount++;
             return block;
         }
     }
@@ -114,8 +114,8 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     {
         lock (_gate)
         {
-            Invariant.That(block.Pins > 0);
-            block.Pins--;
+            Invariant.That(block.PinCount > 0);
+            block.PinCount--;
             block.IsConsumed = isConsumed ?? block.IsConsumed;
             if (block.IsConsumed)
                 StartPendingLoads();
@@ -130,7 +130,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             if (_blocks.TryGetValue((source.SegmentId, range), out var known))
             {
                 if (known.Buffer is not null)
-                    known.UsedMs = time.MonotonicMs();
+                    known.LastUsedMs = time.MonotonicMs();
                 return true;
             }
 
@@ -138,7 +138,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             var now = time.MonotonicMs();
             // Blocks that were not used lately do not count, so that readers that have left do not disable read-ahead
             // for minutes.
-            bool IsInUse(CachedBlock other) => other.IsNeeded && now - other.UsedMs < EvictionGraceMs(other);
+            bool IsInUse(CachedBlock other) => other.IsNeeded && now - other.LastUsedMs < EvictionGraceMs(other);
             var inUse = _blocksWithBuffer.Sum(other => IsInUse(other) ? ChargedBytes(other) : 0);
             var exceedsReadAheadLimit = inUse + ChargedBytes(block) > capacity / 2;
             if (exceedsReadAheadLimit || _blocksAwaitingBuffer.Exists(HasActiveReader) || !IsWithinTopicShare(block))
@@ -156,9 +156,11 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         lock (_gate)
         {
             var now = time.MonotonicMs();
-            foreach (var block in _blocksWithBuffer.FindAll(static block => block is { Contents: not null, Pins: 0 }))
+            foreach (
+                var block in _blocksWithBuffer.FindAll(static block => block is { Contents: not null, PinCount: 0 })
+            )
             {
-                if (now - block.UsedMs >= (block.IsNeeded ? NeededIdleTimeoutMs : IdleTimeoutMs))
+                if (now - block.LastUsedMs >= (block.IsNeeded ? NeededIdleTimeoutMs : IdleTimeoutMs))
                     Remove(block);
             }
 
@@ -167,7 +169,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             _blocksAwaitingBuffer.RemoveAll(IsUnused);
             StartPendingLoads();
 
-            bool IsUnused(CachedBlock block) => now - block.UsedMs >= IdleTimeoutMs;
+            bool IsUnused(CachedBlock block) => now - block.LastUsedMs >= IdleTimeoutMs;
         }
     }
 
@@ -189,7 +191,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
 
     private long ChargedBytes(CachedBlock block) => Math.Max(BufferBytes(block), capacity / BlocksMax);
 
-    private bool HasActiveReader(CachedBlock waiting) => time.MonotonicMs() - waiting.UsedMs < ActiveReaderWindowMs;
+    private bool HasActiveReader(CachedBlock waiting) => time.MonotonicMs() - waiting.LastUsedMs < ActiveReaderWindowMs;
 
     /// <summary>
     /// Starts loading a waiting block. If that is not possible, it marks idle blocks as abandoned, so that they can be
@@ -212,8 +214,8 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             return;
         var idle = _blocksWithBuffer.FindAll(block =>
             block is { Contents: not null, IsNeeded: true }
-            && block.UsedMs < waitingSinceMs
-            && now - block.UsedMs >= EvictionGraceMs(block)
+            && block.LastUsedMs < waitingSinceMs
+            && now - block.LastUsedMs >= EvictionGraceMs(block)
         );
         foreach (var block in idle)
             block.IsAbandoned = true;
@@ -265,11 +267,11 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
                 bytes += ChargedBytes(other);
         }
 
-        if (loads >= TopicSlots.ShareOf(loadsMax()))
+        if (loads >= TopicSlots.PerTopicLimitOf(loadsMax()))
             return false;
 
         // A topic may always have one block, even if that exceeds its share.
-        return bytes == 0 || bytes + ChargedBytes(block) <= TopicSlots.ShareOf(capacity);
+        return bytes == 0 || bytes + ChargedBytes(block) <= TopicSlots.PerTopicLimitOf(capacity);
     }
 
     /// <summary>
@@ -291,7 +293,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         }
 
         block.Buffer = reusableBuffer ?? GC.AllocateUninitializedArray<byte>(BufferBytes(block));
-        block.UsedMs = time.MonotonicMs();
+        block.LastUsedMs = time.MonotonicMs();
         _blocksWithBuffer.Add(block);
         Bytes += ChargedBytes(block);
         _runningLoads++;
@@ -309,9 +311,9 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             readAheadBlock = null;
         foreach (var block in _blocksWithBuffer)
         {
-            if (block.Contents is null || block.Pins > 0)
+            if (block.Contents is null || block.PinCount > 0)
                 continue;
-            var isOldestSoFar = unneeded is null || block.UsedMs < unneeded.UsedMs;
+            var isOldestSoFar = unneeded is null || block.LastUsedMs < unneeded.LastUsedMs;
             if (!block.IsNeeded && isOldestSoFar)
                 unneeded = block;
             else if (!block.IsRequested)
@@ -340,7 +342,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         {
             _runningLoads--;
             block.Contents = contents;
-            block.UsedMs = time.MonotonicMs();
+            block.LastUsedMs = time.MonotonicMs();
             var hasFailed = contents is null;
             isAwaited = block.IsRequested && !hasFailed;
             if (hasFailed)
@@ -350,6 +352,6 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
 
         // Wake the fetches that wait for this block.
         if (isAwaited)
-            block.Source.Loaded();
+            block.Source.OnBlockLoaded();
     }
 }

@@ -17,7 +17,7 @@ internal interface IBlockSource
     Task<BlockContents?> Load(BlockRange range, Memory<byte> buffer);
 
     /// <summary>A block that a reader waits for can be pinned now.</summary>
-    void Loaded();
+    void OnBlockLoaded();
 }
 
 /// <summary>
@@ -46,7 +46,7 @@ internal sealed class CachedBlock(IBlockSource source, BlockRange range)
     /// <summary>Null until it is loaded.</summary>
     public BlockContents? Contents { get; set; }
 
-    public int Pins { get; set; }
+    public int PinCount { get; set; }
 
     /// <summary>False for read-ahead that no reader has reached yet.</summary>
     public bool IsRequested { get; set; }
@@ -59,7 +59,7 @@ internal sealed class CachedBlock(IBlockSource source, BlockRange range)
 
     public bool IsNeeded => !IsConsumed && !IsAbandoned;
 
-    public long UsedMs { get; set; }
+    public long LastUsedMs { get; set; }
 
     /// <summary>
     /// Records that a reader has fetched while this block waits for memory. The cache treats other blocks as abandoned

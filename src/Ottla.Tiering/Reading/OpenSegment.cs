@@ -79,10 +79,11 @@ internal sealed class OpenSegment : IBlockSource
     /// The time of the latest use. The owner sets it, and closes segments that are no longer read. The pause
     /// measurement uses it as the current time.
     /// </summary>
-    public long UsedMs { get; set; }
+    public long LastUsedMs { get; set; }
 
     /// <summary>The segment's blocks. If they are not loaded yet, it returns null and starts the load.</summary>
-    public BlockTable? Blocks => _blocks.Get(() => _context.ReadIndexes(Topic, ReadBlockTable, _context.Stopping));
+    public BlockTable? Blocks =>
+        _blocks.GetOrStartLoad(() => _context.RunWithIndexReadSlot(Topic, ReadBlockTable, _context.Stopping));
 
     /// <summary>The aborted transactions with records in the segment; null if they are not loaded yet.</summary>
     /// <param name="log">The replica, whose last stable offset is at least <paramref name="end"/>.</param>
@@ -98,7 +99,7 @@ internal sealed class OpenSegment : IBlockSource
             return new Aborts(epoch, end, transactions);
         }
 
-        var aborts = _aborts.Get(() => _context.ReadIndexes(Topic, ReadAborts, _context.Stopping));
+        var aborts = _aborts.GetOrStartLoad(() => _context.RunWithIndexReadSlot(Topic, ReadAborts, _context.Stopping));
         if (aborts is null)
             return null;
         if (aborts.Epoch == epoch && aborts.End == end)
@@ -111,7 +112,7 @@ internal sealed class OpenSegment : IBlockSource
     {
         try
         {
-            _context.Activity.Requested(_segment.Topic, RemoteOperation.Fetch);
+            _context.Activity.RecordRequest(_segment.Topic, RemoteOperation.Fetch);
             return await _context.Objects.ReadBlock(_segment, range, buffer, _context.Stopping).ConfigureAwait(false);
         }
         catch (RemoteStorageException failure)
@@ -132,13 +133,13 @@ internal sealed class OpenSegment : IBlockSource
     {
         if (from != _lastResponseEndOffset)
             return;
-        LongestPauseMs = Math.Max(LongestPauseMs, UsedMs - _lastResponseMs);
+        LongestPauseMs = Math.Max(LongestPauseMs, LastUsedMs - _lastResponseMs);
         _lastResponseEndOffset = -1;
     }
 
-    public void RecordServed(long end) => (_lastResponseEndOffset, _lastResponseMs) = (end, UsedMs);
+    public void RecordServed(long end) => (_lastResponseEndOffset, _lastResponseMs) = (end, LastUsedMs);
 
-    public void Loaded() => _wakeFetches();
+    public void OnBlockLoaded() => _wakeFetches();
 
     private async Task<BlockTable> ReadBlockTable()
     {
@@ -150,7 +151,7 @@ internal sealed class OpenSegment : IBlockSource
     }
 
     private void ReportFailure(Exception failure) =>
-        _context.Activity.Failed(_segment.Name, RemoteOperation.Fetch, failure);
+        _context.Activity.RecordFailure(_segment.Name, RemoteOperation.Fetch, failure);
 
     private sealed record Aborts(LeaderEpoch Epoch, long End, AbortedTransaction[] Transactions);
 }

@@ -42,7 +42,7 @@ internal sealed class ReadContext(
         new(host.Time, QuotaWindow.Of(host.Settings().FetchWindow.Samples, host.Settings().FetchWindow.Seconds));
 
     /// <summary>Runs work that reads manifests and indexes, with a bound on how many do that at once.</summary>
-    public async Task<T> ReadIndexes<T>(string topic, Func<Task<T>> read, CancellationToken cancellation)
+    public async Task<T> RunWithIndexReadSlot<T>(string topic, Func<Task<T>> read, CancellationToken cancellation)
     {
         using var slot = await _indexReads.Take(topic, cancellation).ConfigureAwait(false);
         return await read().ConfigureAwait(false);

@@ -57,12 +57,12 @@ internal static class RemoteAborts
         long offset
     )
     {
-        if (context.Metadata.Catalog.Of(key).Find(offset, Lineage.Of(log)) is { } part)
+        if (context.Metadata.Catalog.Of(key).Find(offset, EpochHistory.Of(log)) is { } part)
             return part;
 
         // This broker's view of `__remote_log_metadata` may lag, so read that topic to its end and search again.
         var synced = await context.Metadata.Sync(key, context.Stopping).ConfigureAwait(false);
-        return synced.Find(offset, Lineage.Of(log))
+        return synced.Find(offset, EpochHistory.Of(log))
             ?? throw new RemoteStorageException($"no remote segment has offset {offset}");
     }
 

@@ -78,7 +78,7 @@ internal sealed class RemoteReader
 
     /// <summary>Also serves as the lock, for itself and for <see cref="_nextLoad"/>.</summary>
     private readonly Dictionary<Uuid, OpenSegment> _openSegments = [];
-    private readonly BackgroundValue<SegmentList> _metadataRefresh;
+    private readonly BackgroundValue<RemoteSegmentList> _metadataRefresh;
     private TaskCompletionSource? _nextLoad;
 
     public RemoteReader(ReadContext context, PartitionKey key, TopicPartition name, IReplica replica)
@@ -89,7 +89,7 @@ internal sealed class RemoteReader
         _replica = replica;
         _onServed = OnServed;
         _metadataRefresh = new(context.Host, WakeReaders, failure =>
-            context.Activity.Failed(name, RemoteOperation.Fetch, failure)
+            context.Activity.RecordFailure(name, RemoteOperation.Fetch, failure)
         );
     }
 
@@ -113,7 +113,7 @@ internal sealed class RemoteReader
     public RemoteSlice Read(PartitionLog log, in RemoteRequest request)
     {
         var from = request.From.Value;
-        var epochHistory = Lineage.Of(log);
+        var epochHistory = EpochHistory.Of(log);
         var segments = _context.Metadata.Catalog.Of(_key);
         var isThrottled =
             !request.IsLookup && _context.Quota.HeldForMs(_context.Host.Settings().FetchBytesPerSecond) > 0;
@@ -173,7 +173,7 @@ internal sealed class RemoteReader
         {
             foreach (
                 var openSegment in _openSegments
-                    .Values.Where(openSegment => now - openSegment.UsedMs >= IdleTimeoutMs)
+                    .Values.Where(openSegment => now - openSegment.LastUsedMs >= IdleTimeoutMs)
                     .ToArray()
             )
                 _openSegments.Remove(openSegment.SegmentId);
@@ -233,13 +233,13 @@ internal sealed class RemoteReader
         var firstIndex = Search.FirstAbove(batches, part.From, static batch => batch.NextOffset);
         if (firstIndex == batches.Count || batches[firstIndex].NextOffset > part.End)
             return null;
-        var startPosition = firstIndex == 0 ? 0 : batches[firstIndex - 1].Position;
+        var startPosition = firstIndex == 0 ? 0 : batches[firstIndex - 1].EndPosition;
         // The selection ends at the offset limit or at the size limit, whichever comes first.
         var offsetLimit = Math.Min(part.End, request.UpTo.Value);
         var endIndexByOffset = Search.FirstAbove(batches, offsetLimit, static batch => batch.NextOffset);
 
         var positionLimit = (long)startPosition + request.MaxBytes;
-        var endIndexBySize = Search.FirstAbove(batches, positionLimit, static batch => batch.Position);
+        var endIndexBySize = Search.FirstAbove(batches, positionLimit, static batch => batch.EndPosition);
         if (request.AtLeastOneBatch)
             endIndexBySize = Math.Max(endIndexBySize, firstIndex + 1);
 
@@ -259,7 +259,7 @@ internal sealed class RemoteReader
             if (abortedInSegment is null)
                 return PendingSlice(part.From);
             var hasHeader = BatchHeader.TryRead(
-                block.Buffer.AsSpan(startPosition, last.Position - startPosition),
+                block.Buffer.AsSpan(startPosition, last.EndPosition - startPosition),
                 out var header
             );
             Invariant.That(hasHeader);
@@ -269,7 +269,13 @@ internal sealed class RemoteReader
         }
 
         openSegment.RecordServed(last.NextOffset);
-        var records = new RemoteRecords(_context.Cache, block, startPosition, last.Position - startPosition, _onServed);
+        var records = new RemoteRecords(
+            _context.Cache,
+            block,
+            startPosition,
+            last.EndPosition - startPosition,
+            _onServed
+        );
         return new(records, new Offset(last.NextOffset), aborted);
     }
 
@@ -279,8 +285,8 @@ internal sealed class RemoteReader
     /// </summary>
     private void ReadAhead(
         PartitionLog log,
-        SegmentList segments,
-        in Lineage epochHistory,
+        RemoteSegmentList segments,
+        in EpochHistory epochHistory,
         SegmentPart part,
         int nextBlockIndex
     )
@@ -319,11 +325,11 @@ internal sealed class RemoteReader
     {
         // The load runs in the background, and the readers are woken when it completes.
         _metadataRefresh.Invalidate();
-        _metadataRefresh.Get(async () =>
+        _metadataRefresh.GetOrStartLoad(async () =>
         {
             var segments = await _context.Metadata.Sync(_key, _context.Stopping).ConfigureAwait(false);
             var isFoundOrDeleted =
-                segments.Find(offset, Lineage.Of(log)) is not null || offset < log.LogStartOffset.Value;
+                segments.Find(offset, EpochHistory.Of(log)) is not null || offset < log.LogStartOffset.Value;
             if (isFoundOrDeleted)
                 return segments;
             throw new RemoteStorageException($"{TieringHost.MetadataTopicName} lists no segment with offset {offset}");
@@ -338,11 +344,11 @@ internal sealed class RemoteReader
             if (!_openSegments.TryGetValue(segment.Id, out var openSegment))
             {
                 if (_openSegments.Count == OpenSegmentsMax)
-                    _openSegments.Remove(_openSegments.Values.MinBy(static other => other.UsedMs)!.SegmentId);
+                    _openSegments.Remove(_openSegments.Values.MinBy(static other => other.LastUsedMs)!.SegmentId);
                 _openSegments[segment.Id] = openSegment = new(_context, segment, WakeReaders);
             }
 
-            openSegment.UsedMs = _context.Host.Time.MonotonicMs();
+            openSegment.LastUsedMs = _context.Host.Time.MonotonicMs();
             return openSegment;
         }
     }
@@ -350,7 +356,7 @@ internal sealed class RemoteReader
     private void OnServed(int bytes)
     {
         _context.Quota.Spend(bytes, _context.Host.Settings().FetchBytesPerSecond);
-        _context.Activity.Transferred(_name.Topic, RemoteOperation.Fetch, bytes);
+        _context.Activity.RecordBytes(_name.Topic, RemoteOperation.Fetch, bytes);
     }
 
     private void WakeReaders()

@@ -125,13 +125,13 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
                 $"{TieringHost.MetadataTopicName} does not list segments for all offsets below {end}"
             );
 
-        List<SegmentPart>? PartsIfComplete(SegmentList segments)
+        List<SegmentPart>? PartsIfComplete(RemoteSegmentList segments)
         {
             var start = Math.Max(from, log.LogStartOffset.Value);
             List<SegmentPart> parts =
             [
                 .. segments
-                    .ConsecutiveParts(start, Lineage.Of(log))
+                    .ConsecutiveParts(start, EpochHistory.Of(log))
                     .TakeWhile(part => part.From < end)
                     .Select(part => part with { End = Math.Min(part.End, end) }),
             ];
@@ -152,7 +152,11 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
     )
     {
         var from = await context
-            .ReadIndexes(part.Segment.Topic, () => ReadSearchStart(part, timestampMs, cancellation), cancellation)
+            .RunWithIndexReadSlot(
+                part.Segment.Topic,
+                () => ReadSearchStart(part, timestampMs, cancellation),
+                cancellation
+            )
             .ConfigureAwait(false);
 
         while (true)

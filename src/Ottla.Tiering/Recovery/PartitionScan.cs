@@ -51,7 +51,7 @@ internal sealed class PartitionScan(
     /// <param name="known">What the metadata topic lists.</param>
     /// <param name="remoteOnly">From the log start offset to the leader's local log start offset.</param>
     /// <param name="cancellation">Ends the scan.</param>
-    public async Task<ScanResult> Run(SegmentList known, OffsetRange remoteOnly, CancellationToken cancellation)
+    public async Task<ScanResult> Run(RemoteSegmentList known, OffsetRange remoteOnly, CancellationToken cancellation)
     {
         // A segment with custom metadata is assumed to be present, because its objects may be under a path outside the
         // listing.
@@ -142,7 +142,7 @@ internal sealed class PartitionScan(
     /// exist nowhere else. The local records would not have been deleted unless such a copy had finished, so its
     /// COPY_SEGMENT_FINISHED record must have been lost.
     /// </summary>
-    private IEnumerable<ObjectKeys> FindRecoveryCandidates(SegmentList known, List<OffsetRange> gaps)
+    private IEnumerable<ObjectKeys> FindRecoveryCandidates(RemoteSegmentList known, List<OffsetRange> gaps)
     {
         var needNoRecovery = known.All.Where(segment =>
             segment.State != SegmentState.CopyStarted || !gaps.Exists(gap => gap.Overlaps(segment))

@@ -128,6 +128,6 @@ internal sealed class FinishedSegments : IReadOnlyList<RemoteSegment>
             && second.Epochs.Length == 1
             && first.LastEpoch == second.LastEpoch
             && first.IsFenced == second.IsFenced
-            && first.IsUnlisted == second.IsUnlisted;
+            && first.IsMetadataRecordLost == second.IsMetadataRecordLost;
     }
 }

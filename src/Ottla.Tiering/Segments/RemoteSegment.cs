@@ -51,7 +51,7 @@ internal sealed record RemoteSegment
     public bool IsFenced { get; init; }
 
     /// <summary>The metadata topic has lost this segment's record, and only some brokers still remember it.</summary>
-    public bool IsUnlisted { get; init; }
+    public bool IsMetadataRecordLost { get; init; }
 
     /// <summary>What a storage plugin attached; null for Ottla's own copies.</summary>
     public byte[]? CustomMetadata { get; init; }

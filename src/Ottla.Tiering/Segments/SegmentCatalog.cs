@@ -30,18 +30,18 @@ internal sealed class SegmentCatalog
     }
 
     /// <summary>An immutable snapshot of the partition's segments.</summary>
-    public SegmentList Of(PartitionKey partition)
+    public RemoteSegmentList Of(PartitionKey partition)
     {
         lock (_gate)
         {
             if (!_partitions.TryGetValue(partition, out var entry))
-                return SegmentList.Empty;
+                return RemoteSegmentList.Empty;
             return entry.Sorted ??= new(entry.Segments.Values) { DeletedEnd = entry.DeletedEnd };
         }
     }
 
     /// <summary>The segment as it is now; null if it is unknown or deleted.</summary>
-    public RemoteSegment? Current(RemoteSegment segment)
+    public RemoteSegment? FindCurrent(RemoteSegment segment)
     {
         lock (_gate)
             return _partitions.GetValueOrDefault(segment.Partition)?.Segments.GetValueOrDefault(segment.Id);
@@ -79,8 +79,8 @@ internal sealed class SegmentCatalog
             {
                 // The topic is being replayed again after a loss. If the segment was fenced, the fence record follows
                 // in the replay.
-                if (known.IsUnlisted)
-                    entry.Replace(known, known with { IsUnlisted = false, IsFenced = false });
+                if (known.IsMetadataRecordLost)
+                    entry.Replace(known, known with { IsMetadataRecordLost = false, IsFenced = false });
                 return;
             }
 
@@ -90,7 +90,7 @@ internal sealed class SegmentCatalog
         }
     }
 
-    /// <summary>Restores <see cref="SegmentList.DeletedEnd"/> from a snapshot.</summary>
+    /// <summary>Restores <see cref="RemoteSegmentList.DeletedEnd"/> from a snapshot.</summary>
     public void SetDeletedEnd(PartitionKey partition, long end)
     {
         lock (_gate)
@@ -104,7 +104,7 @@ internal sealed class SegmentCatalog
     /// Called when the metadata topic has lost records. Every segment of the affected partitions counts as having lost
     /// its record, until that record is replayed again.
     /// </summary>
-    public void MarkUnlisted(Func<PartitionKey, bool> isAffected)
+    public void MarkMetadataRecordsLost(Func<PartitionKey, bool> isAffected)
     {
         lock (_gate)
         {
@@ -116,7 +116,7 @@ internal sealed class SegmentCatalog
                 // Forget which offsets were deleted. They may have been uploaded again since, and the lost metadata
                 // records may be the ones that described those uploads.
                 entry.DeletedEnd = 0;
-                entry.ChangeAll(static segment => segment with { IsUnlisted = true });
+                entry.ChangeAll(static segment => segment with { IsMetadataRecordLost = true });
             }
         }
     }
@@ -180,7 +180,7 @@ internal sealed class SegmentCatalog
         /// A cached, sorted view of the segments, or null if it must be rebuilt. It is built on first use, so that a
         /// replay does not sort after every record.
         /// </summary>
-        public SegmentList? Sorted { get; set; }
+        public RemoteSegmentList? Sorted { get; set; }
 
         /// <summary>
         /// Adds a segment if <paramref name="before"/> is null, removes it if <paramref name="after"/> is null, and

@@ -7,7 +7,7 @@ namespace Ottla.Web.Serving;
 /// <remarks>The scheme, host and path come from the configured URL and never from a forwarded header.</remarks>
 internal static class ProxiedRequests
 {
-    public static void Restore(HttpContext context, ReverseProxy proxy)
+    public static void RestoreOriginalRequest(HttpContext context, ReverseProxy proxy)
     {
         var (request, peer) = (context.Request, context.Connection.RemoteIpAddress);
         var forwardedFor = request.Headers["X-Forwarded-For"].ToString();

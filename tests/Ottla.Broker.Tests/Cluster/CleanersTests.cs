@@ -54,7 +54,7 @@ public sealed class CleanersTests
         Fill(hosted);
         var bytes = hosted.Log.SizeInBytes;
         _disk.CapacityBytes = _disk.UsedBytes;
-        using var cleaners = new Cleaners(_directories, _time, static fault => throw fault, _loops);
+        using var cleaners = new CleanerWorkerPool(_directories, _time, static fault => throw fault, _loops);
         Assert.InRange(RunUntilNextBackoff(), 1, 100);
         Assert.Equal(bytes, hosted.Log.SizeInBytes);
         _disk.CapacityBytes = long.MaxValue;

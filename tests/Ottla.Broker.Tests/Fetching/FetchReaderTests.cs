@@ -119,7 +119,7 @@ public sealed class FetchReaderTests : IHostedTopics
     public async Task Only_a_fetch_sent_after_the_leadership_check_began_confirms_the_leader()
     {
         Read(follower: 2);
-        var confirmed = _partition.Leader.Checks.Confirm(new(0));
+        var confirmed = _partition.Leader.LeadershipChecks.Confirm(new(0));
         Read(follower: 2);
         Assert.False(confirmed.IsCompleted);
         Assert.True(_wasEnough);
@@ -135,7 +135,7 @@ public sealed class FetchReaderTests : IHostedTopics
     public async Task A_follower_that_misses_a_leadership_check_leaves_the_ISR_and_a_deposed_leader_is_not_confirmed()
     {
         Read(follower: 2);
-        var confirmed = _partition.Leader.Checks.Confirm(new(0));
+        var confirmed = _partition.Leader.LeadershipChecks.Confirm(new(0));
         _fixture.Time.Advance(TimeSpan.FromMilliseconds(ReplicaFixture.LagMs + 1));
         _partition.Leader.CheckIsr();
         Assert.Equal([1], Assert.Single(_fixture.Proposals).Isr);
@@ -150,7 +150,7 @@ public sealed class FetchReaderTests : IHostedTopics
     {
         Read(follower: 2);
         Task? confirmed = null;
-        Read(follower: 2, whileItWaits: () => confirmed = _partition.Leader.Checks.Confirm(new(0)));
+        Read(follower: 2, whileItWaits: () => confirmed = _partition.Leader.LeadershipChecks.Confirm(new(0)));
         Assert.False(confirmed!.IsCompleted);
         Read(follower: 2);
         Assert.True(confirmed.IsCompleted);
@@ -221,15 +221,15 @@ public sealed class FetchReaderTests : IHostedTopics
         {
             reading.WatchPartitions();
             whileItWaits();
-            reading.ReadWoken(plan.Watch.TakeWoken());
+            reading.ReadChangedPartitions(plan.Watch.TakeChangedPartitions());
         }
 
-        (_partitionsChecked, _wasEnough) = (plan.Entries.Count, reading.CanComplete);
+        (_partitionsChecked, _wasEnough) = (plan.Entries.Count, reading.IsReadyToRespond);
         var result = "nothing";
         foreach (var (entry, response) in reading.CollectResponses())
         {
             using var range = response.Records.Source;
-            if (!plan.IncludeInResponse(entry, response))
+            if (!plan.RecordAndCheckIfIncluded(entry, response))
                 continue;
             result =
                 response.ErrorCode != ErrorCode.None

@@ -118,7 +118,7 @@ public sealed class FetchSessionCacheTests
     public void Partitions_that_returned_data_move_to_the_end()
     {
         var plan = Begin(Request(0, 0, 0, 1, 2));
-        Assert.True(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(records: 5)));
+        Assert.True(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(records: 5)));
         Assert.Equal([1, 2, 0], Partitions(Begin(Request(plan.SessionId, 1))));
     }
 
@@ -126,19 +126,23 @@ public sealed class FetchSessionCacheTests
     public void The_first_response_is_full_and_later_ones_are_incremental()
     {
         var plan = Begin(Request(0, 0, 0));
-        Assert.True(plan.IncludeInResponse(plan.Entries[0], PartitionResponse()));
+        Assert.True(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse()));
         plan = Begin(Request(plan.SessionId, 1));
-        Assert.False(plan.IncludeInResponse(plan.Entries[0], PartitionResponse()));
-        Assert.True(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(highWatermark: 2)));
-        Assert.False(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(highWatermark: 2)));
-        Assert.True(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
+        Assert.False(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse()));
+        Assert.True(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2)));
+        Assert.False(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2)));
+        Assert.True(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
         Assert.True(
-            plan.IncludeInResponse(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1, records: 3))
+            plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1, records: 3))
         );
-        Assert.True(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(error: ErrorCode.NotLeaderOrFollower)));
-        Assert.True(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(error: ErrorCode.NotLeaderOrFollower)));
-        Assert.True(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
-        Assert.False(plan.IncludeInResponse(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
+        Assert.True(
+            plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(error: ErrorCode.NotLeaderOrFollower))
+        );
+        Assert.True(
+            plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(error: ErrorCode.NotLeaderOrFollower))
+        );
+        Assert.True(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
+        Assert.False(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
     }
 
     private static IEnumerable<int> Partitions(FetchPlan plan) => plan.Entries.Select(entry => entry.Key.Partition);

@@ -12,7 +12,7 @@ public sealed class FetchWaiterTests
     public async Task An_append_wakes_the_waiter_and_it_can_wait_again()
     {
         using var waiter = AttachWaiter();
-        var waiters = new FetchWaiters();
+        var waiters = new PartitionFetchSubscriptions();
         var entry = Entry(0);
         waiters.Wake(FetchSignal.HighWatermark);
         waiters.Add(_watch, entry, FetchSignal.HighWatermark);
@@ -20,7 +20,7 @@ public sealed class FetchWaiterTests
         waiters.Wake(FetchSignal.HighWatermark);
         await Wait(waiter).WaitAsync(TestWait.Timeout);
         waiter.Reset();
-        Assert.Equal([entry], _watch.TakeWoken());
+        Assert.Equal([entry], _watch.TakeChangedPartitions());
         Assert.False(waiter.IsCompleted);
         Assert.False(waiter.IsExpired);
         waiters.Remove(entry);
@@ -32,24 +32,24 @@ public sealed class FetchWaiterTests
     public void Each_woken_partition_is_reported_once_and_only_for_its_subscribed_signals()
     {
         using var waiter = AttachWaiter();
-        var (first, third) = (new FetchWaiters(), new FetchWaiters());
+        var (first, third) = (new PartitionFetchSubscriptions(), new PartitionFetchSubscriptions());
         var (one, three) = (Entry(0), Entry(2));
         first.Add(_watch, one, FetchSignal.HighWatermark);
         third.Add(_watch, three, FetchSignal.Both);
         first.Wake(FetchSignal.LogEnd);
-        Assert.Empty(_watch.TakeWoken());
+        Assert.Empty(_watch.TakeChangedPartitions());
         Assert.False(waiter.IsCompleted);
         third.Wake(FetchSignal.LogEnd);
         third.Wake(FetchSignal.LogEnd);
         first.Wake(FetchSignal.Both);
-        Assert.Equal([three, one], _watch.TakeWoken());
-        Assert.Empty(_watch.TakeWoken());
+        Assert.Equal([three, one], _watch.TakeChangedPartitions());
+        Assert.Empty(_watch.TakeChangedPartitions());
     }
 
     [Fact]
     public void A_wake_before_the_wait_is_not_missed()
     {
-        _watch.Wake(Entry(0));
+        _watch.MarkChanged(Entry(0));
         using var waiter = AttachWaiter();
         Assert.True(waiter.IsCompleted);
     }
@@ -82,7 +82,7 @@ public sealed class FetchWaiterTests
     {
         var appended = 0;
         using var waiter = AttachWaiter();
-        var waiters = new FetchWaiters();
+        var waiters = new PartitionFetchSubscriptions();
         waiters.Add(_watch, Entry(0), FetchSignal.HighWatermark);
         const int Appends = 20_000;
         var writer = Task.Run(
@@ -100,7 +100,7 @@ public sealed class FetchWaiterTests
         while (seen < Appends)
         {
             waiter.Reset();
-            _watch.TakeWoken();
+            _watch.TakeChangedPartitions();
             var now = Volatile.Read(ref appended);
             if (now == seen)
                 await Wait(waiter).WaitAsync(TestWait.Timeout, TestContext.Current.CancellationToken);

@@ -295,9 +295,11 @@ public sealed class StateLimitTests
     public void A_heap_of_4_GiB_has_room_for_100000_partitions_and_groups_and_all_limits_leave_room_for_buffers()
     {
         const long heapBytes = 4L << 30;
-        Assert.All([StateKind.Partitions, StateKind.Groups], kind => Assert.True(kind.DefaultMax(heapBytes) > 100_000));
+        Assert.All([StateKind.Partitions, StateKind.Groups], kind =>
+            Assert.True(kind.DefaultMaxItems(heapBytes) > 100_000)
+        );
         Assert.InRange(
-            StateKind.All.Sum(kind => (long)kind.DefaultMax(heapBytes) * kind.ItemBytes),
+            StateKind.All.Sum(kind => (long)kind.DefaultMaxItems(heapBytes) * kind.TypicalItemBytes),
             0,
             heapBytes * 55 / 100
         );

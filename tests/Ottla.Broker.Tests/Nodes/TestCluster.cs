@@ -37,7 +37,7 @@ internal sealed class TestCluster : IAsyncDisposable
         foreach (var (id, role) in roles)
         {
             if (role.Contains("controller"))
-                _controllerPorts[id] = _network.Reserve(id);
+                _controllerPorts[id] = _network.ReservePort(id);
             _nodes[id] = new EmbeddedNode(
                 id,
                 new MemoryFileSystem(),

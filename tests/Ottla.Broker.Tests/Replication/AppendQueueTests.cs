@@ -107,7 +107,7 @@ public sealed class AppendQueueTests
     {
         var bytes = (producerId < 0 ? Batch.Of(value) : Batch.From(producerId, sequence, value)).Memory.ToArray();
         Assert.True(BatchHeader.TryRead(bytes, out var header));
-        return partition.Appends.Enqueue(new PendingBatch(bytes, header), wantsAllReplicas: true, turn);
+        return partition.AppendQueue.Enqueue(new PendingBatch(bytes, header), wantsAllReplicas: true, turn);
     }
 
     private Partition HostPartition(string name)

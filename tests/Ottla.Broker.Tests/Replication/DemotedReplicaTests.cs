@@ -147,11 +147,11 @@ public sealed class DemotedReplicaTests
         using (delays.Begin(2))
             time.Advance(TimeSpan.FromMilliseconds(500));
         delays.Sample(readMs: 0);
-        Assert.Equal((true, false), (delays.Excuses(2), delays.Excuses(3)));
+        Assert.Equal((true, false), (delays.MayHaveDelayed(2), delays.MayHaveDelayed(3)));
         delays.Sample(readMs: 0);
         delays.Sample(readMs: 0);
-        Assert.False(delays.Excuses(2));
+        Assert.False(delays.MayHaveDelayed(2));
         delays.Sample(readMs: 500);
-        Assert.True(delays.Excuses(3));
+        Assert.True(delays.MayHaveDelayed(3));
     }
 }

@@ -143,7 +143,7 @@ public sealed class FollowerStateMachineTests
         var commands = Read(Response(7, data));
         Assert.Equal(
             (FollowerAction.TruncateToEpoch, 2, 6L),
-            (commands[0].Action, commands[0].DivergingEpoch.Value, commands[0].At.Value)
+            (commands[0].Action, commands[0].DivergingEpoch.Value, commands[0].TargetOffset.Value)
         );
         Apply(commands, end: 6, lastEpoch: 2);
         Assert.Equal("0@6", FetchOffsetsOf(NextFetch()));
@@ -177,7 +177,7 @@ public sealed class FollowerStateMachineTests
         RespondOutOfRange(0);
         Assert.Equal([(Key(0), Epoch)], _machine.GetOutOfRangePartitions(0));
         var command = _machine.HandleLeaderOffsets(Key(0), Epoch, ErrorCode.None, new(start), new(end), 0)!.Value;
-        Assert.Equal((action, at), (command.Action.ToString(), command.At.Value));
+        Assert.Equal((action, at), (command.Action.ToString(), command.TargetOffset.Value));
         Apply([command], end: at);
         Assert.Empty(_machine.GetOutOfRangePartitions(0));
         Assert.Equal($"0@{at}", FetchOffsetsOf(NextFetch()));
@@ -308,7 +308,9 @@ public sealed class FollowerStateMachineTests
                     new(
                         new(end),
                         new(lastEpoch),
-                        command.Action == FollowerAction.TruncateFullyAndStartAt ? command.At : before.LogStart,
+                        command.Action == FollowerAction.TruncateFullyAndStartAt
+                            ? command.TargetOffset
+                            : before.LogStart,
                         highWatermark
                     )
                 ),

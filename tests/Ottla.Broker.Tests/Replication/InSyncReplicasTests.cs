@@ -232,7 +232,7 @@ public sealed class InSyncReplicasTests
     [Fact]
     public void A_follower_with_all_records_counts_as_caught_up_at_its_sessions_last_fetch()
     {
-        var clock = new FetchClock { LastMs = 0 };
+        var clock = new SessionFetchTime { LastMs = 0 };
         foreach (var broker in (int[])[2, 3])
             Assert.Equal(
                 ErrorCode.None,
@@ -255,7 +255,7 @@ public sealed class InSyncReplicasTests
     [InlineData(6)]
     public void A_follower_that_the_controller_removed_is_not_waited_for_until_it_catches_up_again(long endAtRemoval)
     {
-        var session = new FetchClock { LastMs = 0 };
+        var session = new SessionFetchTime { LastMs = 0 };
         Assert.Equal(
             ErrorCode.None,
             _replicas.RecordFetch(new(3, BrokerEpochOf(3), new(5), new(0), session), BrokerEpochOf(3), new(5), 0)

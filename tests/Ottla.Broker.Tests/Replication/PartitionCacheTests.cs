@@ -42,7 +42,7 @@ public sealed class PartitionCacheTests : ILoopScheduler
         Append(partition, 16);
         Assert.Equal(0, Reached(FileOperation.Evict));
 
-        partition.Cache.NoteRead(new Offset(10));
+        partition.PageCache.NoteRead(new Offset(10));
         ReplicaFixture.Fetch(partition, 2, 16);
         Append(partition, 8);
         ReplicaFixture.Fetch(partition, 2, 24);
@@ -89,7 +89,7 @@ public sealed class PartitionCacheTests : ILoopScheduler
 
         // The consumer stays at the old end, so only older records could be evicted.
         var partition = CreateFixture(CachePolicy.Unread).Host("t", [1]);
-        partition.Cache.NoteRead(new Offset(17));
+        partition.PageCache.NoteRead(new Offset(17));
         Append(partition, 16);
         Assert.Equal((32, 0), (Reached(FileOperation.Writeback), Reached(FileOperation.Evict)));
     }

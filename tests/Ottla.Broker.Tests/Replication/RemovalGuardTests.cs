@@ -11,7 +11,7 @@ namespace Ottla.Broker.Tests.Replication;
 public sealed class RemovalGuardTests
 {
     private static readonly int[] _all = [1, 2, 3];
-    private static readonly RemovalNotice _removedUpToTen = new(new(10), Version: 2, PartitionEpochMin: 0);
+    private static readonly TombstoneRemovalNotice _removedUpToTen = new(new(10), Version: 2, PartitionEpochMin: 0);
 
     private readonly MemoryFileSystem _files = new();
     private readonly ReplicaFixture _fixture;
@@ -44,7 +44,7 @@ public sealed class RemovalGuardTests
     public void A_replica_that_is_past_the_removals_keeps_its_log()
     {
         Receive(default);
-        Assert.Equal(2, Receive(_removedUpToTen with { UpTo = new(1) }));
+        Assert.Equal(2, Receive(_removedUpToTen with { RemovedBelowOffset = new(1) }));
     }
 
     [Fact]
@@ -63,25 +63,35 @@ public sealed class RemovalGuardTests
         _fixture.Close();
         _partition = new ReplicaFixture(_files).Host("table", _all, isr: [1], leader: 1, epoch: 1);
         ReplicaFixture.Append(_partition, "new");
-        Assert.Equal(2, _partition.Removals.NoticeForRecords(_partition.Log!, new(1), versionBefore: 0)?.UpTo.Value);
-        Assert.Equal(0, _partition.Removals.NoticeForRecords(_partition.Log!, new(2), versionBefore: 0)?.UpTo.Value);
-        Assert.Null(_partition.Removals.NoticeForRecords(_partition.Log!, new(1), versionBefore: 2));
+        Assert.Equal(
+            2,
+            _partition
+                .TombstoneGuard.NoticeForRecords(_partition.Log!, new(1), versionBefore: 0)
+                ?.RemovedBelowOffset.Value
+        );
+        Assert.Equal(
+            0,
+            _partition
+                .TombstoneGuard.NoticeForRecords(_partition.Log!, new(2), versionBefore: 0)
+                ?.RemovedBelowOffset.Value
+        );
+        Assert.Null(_partition.TombstoneGuard.NoticeForRecords(_partition.Log!, new(1), versionBefore: 2));
     }
 
     [Fact]
     public void A_follower_with_stale_metadata_learns_from_its_leader_that_a_replica_is_out_of_sync()
     {
-        Assert.False(_partition.Removals.AreAllReplicasInSync);
+        Assert.False(_partition.TombstoneGuard.AreAllReplicasInSync);
         _fixture.Apply(_partition, _all, _all, leader: 2, epoch: 0, partitionEpoch: 1);
-        Assert.True(_partition.Removals.AreAllReplicasInSync);
+        Assert.True(_partition.TombstoneGuard.AreAllReplicasInSync);
         Receive(new(Offset.Zero, 0, PartitionEpochMin: 3));
-        Assert.False(_partition.Removals.AreAllReplicasInSync);
+        Assert.False(_partition.TombstoneGuard.AreAllReplicasInSync);
         _fixture.Apply(_partition, _all, _all, leader: 2, epoch: 0, partitionEpoch: 3);
-        Assert.True(_partition.Removals.AreAllReplicasInSync);
+        Assert.True(_partition.TombstoneGuard.AreAllReplicasInSync);
     }
 
     /// <summary>Hands the follower its next record, and returns where its log ends then.</summary>
-    private long Receive(RemovalNotice notice)
+    private long Receive(TombstoneRemovalNotice notice)
     {
         var batch = Batch.Of(
             new BatchOptions { BaseOffset = _partition.Log!.LogEndOffset, PartitionLeaderEpoch = new(0) },
@@ -92,7 +102,7 @@ public sealed class RemovalGuardTests
             _partition.LeaderEpoch,
             FollowerAction.Append,
             Records: batch.Memory,
-            Removals: RemovalNotice.Read(notice.Write())
+            RemovalNotice: TombstoneRemovalNotice.Read(notice.Write())
         );
         return _partition.Follower.Apply(command, new PendingBatch[1]).Position.LogEnd.Value;
     }

@@ -89,7 +89,7 @@ internal sealed class ReplicaFixture : IAlterPartitionManager
             Threads = _directories.Threads,
             CachePolicy = cache,
             FollowerHealth = () => _healthStates,
-            RegisteredEpoch = broker =>
+            ActiveBrokerEpochOf = broker =>
                 Registered.TryGetValue(broker, out var epoch) ? new BrokerEpoch(epoch) : BrokerEpoch.None,
         };
         _directories.Load(_ => _policy.Log);

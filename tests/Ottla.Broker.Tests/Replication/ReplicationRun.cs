@@ -462,7 +462,7 @@ internal sealed class ReplicationRun : IHostedTopics
             var response = new FetchResponse { SessionId = plan.SessionId };
             foreach (var (entry, result) in reading.CollectResponses())
             {
-                if (!plan.IncludeInResponse(entry, result))
+                if (!plan.RecordAndCheckIfIncluded(entry, result))
                     continue;
                 var bytes = new byte[result.Records.Length];
                 using (var range = (Ottla.Log.Handles.FileRange?)result.Records.Source)

@@ -13,7 +13,7 @@ public sealed class TopicPolicyTests
     public void A_topic_without_configs_leaves_batches_as_producers_sent_them()
     {
         var policy = Policy([]);
-        Assert.Null(policy.Recompress);
+        Assert.Null(policy.TargetCompression);
         Assert.False(policy.IsCompactedOnly);
         Assert.False(policy.Rules.KeysRequired);
         Assert.Equal(TimestampType.CreateTime, policy.Rules.TimestampType);
@@ -38,7 +38,7 @@ public sealed class TopicPolicyTests
                 ["compression.zstd.level"] = "5",
             }
         );
-        Assert.Equal((codec, level), (policy.Recompress, policy.CompressionLevel));
+        Assert.Equal((codec, level), (policy.TargetCompression, policy.CompressionLevel));
     }
 
     [Theory]

@@ -5,7 +5,7 @@ namespace Ottla.Broker.Tests.Replication;
 public sealed class WritePaceTests
 {
     private readonly ManualTime _time = new();
-    private WritePace _pace;
+    private SlowWritePredictor _pace;
 
     [Theory]
     [InlineData(20)]
@@ -70,7 +70,7 @@ public sealed class WritePaceTests
     {
         var started = _time.GetTimestamp();
         _time.Advance(TimeSpan.FromMilliseconds(ms));
-        _pace.Add(started, bytes: 1, hasAppended: true, _time);
+        _pace.RecordWrite(started, bytes: 1, hasAppended: true, _time);
     }
 
     private int FastWritesUntilTrusted()

@@ -11,13 +11,13 @@ public sealed class WriteStallsTests
     {
         var partition = _fixture.Host("t", [1]);
         var writes = partition.Directory!.Writes;
-        using (partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1))
+        using (partition.WriteMonitor.EnterWriterLockAndTimeWrite(partition.Hosted!, bytes: 1))
             _fixture.Time.Advance(TimeSpan.FromMilliseconds(300));
         Assert.Equal(300, writes.TakeSample().CompletedMs);
 
-        partition.Stalls.BeginWrite(partition.Hosted!, bytes: 0).Dispose();
+        partition.WriteMonitor.EnterWriterLockAndTimeWrite(partition.Hosted!, bytes: 0).Dispose();
         Assert.Null(writes.TakeSample().CompletedMs);
-        partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1).Dispose();
+        partition.WriteMonitor.EnterWriterLockAndTimeWrite(partition.Hosted!, bytes: 1).Dispose();
         Assert.Equal(0, writes.TakeSample().CompletedMs);
     }
 
@@ -25,42 +25,42 @@ public sealed class WriteStallsTests
     public void A_stalled_write_makes_only_its_partition_slow_for_a_hundred_times_its_length()
     {
         var (partition, other) = (_fixture.Host("slow", [1]), _fixture.Host("other", [1]));
-        using (partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1))
+        using (partition.WriteMonitor.EnterWriterLockAndTimeWrite(partition.Hosted!, bytes: 1))
             _fixture.Time.Advance(TimeSpan.FromMilliseconds(20));
         _fixture.Time.Advance(TimeSpan.FromMilliseconds(1_999));
-        Assert.Equal((true, false), (partition.Stalls.IsSlow, other.Stalls.IsSlow));
+        Assert.Equal((true, false), (partition.WriteMonitor.IsSlow, other.WriteMonitor.IsSlow));
         _fixture.Time.Advance(TimeSpan.FromMilliseconds(1));
-        Assert.False(partition.Stalls.IsSlow);
+        Assert.False(partition.WriteMonitor.IsSlow);
     }
 
     [Fact]
     public void Only_writes_that_append_records_end_the_slowness_early()
     {
         var partition = _fixture.Host("t", [1]);
-        using (partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1))
+        using (partition.WriteMonitor.EnterWriterLockAndTimeWrite(partition.Hosted!, bytes: 1))
             _fixture.Time.Advance(TimeSpan.FromMilliseconds(20));
 
         // These stand for duplicates, refused batches and fetch responses without records.
         for (var count = 0; count < 100; count++)
-            partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1).Dispose();
+            partition.WriteMonitor.EnterWriterLockAndTimeWrite(partition.Hosted!, bytes: 1).Dispose();
         for (var count = 0; count < 15; count++)
             ReplicaFixture.Append(partition, "v");
-        Assert.True(partition.Stalls.IsSlow);
+        Assert.True(partition.WriteMonitor.IsSlow);
         ReplicaFixture.Append(partition, "v");
-        Assert.False(partition.Stalls.IsSlow);
+        Assert.False(partition.WriteMonitor.IsSlow);
     }
 
     [Fact]
     public void A_partition_is_stuck_only_while_a_write_hangs()
     {
         var partition = _fixture.Host("hung", [1]);
-        using (partition.Stalls.BeginWrite(partition.Hosted!, bytes: 1))
+        using (partition.WriteMonitor.EnterWriterLockAndTimeWrite(partition.Hosted!, bytes: 1))
         {
-            Assert.False(partition.Stalls.IsStuck);
+            Assert.False(partition.WriteMonitor.IsHung);
             _fixture.Time.Advance(DiskActivity.Hang);
-            Assert.True(partition.Stalls.IsStuck);
+            Assert.True(partition.WriteMonitor.IsHung);
         }
 
-        Assert.False(partition.Stalls.IsStuck);
+        Assert.False(partition.WriteMonitor.IsHung);
     }
 }

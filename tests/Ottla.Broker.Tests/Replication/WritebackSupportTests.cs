@@ -16,8 +16,8 @@ public sealed class WritebackSupportTests
     [InlineData(NoSpace, false, false)]
     public void Only_an_error_that_hides_no_failed_write_allows_a_fallback(int error, bool atStart, bool atWait)
     {
-        Assert.Equal(atStart, PageCacheCalls.AllowsFallback(error, waits: false));
-        Assert.Equal(atWait, PageCacheCalls.AllowsFallback(error, waits: true));
+        Assert.Equal(atStart, PageCacheCalls.MeansUnsupported(error, waits: false));
+        Assert.Equal(atWait, PageCacheCalls.MeansUnsupported(error, waits: true));
     }
 
     [Fact]

@@ -105,14 +105,14 @@ public sealed class ShareStateTests
             Execute(
                 new(Write, _busy) { StartOffset = 0, Ranges = [new(offset, offset, DeliveryState.Acknowledged, 1)] }
             );
-        Run(decision => _shard.ScheduleSweep(DeadlineKind.SharePruning, decision));
+        Run(decision => _shard.ScheduleNextSweep(DeadlineKind.SharePruning, decision));
         Assert.Equal(Offset.Zero, _logStart);
 
         _nowMs += 300_000;
         var end = _log.Count;
         foreach (var key in _shard.KeysToSweep(DeadlineKind.ShareColdSnapshots, _nowMs).ToList())
             Run(decision => _shard.Sweep(DeadlineKind.ShareColdSnapshots, key, decision));
-        Run(decision => _shard.ScheduleSweep(DeadlineKind.SharePruning, decision));
+        Run(decision => _shard.ScheduleNextSweep(DeadlineKind.SharePruning, decision));
         Assert.Equal(end, _logStart.Value);
 
         _shard = Reload();
@@ -129,7 +129,7 @@ public sealed class ShareStateTests
     {
         var shard = new ShareStateShard(new() { UpdatesPerSnapshot = 3 }, _topics, offset => _logStart = offset);
         for (var at = _logStart; at.Value < _log.Count; at += 1)
-            shard.Replay(at, ProducerId.None, shard.Read(_log[(int)at.Value])!.Value);
+            shard.Replay(at, ProducerId.None, shard.DecodeRecord(_log[(int)at.Value])!.Value);
         return shard;
     }
 
@@ -147,7 +147,7 @@ public sealed class ShareStateTests
         foreach (var (record, _) in decision.Records)
         {
             _shard.Replay(new(_log.Count), ProducerId.None, record);
-            _log.Add(_shard.Write(record));
+            _log.Add(_shard.EncodeRecord(record));
         }
 
         foreach (var consequence in decision.CommitCallbacks)

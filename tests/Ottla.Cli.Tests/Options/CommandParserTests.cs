@@ -5,8 +5,14 @@ namespace Ottla.Cli.Tests.Options;
 public sealed class CommandParserTests : IDisposable
 {
     private static readonly CommandOption File = new("file", 'f', "A file.", Required: true);
-    private static readonly CommandOption Quiet = new("quiet", 'q', "Say less.", TakesValue: false) { Group = "voice" };
-    private static readonly CommandOption Loud = new("loud", 'l', "Say more.", TakesValue: false) { Group = "voice" };
+    private static readonly CommandOption Quiet = new("quiet", 'q', "Say less.", TakesValue: false)
+    {
+        ExclusiveGroup = "voice",
+    };
+    private static readonly CommandOption Loud = new("loud", 'l', "Say more.", TakesValue: false)
+    {
+        ExclusiveGroup = "voice",
+    };
     private static readonly CommandOption Add = new("add", 'a', "Add one.", Repeatable: true);
 
     private readonly CommandParser _parser = new(

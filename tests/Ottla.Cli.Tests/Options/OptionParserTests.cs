@@ -105,9 +105,9 @@ public sealed class OptionParserTests
         );
         Assert.Equal(
             "Option \"[list]\" can't be used with option \"[topic]\"",
-            Assert.Throws<UsageException>(() => options.Exclude(_list, _count, _topic)).Message
+            Assert.Throws<UsageException>(() => options.RejectCombination(_list, _count, _topic)).Message
         );
-        options.Exclude(_count, _list);
+        options.RejectCombination(_count, _list);
     }
 
     [Fact]

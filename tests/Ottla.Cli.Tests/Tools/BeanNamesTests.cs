@@ -23,7 +23,7 @@ public sealed class BeanNamesTests
     [InlineData("kafka.server:type=ReplicaManager,name=Nothing", "")]
     public void An_MBean_is_found_by_its_name_with_its_attributes(string bean, string? found)
     {
-        var names = new BeanNames([bean], null);
+        var names = new MBeanSelector([bean], null);
         if (found is null)
             Assert.Throws<ToolException>(() => names.SelectValues(Samples));
         else
@@ -42,13 +42,13 @@ public sealed class BeanNamesTests
             "3.5",
             Assert
                 .Single(
-                    new BeanNames(
+                    new MBeanSelector(
                         ["kafka.network:type=RequestMetrics,name=TotalTimeMs,request=Produce"],
                         ["99thPercentile"]
                     ).SelectValues(Samples)
                 )
                 .Value
         );
-        Assert.Equal(Samples, new BeanNames([], null).SelectValues(Samples));
+        Assert.Equal(Samples, new MBeanSelector([], null).SelectValues(Samples));
     }
 }

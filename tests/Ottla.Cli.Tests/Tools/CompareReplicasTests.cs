@@ -34,7 +34,7 @@ public sealed class CompareReplicasTests
             Record(54, "returned", "1"),
             Record(56, "later", "1"),
         ];
-        var values = new LatestValues(new(1, 2), endOffset: new(100), keysMax);
+        var values = new LatestValueComparer(new(1, 2), endOffset: new(100), keysMax);
         var passes = 0;
         do
         {
@@ -43,7 +43,7 @@ public sealed class CompareReplicasTests
                 values.Add(record, isLeader: true);
             foreach (var record in follower)
                 values.Add(record, isLeader: false);
-        } while (!values.EndPass());
+        } while (!values.EndPassAndCheckIfDone());
 
         Assert.Equal(new KeyDifferences(1, 1, 1, new(53)), values.Differences);
         Assert.True(passes * keysMax >= 55);

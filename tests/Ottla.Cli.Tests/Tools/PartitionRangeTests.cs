@@ -19,7 +19,7 @@ public sealed class PartitionRangeTests
             .. Enumerable.Range(0, 4).Select(p => new TopicPartition("orders", p)),
             new TopicPartition("other", 0),
         ];
-        var range = PartitionRange.Parse(text);
+        var range = PartitionFilter.Parse(text);
         Assert.Equal(expected, string.Join(' ', all.Where(p => range.Matches(p))));
     }
 }

@@ -73,7 +73,7 @@ public sealed class SchemaRegistryTests(SharedNode node) : IClassFixture<SharedN
         using var ports = new ClusterNetwork();
         var failed = await Consume(
             "mismatch",
-            $"--max-messages 1 --schema-registry http://127.0.0.1:{ports.Reserve(1)}"
+            $"--max-messages 1 --schema-registry http://127.0.0.1:{ports.ReservePort(1)}"
         );
         Assert.Equal((1, ""), (failed.Status, failed.Out));
         Assert.Contains("Cannot reach the schema registry", failed.Error, StringComparison.Ordinal);

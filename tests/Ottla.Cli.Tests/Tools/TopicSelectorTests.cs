@@ -14,7 +14,7 @@ public sealed class TopicSelectorTests(SharedNode node) : IClassFixture<SharedNo
     public void Names_are_literal_and_add_to_the_patterns(string args, string selected)
     {
         string[] topics = ["a.b", "a-b", "A.B", "c"];
-        Assert.Equal(selected.Split(' '), topics.Where(TopicFilter.ForSubscription(PatternOf(args)).Accepts));
+        Assert.Equal(selected.Split(' '), topics.Where(TopicFilter.WithQuantifiers(PatternOf(args)).Accepts));
     }
 
     [Fact]

@@ -99,7 +99,7 @@ public sealed class FetchedRecordsTests
     {
         var state = new PartitionState(Partition, StartAt.At(new Offset(1)));
         Assert.Equal(new Offset(1), state.NextFetchOffset);
-        state.Store(
+        state.BufferRecords(
             new FetchedRecords(
                 Partition,
                 new Offset(1),
@@ -114,7 +114,7 @@ public sealed class FetchedRecordsTests
             )
         );
         Assert.Equal(new Offset(3), state.NextFetchOffset);
-        state.Store(
+        state.BufferRecords(
             new FetchedRecords(Partition, new Offset(3), Batch(3, CompressionType.None, "d"), null, true, new())
         );
         Assert.Equal(["1 b", "2 c"], All(state.Fetched!));

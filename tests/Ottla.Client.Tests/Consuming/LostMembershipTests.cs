@@ -34,7 +34,7 @@ public sealed class LostMembershipTests : IAsyncLifetime
         _member = new ConsumerMembership(
             _cluster,
             new ConsumerOptions { GroupId = "g" },
-            new Coordinator(_cluster, "g")
+            new CoordinatorLocator(_cluster, "g")
         );
     }
 

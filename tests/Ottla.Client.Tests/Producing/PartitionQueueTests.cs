@@ -5,8 +5,8 @@ namespace Ottla.Client.Tests.Producing;
 
 public sealed class PartitionQueueTests
 {
-    private static readonly ProducerIdentity First = new(new ProducerId(7), 0);
-    private static readonly ProducerIdentity Second = new(new ProducerId(8), 0);
+    private static readonly ProducerIdAndEpoch First = new(new ProducerId(7), 0);
+    private static readonly ProducerIdAndEpoch Second = new(new ProducerId(8), 0);
 
     private readonly PartitionQueue _queue = new(new TopicPartition("t", 0));
 
@@ -62,7 +62,7 @@ public sealed class PartitionQueueTests
     public void Five_batches_can_be_in_flight_after_the_first_acknowledgement_but_only_one_without_idempotence()
     {
         Assert.Equal([1, 2, 3, 4, 5], FillInFlightWindow(First).Select(batch => batch.BaseSequence));
-        Assert.Single(new PartitionQueueTests().FillInFlightWindow(ProducerIdentity.None));
+        Assert.Single(new PartitionQueueTests().FillInFlightWindow(ProducerIdAndEpoch.None));
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class PartitionQueueTests
     }
 
     /// <summary>Completes one batch, then takes as many batches as may be in flight.</summary>
-    private List<ProducerBatch> FillInFlightWindow(ProducerIdentity identity)
+    private List<ProducerBatch> FillInFlightWindow(ProducerIdAndEpoch identity)
     {
         Add(9, batchBytes: 1);
         _queue.CompleteAttempt(_queue.Dequeue(identity), isWritten: true);

@@ -32,7 +32,7 @@ public sealed class ApacheKafka : ITestCluster
     {
         if (!File.Exists(Path.Combine(Home, "bin/kafka-storage.sh")))
             return;
-        var (port, controller) = (_ports.Reserve(1), _ports.Reserve(1));
+        var (port, controller) = (_ports.ReservePort(1), _ports.ReservePort(1));
         _directory = Directory.CreateTempSubdirectory("kafka-").FullName;
         await File.WriteAllTextAsync(
             Properties,

@@ -69,13 +69,13 @@ public sealed class KeyOrderedJobsTests
         var jobs = Jobs("ab");
         foreach (var (job, isByTime) in StartAll(jobs).Zip([isFirstByTime, isSecondByTime]))
         {
-            jobs.Seek(Partition, isByTime ? StartAt.Time(job.Index) : StartAt.At(job.Record.Offset));
-            Assert.Empty(jobs.DueSeeks());
+            jobs.RequestSeek(Partition, isByTime ? StartAt.Time(job.Index) : StartAt.At(job.Record.Offset));
+            Assert.Empty(jobs.ReadySeeks());
             jobs.EndJob(job, hasSucceeded: true);
             Assert.Equal(0, Position(jobs));
         }
 
-        Assert.Equal(isSecondByTime ? StartAt.Time(0) : StartAt.At(Offset.Zero), jobs.DueSeeks()[Partition]);
+        Assert.Equal(isSecondByTime ? StartAt.Time(0) : StartAt.At(Offset.Zero), jobs.ReadySeeks()[Partition]);
     }
 
     [Fact]
@@ -83,20 +83,20 @@ public sealed class KeyOrderedJobsTests
     {
         var jobs = Jobs("aab");
         var running = StartAll(jobs);
-        jobs.Seek(Partition, StartAt.Latest);
+        jobs.RequestSeek(Partition, StartAt.Latest);
         jobs.Stop([Partition], runsOvertaken: false);
         foreach (var job in running)
             jobs.EndJob(job, hasSucceeded: true);
         Assert.Empty(StartAll(jobs));
-        Assert.Empty(jobs.DueSeeks());
+        Assert.Empty(jobs.ReadySeeks());
         Assert.Equal(0, Position(jobs));
     }
 
-    private static long Position(KeyOrderedJobs jobs) => jobs.FirstUnfinishedOffsets()[Partition].Value;
+    private static long Position(KeyOrderedScheduler jobs) => jobs.FirstUnfinishedOffsets()[Partition].Value;
 
-    private static KeyOrderedJobs Jobs(string keys)
+    private static KeyOrderedScheduler Jobs(string keys)
     {
-        var jobs = new KeyOrderedJobs(new() { MaxConcurrency = 3, MaxInFlight = Window });
+        var jobs = new KeyOrderedScheduler(new() { MaxConcurrency = 3, MaxInFlight = Window });
         foreach (var (offset, key) in keys.Index())
             jobs.Add(new ConsumedRecord("t", 0, new Offset(offset)) { Key = new[] { (byte)key } }, () =>
                 Task.CompletedTask
@@ -104,7 +104,7 @@ public sealed class KeyOrderedJobsTests
         return jobs;
     }
 
-    private static List<ParallelJob> StartAll(KeyOrderedJobs jobs)
+    private static List<ParallelJob> StartAll(KeyOrderedScheduler jobs)
     {
         var started = new List<ParallelJob>();
         while (jobs.StartNextJob() is { } job)

@@ -7,20 +7,20 @@ public sealed class ShutdownBudgetTests
     {
         var (time, timeout) = (new ManualTime(), TimeSpan.FromSeconds(20));
         var budget = new ShutdownBudget(time);
-        using (budget.Measure())
+        using (budget.CountWaitTime())
             time.Advance(9_000);
         budget.Begin();
         time.Advance(9_000);
-        Assert.Equal(timeout, budget.Left(timeout));
-        using (budget.Measure())
-        using (budget.Measure())
+        Assert.Equal(timeout, budget.RemainingOf(timeout));
+        using (budget.CountWaitTime())
+        using (budget.CountWaitTime())
             time.Advance(15_000);
-        Assert.Equal(5, budget.Left(timeout).TotalSeconds);
-        using (budget.Measure())
+        Assert.Equal(5, budget.RemainingOf(timeout).TotalSeconds);
+        using (budget.CountWaitTime())
             time.Advance(5_000);
-        Assert.Equal(0.5, budget.Left(timeout).TotalSeconds);
-        using (budget.Measure())
+        Assert.Equal(0.5, budget.RemainingOf(timeout).TotalSeconds);
+        using (budget.CountWaitTime())
             time.Advance(5_000);
-        Assert.Equal(TimeSpan.Zero, budget.Left(timeout));
+        Assert.Equal(TimeSpan.Zero, budget.RemainingOf(timeout));
     }
 }

@@ -116,7 +116,7 @@ public sealed class ComposeSettingsTests
         );
         foreach (var directory in formatted.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             Write($"{directory}/meta.properties", "");
-        var data = new ContainerData(_files, Variables(""));
+        var data = new DataDirectorySelector(_files, Variables(""));
         Assert.Equal(chosen, data.ChooseDataDirectory());
         Assert.Equal(warning, data.Warnings([chosen]).SingleOrDefault()?[..(warning?.Length ?? 0)]);
     }
@@ -141,7 +141,7 @@ public sealed class ComposeSettingsTests
 
     private StaticConfig Load(string variables) =>
         new StaticConfigBuilder()
-            .AddContainer(_files, ContainerEnvironment.Complete(Variables(variables), _files))
+            .AddContainer(_files, ContainerEnvironment.Preprocess(Variables(variables), _files))
             .Build();
 
     private void Write(string path, string text)

@@ -66,7 +66,7 @@ public sealed class ContainerSecurityTests
         {
             ["listeners"] = new(listeners, ConfigOrigin.InEnvironment("KAFKA_LISTENERS")),
         };
-        new ContainerSecurity(
+        new ContainerSecurityTranslator(
             values,
             variables.ToDictionary(variable => variable.Name, variable => variable.Value),
             _files,

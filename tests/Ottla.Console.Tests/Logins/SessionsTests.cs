@@ -8,9 +8,9 @@ public sealed class SessionsTests
     private const int EightHoursMs = 8 * 3_600_000;
 
     private readonly FakeTimeProvider _time = new(DateTimeOffset.UnixEpoch);
-    private readonly Sessions _sessions;
+    private readonly SessionStore _sessions;
 
-    public SessionsTests() => _sessions = new Sessions(_time);
+    public SessionsTests() => _sessions = new SessionStore(_time);
 
     [Fact]
     public void A_session_ends_at_logout_or_after_eight_idle_hours()

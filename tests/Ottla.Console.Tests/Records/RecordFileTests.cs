@@ -96,7 +96,7 @@ public sealed class RecordFileTests
     {
         var file = new MemoryStream();
         var pipe = PipeWriter.Create(file);
-        var writer = new RecordFile(pipe, isCsv, TestContext.Current.CancellationToken);
+        var writer = new RecordExportWriter(pipe, isCsv, TestContext.Current.CancellationToken);
         foreach (var record in records)
             await writer.Write(record);
         await pipe.CompleteAsync();

@@ -154,7 +154,7 @@ public sealed class EndTransactionOperationsTests
             [(100, 100, -1, 32_766), (100, 100, 101, 32_767), (101, 100, -1, 0), (101, 101, -1, 1)],
             _fixture
                 .Log.Skip(before)
-                .Select(static record => ((Transaction)record.Value!).ToValue(flexible: true))
+                .Select(static record => ((Transaction)record.Value!).ToLogValue(flexible: true))
                 .Select(static value =>
                     (value.ProducerId, value.PreviousProducerId, value.NextProducerId, value.ProducerEpoch)
                 )
@@ -253,7 +253,7 @@ public sealed class EndTransactionOperationsTests
         fixture.Init("t");
         fixture.Add("t", 100, 0, V2);
         fixture.End("t", 100, 0, version: V2);
-        var value = fixture.Shard.Write(fixture.Log[^1]).Value!.Value;
+        var value = fixture.Shard.EncodeRecord(fixture.Log[^1]).Value!.Value;
         Assert.Equal(version, (short)(value.Span[0] << 8 | value.Span[1]));
         var read = StoredRecords.ReadValue<TransactionLogValue>(value);
         Assert.Equal(
@@ -266,13 +266,13 @@ public sealed class EndTransactionOperationsTests
     [Fact]
     public void A_record_with_an_unknown_status_is_malformed()
     {
-        var bytes = _fixture.Shard.Write(_fixture.Log[0]);
+        var bytes = _fixture.Shard.EncodeRecord(_fixture.Log[0]);
         var value = StoredRecords.ReadValue<TransactionLogValue>(bytes.Value!.Value);
         value.TransactionStatus = 9;
         using var writer = new MessageWriter();
         StoredRecords.WriteValue(writer, value, 1);
         Assert.Throws<MalformedMessageException>(() =>
-            _fixture.Shard.Read(new RawRecord(bytes.Key, writer.WrittenSpan.ToArray()))
+            _fixture.Shard.DecodeRecord(new RawRecord(bytes.Key, writer.WrittenSpan.ToArray()))
         );
     }
 }

@@ -25,9 +25,9 @@ public sealed class MarkerQueuesTests
     public void Markers_go_to_their_leaders_and_complete_when_all_have_responded()
     {
         var order = Add("t", A, B);
-        var batches = _queues.TakeReady();
+        var batches = _queues.TakeReadyBatches();
         Assert.Equal([1, 2], batches.Select(static batch => batch.Node.Value));
-        Assert.Empty(_queues.TakeReady());
+        Assert.Empty(_queues.TakeReadyBatches());
         Respond(batches[0]);
         Assert.Empty(_done);
         Respond(batches[1]);
@@ -39,12 +39,15 @@ public sealed class MarkerQueuesTests
     public void A_node_has_one_request_in_flight_and_queued_markers_are_batched()
     {
         Add("t", A);
-        var first = Assert.Single(_queues.TakeReady());
+        var first = Assert.Single(_queues.TakeReadyBatches());
         Add("u", A);
         Add("v", A);
-        Assert.Empty(_queues.TakeReady());
+        Assert.Empty(_queues.TakeReadyBatches());
         Respond(first);
-        Assert.Equal(["u", "v"], Assert.Single(_queues.TakeReady()).Markers.Select(static marker => marker.Command.Id));
+        Assert.Equal(
+            ["u", "v"],
+            Assert.Single(_queues.TakeReadyBatches()).Markers.Select(static marker => marker.Command.Id)
+        );
     }
 
     [Fact]
@@ -52,11 +55,11 @@ public sealed class MarkerQueuesTests
     {
         _leaders[A] = BrokerId.None.Value;
         Add("t", A);
-        Assert.Empty(_queues.TakeReady());
+        Assert.Empty(_queues.TakeReadyBatches());
         Assert.True(_queues.HasParked);
         _leaders[A] = 3;
         _queues.Reroute(_done);
-        Respond(Assert.Single(_queues.TakeReady(), static batch => batch.Node.Value == 3));
+        Respond(Assert.Single(_queues.TakeReadyBatches(), static batch => batch.Node.Value == 3));
         Assert.Single(_done);
         Assert.False(_queues.HasParked);
     }
@@ -72,12 +75,12 @@ public sealed class MarkerQueuesTests
         Add("t", A);
         for (var tries = 0; tries < 3; tries++)
         {
-            Respond(Assert.Single(_queues.TakeReady()), error);
-            Assert.Empty(_queues.TakeReady());
+            Respond(Assert.Single(_queues.TakeReadyBatches()), error);
+            Assert.Empty(_queues.TakeReadyBatches());
             _queues.Unpark(_done);
         }
         Assert.Empty(_done);
-        Respond(Assert.Single(_queues.TakeReady()));
+        Respond(Assert.Single(_queues.TakeReadyBatches()));
         Assert.Single(_done);
     }
 
@@ -85,9 +88,9 @@ public sealed class MarkerQueuesTests
     public void A_request_without_a_response_is_retried()
     {
         Add("t", A);
-        _queues.HandleResponse(Assert.Single(_queues.TakeReady()), null, _done);
+        _queues.HandleResponse(Assert.Single(_queues.TakeReadyBatches()), null, _done);
         _queues.Unpark(_done);
-        Respond(Assert.Single(_queues.TakeReady()));
+        Respond(Assert.Single(_queues.TakeReadyBatches()));
         Assert.Single(_done);
     }
 
@@ -95,7 +98,7 @@ public sealed class MarkerQueuesTests
     public void A_deleted_partition_needs_no_marker()
     {
         Add("t", A, B);
-        var batches = _queues.TakeReady();
+        var batches = _queues.TakeReadyBatches();
         Respond(batches[1]);
         _leaders.Remove(A);
         Respond(batches[0], ErrorCode.UnknownTopicOrPartition);
@@ -110,10 +113,10 @@ public sealed class MarkerQueuesTests
     public void A_marker_in_flight_to_a_former_leader_is_resent_to_the_new_leader_immediately()
     {
         Add("t", A);
-        var frozen = Assert.Single(_queues.TakeReady());
+        var frozen = Assert.Single(_queues.TakeReadyBatches());
         _leaders[A] = 3;
         _queues.Reroute(_done);
-        var next = Assert.Single(_queues.TakeReady());
+        var next = Assert.Single(_queues.TakeReadyBatches());
         Assert.Equal(3, next.Node.Value);
         Respond(frozen, ErrorCode.NotLeaderOrFollower);
         Assert.False(_queues.HasParked);
@@ -125,11 +128,11 @@ public sealed class MarkerQueuesTests
     public void A_coordinator_that_was_replaced_sends_no_more_and_completes_nothing()
     {
         Add("t", A, B);
-        var batches = _queues.TakeReady();
+        var batches = _queues.TakeReadyBatches();
         Respond(batches[0], ErrorCode.TransactionCoordinatorFenced);
         Respond(batches[1], ErrorCode.NotLeaderOrFollower);
         _queues.Unpark(_done);
-        Assert.Empty(_queues.TakeReady());
+        Assert.Empty(_queues.TakeReadyBatches());
         Assert.Empty(_done);
     }
 
@@ -138,9 +141,9 @@ public sealed class MarkerQueuesTests
     {
         Add("t", A);
         _queues.Cancel(0, new LeaderEpoch(5));
-        Assert.Empty(_queues.TakeReady());
+        Assert.Empty(_queues.TakeReadyBatches());
         Add("t", A);
-        Respond(Assert.Single(_queues.TakeReady()));
+        Respond(Assert.Single(_queues.TakeReadyBatches()));
         Assert.Single(_done);
     }
 
@@ -153,7 +156,7 @@ public sealed class MarkerQueuesTests
             new MarkerCommand(0, "t", new(7), 1, true, new LeaderEpoch(4), 2, TransactionPartitions.Of([B])),
             _done
         );
-        var batch = Assert.Single(_queues.TakeReady());
+        var batch = Assert.Single(_queues.TakeReadyBatches());
         Assert.Equal(
             (1, new LeaderEpoch(5)),
             (batch.Node.Value, Assert.Single(batch.Markers).Command.CoordinatorEpoch)
@@ -172,9 +175,9 @@ public sealed class MarkerQueuesTests
         foreach (var partition in many)
             _leaders[partition] = 1;
         Add("t", many);
-        Respond(Assert.Single(_queues.TakeReady()));
+        Respond(Assert.Single(_queues.TakeReadyBatches()));
         Assert.Empty(_done);
-        Respond(Assert.Single(_queues.TakeReady()));
+        Respond(Assert.Single(_queues.TakeReadyBatches()));
         Assert.Single(_done);
     }
 

@@ -123,11 +123,11 @@ public sealed class ProducerInitializerTests
     [Fact]
     public void The_maximum_epoch_is_reserved_for_fencing()
     {
-        _fixture.Put(ExistingTransaction(Transaction.FencingEpochMax));
-        Assert.Equal(ErrorCode.ProducerFenced, _fixture.Add("t", 7, Transaction.FencingEpochMax));
+        _fixture.Put(ExistingTransaction(Transaction.ReservedFencingEpoch));
+        Assert.Equal(ErrorCode.ProducerFenced, _fixture.Add("t", 7, Transaction.ReservedFencingEpoch));
         Assert.Equal(
             nameof(ErrorCode.ProducerFenced),
-            _fixture.End("t", 7, Transaction.FencingEpochMax, commits: false, TransactionFixture.V2)
+            _fixture.End("t", 7, Transaction.ReservedFencingEpoch, commits: false, TransactionFixture.V2)
         );
         Assert.Equal("100/0", _fixture.Init("t"));
     }
@@ -137,7 +137,7 @@ public sealed class ProducerInitializerTests
     {
         _fixture.Put(ExistingTransaction(Transaction.ExhaustedEpoch) with { Status = TransactionStatus.Ongoing });
         _fixture.Init("t");
-        Assert.Equal(Transaction.FencingEpochMax, Assert.Single(_fixture.Markers).Epoch);
+        Assert.Equal(Transaction.ReservedFencingEpoch, Assert.Single(_fixture.Markers).Epoch);
         _fixture.Complete();
         Assert.Equal("100/0", _fixture.Init("t"));
     }

@@ -13,7 +13,7 @@ namespace Ottla.Broker.Coordination.Tests.Transactions;
 internal sealed class TransactionFixture : IMarkerSink
 {
     public const short V1 = 0;
-    public const short V2 = Transaction.EpochBumpVersion;
+    public const short V2 = Transaction.FirstVersionWithEpochBumps;
 
     private readonly TransactionRules _rules;
     private readonly List<CoordinatorRecord> _log = [];
@@ -117,7 +117,7 @@ internal sealed class TransactionFixture : IMarkerSink
             {
                 foreach (var id in Shard.KeysToSweep(deadline.Kind, NowMs).ToList())
                     Run(decision => Shard.Sweep(deadline.Kind, id, decision));
-                Run(decision => Shard.ScheduleSweep(deadline.Kind, decision));
+                Run(decision => Shard.ScheduleNextSweep(deadline.Kind, decision));
             }
         }
         NowMs = end;
@@ -132,7 +132,7 @@ internal sealed class TransactionFixture : IMarkerSink
         _coordinatorEpoch++;
         Shard = CreateShard();
         for (var i = 0; i < _log.Count; i++)
-            Shard.Replay(new Offset(i), ProducerId.None, Shard.Read(Shard.Write(_log[i]))!.Value);
+            Shard.Replay(new Offset(i), ProducerId.None, Shard.DecodeRecord(Shard.EncodeRecord(_log[i]))!.Value);
         foreach (var id in Shard.Keys.ToList())
             Run(decision => Shard.OnLoaded(id, decision));
         Run(Shard.OnLoaded);

@@ -35,7 +35,7 @@ internal sealed class OvertakingWriter(ITestEnvironment environment, History his
     private int _nextSequence;
     private int _highestAcknowledged = -1;
     private Cluster _cluster = null!;
-    private ProducerIdentity _identity;
+    private ProducerIdAndEpoch _identity;
 
     public bool ShouldStop { get; set; }
 
@@ -66,7 +66,7 @@ internal sealed class OvertakingWriter(ITestEnvironment environment, History his
         await refreshing.ConfigureAwait(false);
     }
 
-    private async Task<ProducerIdentity> Identify(CancellationToken cancellation)
+    private async Task<ProducerIdAndEpoch> Identify(CancellationToken cancellation)
     {
         await _cluster.Refresh([partition.Topic], autoCreate: false, cancellation).ConfigureAwait(false);
         var connection = await _cluster.ConnectToAny(cancellation).ConfigureAwait(false);
@@ -151,7 +151,7 @@ internal sealed class OvertakingWriter(ITestEnvironment environment, History his
     private async Task<Offset> Send(Batch batch, int leader)
     {
         var connection = await _cluster
-            .ConnectToNode(leader, Purpose.Data, CancellationToken.None)
+            .ConnectToNode(leader, ConnectionPurpose.Data, CancellationToken.None)
             .ConfigureAwait(false);
         var record = new ProducerRecord(partition.Topic) { Value = Encoding.UTF8.GetBytes(batch.Value) };
         var records = new ProducerBatch(partition, createdAt: 0)
@@ -168,7 +168,7 @@ internal sealed class OvertakingWriter(ITestEnvironment environment, History his
             )
         );
         var metadata = _cluster.Metadata;
-        using var call = ProduceCall.Encode([records], metadata, new(), _cluster.Options.RequestTimeoutMs);
+        using var call = EncodedProduceRequest.Encode([records], metadata, new(), _cluster.Options.RequestTimeoutMs);
         var response = await connection
             .SendRequest(Apis.Produce, call.Request, CancellationToken.None)
             .ConfigureAwait(false);

@@ -103,7 +103,7 @@ public sealed class CleanerComponentTests
         Assert.Equal(1, Length(new SegmentSize(0, 10, 1000, 8, 12)));
 
         static int Length(params SegmentSize[] segments) =>
-            SegmentGroups.Length(segments, 0, segmentBytesMax: 100, indexBytesMax: 100);
+            SegmentGroups.CountSegmentsInGroup(segments, 0, segmentBytesMax: 100, indexBytesMax: 100);
     }
 
     [Fact]

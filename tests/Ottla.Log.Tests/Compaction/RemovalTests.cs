@@ -44,11 +44,11 @@ public sealed class RemovalTests
         WriteExpiredTombstone();
         _fixture.Clean();
         Restart();
-        Assert.Equal(2, _fixture.Log.State.Removals.UpTo);
+        Assert.Equal(2, _fixture.Log.State.TombstoneRemovals.RemovedBelowOffset);
 
         _fixture.Log.TruncateTo(Offset.Zero);
         _fixture.AppendBatch(Batch(new(), ("a", "1"), ("b", "1"), ("c", "1")), epoch: 1);
-        Assert.Equal(0, _fixture.Log.State.Removals.UpTo);
+        Assert.Equal(0, _fixture.Log.State.TombstoneRemovals.RemovedBelowOffset);
     }
 
     [Fact]
@@ -101,8 +101,8 @@ public sealed class RemovalTests
         );
         _fixture.Log.State.Context.Files.Replace(Path.Combine(_fixture.Log.Directory, "ottla-removals"), stored);
         _fixture.Start();
-        Assert.Equal(2, _fixture.Log.State.Removals.UpTo);
-        Assert.Equal(new(1000, 2000), _fixture.Log.State.Removals.Deferred);
+        Assert.Equal(2, _fixture.Log.State.TombstoneRemovals.RemovedBelowOffset);
+        Assert.Equal(new(1000, 2000), _fixture.Log.State.TombstoneRemovals.Deferred);
     }
 
     [Fact]

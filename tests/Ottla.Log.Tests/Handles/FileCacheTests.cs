@@ -21,7 +21,7 @@ public sealed class FileCacheTests
         Use(cache, slots[0]);
         Use(cache, slots[2]);
         Assert.Equal((2, 2), (cache.Count, _disk.OpenFiles));
-        Assert.Equal([true, false, true], slots.Select(slot => slot.Open is not null));
+        Assert.Equal([true, false, true], slots.Select(slot => slot.CachedHandle is not null));
     }
 
     [Fact]
@@ -88,7 +88,7 @@ public sealed class FileCacheTests
         foreach (var slot in slots)
             Use(cache, slot);
         Assert.Equal(cache.Count, _disk.OpenFiles);
-        Assert.NotNull(slots[^1].Open);
+        Assert.NotNull(slots[^1].CachedHandle);
         var leases = slots[..4].Select(slot => cache.Acquire(slot, OpenFor.WritingOrCreating)).ToList();
         Assert.Throws<IOException>(() => cache.Acquire(slots[8], OpenFor.WritingOrCreating));
         leases.ForEach(lease => lease.Dispose());

@@ -149,7 +149,7 @@ public sealed class RecoveryTests
         var log = fixture.Create();
         log.Append(4, Batches.Of("a"), Batches.Of("b"));
         log.Close();
-        var closed = ClosedFolder.Of(log.State);
+        var closed = FolderAtShutdown.Of(log.State);
         opened.Clear();
         var reopened = fixture.Open(clean: true, recoveryPoint: 2, closed: closed);
         Assert.Equal(2, reopened.LogEndOffset.Value);
@@ -329,7 +329,7 @@ public sealed class RecoveryTests
         for (var i = 0; i < 20; i++)
             log.AppendOne(Batches.From(1, 0, i, $"{i}"));
         log.Close();
-        var closed = usesCachedListing ? ClosedFolder.Of(log.State) : null;
+        var closed = usesCachedListing ? FolderAtShutdown.Of(log.State) : null;
         var bytes = _fixture.Bytes(FirstLog);
         var truncatedLength = bytes.Length - 10;
         if (atBoundary)

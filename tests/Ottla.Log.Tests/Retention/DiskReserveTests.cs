@@ -32,7 +32,7 @@ public sealed class DiskReserveTests
     [Fact]
     public void Producers_get_neither_borrowed_space_nor_freed_space_before_the_reserve_is_whole()
     {
-        DiskReserve.Run(_reserve, isVital: false, () =>
+        DiskReserve.RunBorrowingIfDiskFull(_reserve, isVital: false, () =>
         {
             Disk.Overwrite("/data/borrowed", new byte[1_000]);
             AssertFull(() => _log.AppendOne(Batches.Of("early")));
@@ -67,5 +67,5 @@ public sealed class DiskReserveTests
     private static void AssertFull(Action action) => Assert.True(DiskFault.IsFull(Assert.Throws<IOException>(action)));
 
     private void Borrow(int bytes, bool isVital) =>
-        DiskReserve.Run(_reserve, isVital, () => Disk.Overwrite("/data/borrowed", new byte[bytes]));
+        DiskReserve.RunBorrowingIfDiskFull(_reserve, isVital, () => Disk.Overwrite("/data/borrowed", new byte[bytes]));
 }

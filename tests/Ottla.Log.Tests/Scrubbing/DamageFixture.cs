@@ -103,7 +103,7 @@ internal sealed class DamageFixture
     public void Scrub()
     {
         using var pass = new ScrubPass([ScrubTarget.Whole(Hosted)], Hosted.Directory, fromDisk: true);
-        pass.Work(long.MaxValue);
+        pass.VerifyWithinBudget(long.MaxValue);
     }
 
     public SegmentRepair BeginRepair() =>
@@ -129,11 +129,11 @@ internal sealed class DamageFixture
         {
             using var repair = BeginRepair();
             while (repair.PendingCopy is { } copy)
-                repair.FillWithGap(copy.Range.To);
+                repair.FillLostOffsets(copy.Range.To);
             Assert.Equal(RepairOutcome.Repaired, repair.Finish("", Directories.Cleaner));
         }
 
-        Assert.True(AbortIndexRebuild.TryRun(Log.State, Hosted.Writer));
+        Assert.True(TransactionIndexRebuilder.TryRun(Log.State, Hosted.Writer));
     }
 
     /// <summary>Asserts that neither restarts nor scrubs find damage.</summary>
@@ -145,7 +145,7 @@ internal sealed class DamageFixture
             Disk.TryFlushVolume("/");
             Restart(isClean);
             Scrub();
-            Assert.Empty(Directories.DamageMonitor.Recent);
+            Assert.Empty(Directories.DamageMonitor.RecentEvents);
             Assert.False(Log.Integrity.IsDamaged);
         }
     }
@@ -163,7 +163,7 @@ internal sealed class DamageFixture
     {
         while (Damage.Any())
             Assert.Equal(RepairOutcome.Repaired, Repair());
-        Assert.True(AbortIndexRebuild.TryRun(Log.State, Hosted.Writer));
+        Assert.True(TransactionIndexRebuilder.TryRun(Log.State, Hosted.Writer));
         var found = Directories.DamageMonitor.CountOf(DamageEventKind.Found);
         Scrub();
         Assert.Equal(found, Directories.DamageMonitor.CountOf(DamageEventKind.Found));

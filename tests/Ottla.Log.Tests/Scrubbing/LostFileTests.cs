@@ -86,7 +86,7 @@ public sealed class LostFileTests
         _replica.Disk.TryFlushVolume("/");
         _replica.Restart(isClean, () => _replica.Disk.DeleteFile(StartFile(10)));
         Assert.Equal(10, _replica.Log.LogStartOffset.Value);
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     [Theory]
@@ -132,7 +132,7 @@ public sealed class LostFileTests
         _replica.Log.TruncateFullyAndStartAt(new(100));
         _replica.Restart(isClean: false, () => _replica.Disk.DeleteFile(EpochFile));
         Assert.Equal(100, _replica.Log.LogStartOffset.Value);
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     [Fact]
@@ -190,7 +190,9 @@ public sealed class LostFileTests
         _replica.AcceptDataLoss();
         Assert.Equal([5, 7, 8, 9, 15, 16, 17, 18, 19], _replica.Log.Records().Select(record => record.Offset));
         Assert.Collection(
-            _replica.Directories.DamageMonitor.Recent.Where(damageEvent => damageEvent.Kind == DamageEventKind.Lost),
+            _replica.Directories.DamageMonitor.RecentEvents.Where(damageEvent =>
+                damageEvent.Kind == DamageEventKind.Lost
+            ),
             first => Assert.StartsWith("weather-0 has lost records: offsets 0 to 4 are missing", first.Summary),
             second => Assert.StartsWith("weather-0 has lost records: no replica has offsets 10 to 14", second.Summary)
         );
@@ -212,7 +214,7 @@ public sealed class LostFileTests
                 _replica.Disk.Replace(path, other.Disk.ReadAll(path, int.MaxValue));
         });
         _replica.Scrub();
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     [Fact]
@@ -222,7 +224,7 @@ public sealed class LostFileTests
         _replica.Log.TruncateTo(new(12));
         _replica.Restart(isClean: false);
         Assert.Null(_replica.Hosted.LostEnd);
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     [Theory]
@@ -240,7 +242,7 @@ public sealed class LostFileTests
         directories.Load(_ => _replica.Node.Settings);
         _replica.Restart(isClean: false);
         Assert.Equal(isOutdated, _replica.Hosted.LostEnd is { IsKnown: false });
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     [Fact]
@@ -257,7 +259,7 @@ public sealed class LostFileTests
         _replica.Restart(isClean: false);
         _replica.Scrub();
         Assert.Equal(5, _replica.Log.LogStartOffset.Value);
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     [Fact]
@@ -267,7 +269,7 @@ public sealed class LostFileTests
         _replica.Log.ApplyRetention(new(10));
         _replica.Start();
         Assert.Equal(10, _replica.Log.LogStartOffset.Value);
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     [Fact]
@@ -304,9 +306,12 @@ public sealed class LostFileTests
             )
         )!;
         Assert.True(file.HasGaps);
-        Assert.Equal(new UnknownAborts(3, 5, 10), file.UnknownAborts);
+        Assert.Equal(new UnindexedAbortRange(3, 5, 10), file.UnindexedAbortRange);
         var segment = Assert.Single(file.Segments);
-        Assert.Equal((5, new SegmentEnd(10, 400), 34), (segment.BaseOffset, segment.End, segment.AbortIndexBytes));
+        Assert.Equal(
+            (5, new SegmentEnd(10, 400), 34),
+            (segment.BaseOffset, segment.End, segment.TransactionIndexBytes)
+        );
         Assert.Equal(99UL, segment.Digest.Value);
         Assert.Equal([new DamagedRange(6, 10, 80, 400, DamageKind.Missing)], segment.Damage);
     }

@@ -17,7 +17,7 @@ public sealed class RecopyTests
         Assert.Equal(RepairOutcome.Repaired, Recopy(replica));
         AssertEqualsDonor(replica);
         Assert.Equal(Offset.Zero, replica.Hosted.Directory.CleanerOffsets.Find(DirectoriesFixture.P(0)));
-        Assert.Equal(13, replica.Log.State.Removals.UpTo);
+        Assert.Equal(13, replica.Log.State.TombstoneRemovals.RemovedBelowOffset);
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class RecopyTests
     public void A_truncation_cancels_the_copy_and_its_files_are_removed()
     {
         var replica = Damaged();
-        using (var copy = new LogRecopy(replica.Hosted, replica.Log.State, replica.Log.State.Segments[2]))
+        using (var copy = new SegmentRefetch(replica.Hosted, replica.Log.State, replica.Log.State.Segments[2]))
         {
             Assert.True(copy.AppendFromDonor(replica.RecordsFrom(0)));
             replica.Log.TruncateTo(new(17));
@@ -79,7 +79,7 @@ public sealed class RecopyTests
 
     private static RepairOutcome Recopy(DamageFixture replica)
     {
-        using var copy = new LogRecopy(replica.Hosted, replica.Log.State, replica.Log.State.Segments[2]);
+        using var copy = new SegmentRefetch(replica.Hosted, replica.Log.State, replica.Log.State.Segments[2]);
         while (!copy.IsComplete)
             Assert.True(copy.AppendFromDonor(replica.RecordsFrom(copy.NextOffset)));
         return copy.Finish("broker 2", removedUpTo: 13, replica.Directories.Cleaner);
@@ -87,7 +87,7 @@ public sealed class RecopyTests
 
     private static void AssertEqualsDonor(DamageFixture replica)
     {
-        Assert.True(AbortIndexRebuild.TryRun(replica.Log.State, replica.Hosted.Writer));
+        Assert.True(TransactionIndexRebuilder.TryRun(replica.Log.State, replica.Hosted.Writer));
         Assert.Equal(
             replica.DonorFrom(0),
             replica.Log.State.Segments.SelectMany(segment => replica.Disk.ReadAll(segment.Path, int.MaxValue))

@@ -122,15 +122,15 @@ public sealed class RepairTests
     [Fact]
     public void A_follower_takes_neither_a_hole_nor_a_changed_base_offset()
     {
-        Assert.Equal(0, OffsetGaps.TrustedBytes(_replica.DonorFrom(15), new(10), sourceMayHaveGaps: false));
+        Assert.Equal(0, OffsetGaps.CountAppendableBytes(_replica.DonorFrom(15), new(10), sourceMayHaveGaps: false));
         Assert.Equal(
             _replica.DonorFrom(15).Length,
-            OffsetGaps.TrustedBytes(_replica.DonorFrom(15), new(10), sourceMayHaveGaps: true)
+            OffsetGaps.CountAppendableBytes(_replica.DonorFrom(15), new(10), sourceMayHaveGaps: true)
         );
         _replica.Donor[16][6] = 1;
         Assert.Equal(
             _replica.Donor[15].Length,
-            OffsetGaps.TrustedBytes(_replica.DonorFrom(15), new(15), sourceMayHaveGaps: true)
+            OffsetGaps.CountAppendableBytes(_replica.DonorFrom(15), new(15), sourceMayHaveGaps: true)
         );
     }
 

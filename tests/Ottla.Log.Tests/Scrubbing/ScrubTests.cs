@@ -53,7 +53,7 @@ public sealed class ScrubTests
                 _replica.Disk.DeleteFile($"{Folder}/ottla-segments");
         });
         _replica.Scrub();
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
         Assert.Equal(_replica.Donor[14], _replica.Log.ReadToEnd(new(14), 1 << 20, true).Bytes());
         Assert.Equal(_replica.Values, _replica.Log.Values());
     }
@@ -65,7 +65,7 @@ public sealed class ScrubTests
         var right = _replica.Disk.ReadAll(path, int.MaxValue);
         _replica.Restart(isClean: true, () => _replica.Flip(path, right.Length - 1, bits: 8));
         _replica.Scrub();
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
         Assert.Equal(right, _replica.Disk.ReadAll(path, int.MaxValue));
     }
 
@@ -127,7 +127,7 @@ public sealed class ScrubTests
         _replica.DamageOneBatch();
         _replica.Node.Advance(long.MaxValue >> 24);
         Assert.False(scrubber.HasWork);
-        _replica.Log.Integrity.RequestCheckAt(10);
+        _replica.Log.Integrity.RequestScrubAt(10);
         scrubber.Step();
         Assert.Equal([(11, 12)], _replica.Damage);
     }

@@ -13,7 +13,7 @@ public sealed class SettledLossTests
 {
     private readonly DamageFixture _replica = new();
 
-    private StartRepair Start => new(_replica.Hosted, _replica.Log.State);
+    private LogStartOffsetRepair Start => new(_replica.Hosted, _replica.Log.State);
 
     private IEnumerable<long> Offsets => _replica.Log.Records().Select(record => record.Offset);
 
@@ -33,7 +33,7 @@ public sealed class SettledLossTests
         _replica.Restart(isClean: true, () => _replica.DeleteSegment(10));
         using (var repair = _replica.BeginRepair())
         {
-            repair.FillWithGap(12);
+            repair.FillLostOffsets(12);
             Assert.True(repair.AppendFromDonor(_replica.RecordsFrom(12)));
             Assert.Equal(RepairOutcome.Repaired, repair.Finish("broker 2", _replica.Directories.Cleaner));
         }

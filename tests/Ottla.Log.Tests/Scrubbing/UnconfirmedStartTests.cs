@@ -74,14 +74,14 @@ public sealed class UnconfirmedStartTests
         DeleteRecordsAndChangeCheckpoint(isClean: true, to: 1);
         Assert.Equal(2, _replica.Log.State.Epochs.Entries[0].StartOffset.Value);
         Assert.Equal(2, _replica.Log.State.SuspectedLaterStart);
-        new StartRepair(_replica.Hosted, _replica.Log.State).ResolveSuspectedLaterStart(otherStarts);
+        new LogStartOffsetRepair(_replica.Hosted, _replica.Log.State).ResolveSuspectedLaterStart(otherStarts);
         Assert.Equal((start, start), Start);
         Assert.Equal(0, _replica.Log.State.SuspectedLaterStart);
-        Assert.Empty(_replica.Directories.DamageMonitor.Recent);
+        Assert.Empty(_replica.Directories.DamageMonitor.RecentEvents);
     }
 
     private void Settle(long lowestStart) =>
-        new StartRepair(_replica.Hosted, _replica.Log.State).ResolveUnconfirmedStart(lowestStart);
+        new LogStartOffsetRepair(_replica.Hosted, _replica.Log.State).ResolveUnconfirmedStart(lowestStart);
 
     private void CleanUp() => _replica.Restart(isClean: false, () =>
         {

@@ -43,7 +43,7 @@ public sealed class QuorumDamageTests
         List<QuorumTestNode> nodes = [new(1, disks[0].Copy()), new(2, disks[1]), new(3, disks[2])];
         var damaged = nodes[0];
         damaged.Open(VotersOf(nodes), limits: _oneSnapshot);
-        Assert.True(damaged.Service.DamageReporter.AwaitsCopy);
+        Assert.True(damaged.Service.DamageReporter.AwaitsRefetch);
         var epoch = new LeaderEpoch(damaged.Service.Epoch.Value + 1);
         var vote = new QuorumRequest.Vote(
             new(nodes[1].Id, Uuid.Zero),
@@ -57,7 +57,7 @@ public sealed class QuorumDamageTests
         foreach (var node in nodes[1..])
             node.Open(VotersOf(nodes), limits: _oneSnapshot);
 
-        await TestWait.Until(() => !damaged.Service.DamageReporter.AwaitsCopy);
+        await TestWait.Until(() => !damaged.Service.DamageReporter.AwaitsRefetch);
         Assert.Equal(Topics, damaged.Image.Topics.Count);
         Assert.Empty(damaged.Disk.Paths(".damaged"));
         foreach (var node in nodes)

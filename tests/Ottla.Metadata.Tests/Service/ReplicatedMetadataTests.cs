@@ -36,7 +36,7 @@ public sealed class ReplicatedMetadataTests
         Assert.Null(_metadata.Image.Topics.Find("a"));
         Assert.False(response.IsCompleted);
 
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal(ErrorCode.None, CompletedResult(response).Error);
         Assert.NotNull(_metadata.Image.Topics.Find("a"));
         Assert.Equal(["a"], _subscriber.Topics);
@@ -48,10 +48,10 @@ public sealed class ReplicatedMetadataTests
         Lead();
         _ = Create("a");
         _ = Create("b");
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal((1, 2), (_subscriber.Images, _subscriber.Topics.Count));
         _ = Create("c");
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal((2, 3), (_subscriber.Images, _subscriber.Topics.Count));
     }
 
@@ -59,7 +59,7 @@ public sealed class ReplicatedMetadataTests
     public void Pending_and_later_requests_fail_with_NOT_CONTROLLER_after_resigning()
     {
         Lead();
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         var response = Create("a");
         _metadata.Resign();
         Assert.Equal(ErrorCode.NotController, CompletedResult(response).Error);
@@ -72,7 +72,7 @@ public sealed class ReplicatedMetadataTests
     {
         Lead();
         _ = Create("kept");
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         var committed = _log.LogEndOffset;
         _ = Create("lost.a");
         _metadata.Resign();
@@ -82,7 +82,7 @@ public sealed class ReplicatedMetadataTests
         Lead();
         Assert.Null(_metadata.ActiveController!.Image.Topics.Find("lost.a"));
         var again = Create("lost_a");
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal(ErrorCode.None, CompletedResult(again).Response!.Topics[0].ErrorCode);
         Assert.Equal(["kept", "lost_a"], _subscriber.Topics);
         AssertLogMatchesImage(_log);
@@ -92,13 +92,13 @@ public sealed class ReplicatedMetadataTests
     public void The_next_controller_inherits_uncommitted_changes_that_remain_in_the_log()
     {
         Lead();
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         _ = Create("a");
         _metadata.Resign();
         Lead();
         Assert.NotNull(_metadata.ActiveController!.Image.Topics.Find("a"));
         Assert.Null(_metadata.Image.Topics.Find("a"));
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal(["a"], _subscriber.Topics);
         AssertLogMatchesImage(_log);
     }
@@ -121,16 +121,16 @@ public sealed class ReplicatedMetadataTests
             Assert.Null(_log.AppendAsFollower(bytes));
         }
 
-        _metadata.Commit(first);
+        _metadata.PublishCommitted(first);
         Assert.Equal(["a"], _subscriber.Topics);
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal(["a", "b"], _subscriber.Topics);
         Assert.Equal(ImageText.Of(leader.ActiveController!.Image), ImageText.Of(_metadata.Image));
 
         _epoch = 1;
         Lead();
         Create("c");
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal(["a", "b", "c"], _subscriber.Topics);
         AssertLogMatchesImage(_log);
     }
@@ -139,7 +139,7 @@ public sealed class ReplicatedMetadataTests
     public void A_request_that_throws_gets_an_error_response_and_changes_nothing()
     {
         Lead();
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         var end = _log.LogEndOffset;
         var done = new TaskCompletionSource<ControllerAnswer<Done>>();
         _metadata.Decide<Done>(_ => throw new InvalidOperationException("a bug"), Asker.Self("a test"), done);
@@ -157,7 +157,7 @@ public sealed class ReplicatedMetadataTests
         );
         Assert.Equal((ErrorCode.UnknownServerError, end), (CompletedResult(unwritable.Task).Error, _log.LogEndOffset));
         _ = Create("a");
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         Assert.Equal(["a"], _subscriber.Topics);
     }
 
@@ -165,7 +165,7 @@ public sealed class ReplicatedMetadataTests
     public void A_decision_larger_than_one_batch_is_rejected_if_atomic_and_split_otherwise()
     {
         Lead();
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         var end = _log.LogEndOffset;
         var records = Enumerable
             .Range(0, 25_000)
@@ -206,7 +206,7 @@ public sealed class ReplicatedMetadataTests
     {
         var done = new TaskCompletionSource<ControllerAnswer<Done>>();
         _metadata.Decide(_ => new MetadataDecision<Done>(records, Done.Instance, isAtomic), Asker.Self("a test"), done);
-        _metadata.Commit(_log.LogEndOffset);
+        _metadata.PublishCommitted(_log.LogEndOffset);
         return CompletedResult(done.Task);
     }
 
@@ -216,7 +216,7 @@ public sealed class ReplicatedMetadataTests
     public void A_wall_clock_change_does_not_affect_broker_sessions(int hours)
     {
         var metadata = LeadWithBroker();
-        metadata.Commit(_log.LogEndOffset);
+        metadata.PublishCommitted(_log.LogEndOffset);
         Assert.False(IsFenced());
 
         _disk.Clock.WallClockShift += TimeSpan.FromHours(hours);
@@ -239,7 +239,7 @@ public sealed class ReplicatedMetadataTests
         AdvanceBySessionTimeout();
         Assert.False(IsFenced());
 
-        metadata.Commit(_log.LogEndOffset);
+        metadata.PublishCommitted(_log.LogEndOffset);
         AdvanceBySessionTimeout();
         Assert.True(IsFenced());
 

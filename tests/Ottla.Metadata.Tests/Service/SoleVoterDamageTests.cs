@@ -84,7 +84,8 @@ public sealed class SoleVoterDamageTests
                 if (calls++ >= step)
                     throw new IOException("The power is off.");
             });
-            isComplete = Record.Exception(() => StartupCheck.Run(Options(disk), new(disk.Context.Logger))) is null;
+            isComplete =
+                Record.Exception(() => MetadataLogRecovery.Run(Options(disk), new(disk.Context.Logger))) is null;
             disk.Files.Crash(new Random(step));
             Assert.True(await StartsOrRefuses(disk.Copy(), topics: 13));
         }
@@ -118,7 +119,7 @@ public sealed class SoleVoterDamageTests
     {
         var disk = await WithTopics(3);
         FlipName(disk, "topic-1");
-        disk.Files.Overwrite($"{Disk.LogDirectory}/{StartupCheck.AcceptLossFile}", []);
+        disk.Files.Overwrite($"{Disk.LogDirectory}/{MetadataLogRecovery.AcceptLossFile}", []);
         Assert.True(await StartsOrRefuses(disk, topics: 1));
         Assert.True(disk.Bytes(disk.Paths(".damaged").Single()).AsSpan().IndexOf("topic-2"u8) >= 0);
 
@@ -156,7 +157,7 @@ public sealed class SoleVoterDamageTests
         }
         catch (MalformedMessageException refusal)
         {
-            Assert.Contains(StartupCheck.AcceptLossFile, refusal.Message);
+            Assert.Contains(MetadataLogRecovery.AcceptLossFile, refusal.Message);
             Assert.Equal(before, Contents());
             return false;
         }

@@ -44,24 +44,24 @@ public sealed class ResponseMemoryTests
     public void Buffer_grows_only_as_response_bytes_arrive()
     {
         const int Large = 1 << 20;
-        var memory = new ResponseMemory(isPooled: false);
+        var memory = new ResponseBufferPool(isPooled: false);
         using var first = new ResponseFrame(Large, memory);
-        Assert.Equal(ResponseMemory.InitialBytes, first.FreeSpace.Length);
+        Assert.Equal(ResponseBufferPool.InitialBytes, first.FreeSpace.Length);
         while (!first.IsComplete)
             first.Advance(first.FreeSpace.Length);
         using var second = new ResponseFrame(2 * Large, memory);
         Assert.Equal(Large, second.FreeSpace.Length);
-        for (var count = 0; count < ResponseMemory.SmallResponsesMax; count++)
+        for (var count = 0; count < ResponseBufferPool.SmallResponsesBeforeRelease; count++)
             memory.OnResponseComplete(10);
         using var third = new ResponseFrame(Large, memory);
-        Assert.Equal(ResponseMemory.InitialBytes, third.FreeSpace.Length);
+        Assert.Equal(ResponseBufferPool.InitialBytes, third.FreeSpace.Length);
     }
 
     [Fact]
     public void A_frame_disposed_twice_returns_its_buffer_once()
     {
         const int Large = 1 << 20;
-        var memory = new ResponseMemory(isPooled: true);
+        var memory = new ResponseBufferPool(isPooled: true);
         var frame = new ResponseFrame(Large, memory);
         while (!frame.IsComplete)
             frame.Advance(frame.FreeSpace.Length);
@@ -79,7 +79,7 @@ public sealed class ResponseMemoryTests
     public void A_connection_keeps_a_large_buffer_until_only_small_responses_arrive()
     {
         const int Large = 1 << 20;
-        var memory = new ResponseMemory(isPooled: true);
+        var memory = new ResponseBufferPool(isPooled: true);
         var frame = new ResponseFrame(Large, memory);
         while (!frame.IsComplete)
             frame.Advance(frame.FreeSpace.Length);
@@ -89,17 +89,20 @@ public sealed class ResponseMemoryTests
         memory.OnResponseComplete(10);
         Assert.Same(kept, memory.Rent(Large - 100));
         memory.Return(kept);
-        for (var count = 1; count < ResponseMemory.SmallResponsesMax; count++)
+        for (var count = 1; count < ResponseBufferPool.SmallResponsesBeforeRelease; count++)
             memory.OnResponseComplete(10);
         using var after = new ResponseFrame(Large, memory);
-        Assert.Equal(ResponseMemory.InitialBytes, after.FreeSpace.Length);
+        Assert.Equal(ResponseBufferPool.InitialBytes, after.FreeSpace.Length);
     }
 
     [Fact]
     public void Only_one_very_large_buffer_is_kept()
     {
-        var memory = new ResponseMemory(isPooled: true);
-        var (one, other) = (new byte[ResponseMemory.SpareBytesMax - 1], new byte[ResponseMemory.SpareBytesMax - 1]);
+        var memory = new ResponseBufferPool(isPooled: true);
+        var (one, other) = (
+            new byte[ResponseBufferPool.SpareBytesMax - 1],
+            new byte[ResponseBufferPool.SpareBytesMax - 1]
+        );
         memory.Return(one);
         memory.Return(other);
         Assert.Same(one, memory.Rent(one.Length));

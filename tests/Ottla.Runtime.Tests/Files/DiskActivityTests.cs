@@ -18,7 +18,7 @@ public sealed class DiskActivityTests
     public void An_operation_is_only_as_old_as_its_own_last_fsync()
     {
         var time = new FakeTimeProvider();
-        var activity = new DiskActivity(time, stalledMax: 1) { RestartsAtEachFsync = true };
+        var activity = new DiskActivity(time, stalledMax: 1) { ResetsAgeAtEachFsync = true };
         using var file = File.OpenHandle(
             Path.GetTempFileName(),
             access: FileAccess.Write,

@@ -341,9 +341,9 @@ public sealed class OsTransportTests
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var address = socket.LocalEndPoint!.Serialize();
         socket.Connect(socket.LocalEndPoint);
-        Assert.True(PollCalls.IsConnectedToItself(socket.SafeHandle, address.Buffer.Span[..address.Size]));
+        Assert.True(LinuxSocketCalls.IsConnectedToItself(socket.SafeHandle, address.Buffer.Span[..address.Size]));
         address[3] ^= 1;
-        Assert.False(PollCalls.IsConnectedToItself(socket.SafeHandle, address.Buffer.Span[..address.Size]));
+        Assert.False(LinuxSocketCalls.IsConnectedToItself(socket.SafeHandle, address.Buffer.Span[..address.Size]));
     }
 
     [Fact]

@@ -31,7 +31,7 @@ internal static class CompactedTopicChecker
             .ConfigureAwait(false);
         foreach (var broker in brokers)
         {
-            var replica = admin.Replicas.Committed(partition, broker);
+            var replica = admin.Replicas.CreateCommittedReader(partition, broker);
             if (
                 await CheckReplica(cluster, table, replica, ends[partition].Offset).ConfigureAwait(false)
                 is not { } violation
@@ -44,15 +44,20 @@ internal static class CompactedTopicChecker
         return true;
     }
 
-    private static async Task<string?> CheckReplica(Cluster cluster, Table table, CommittedReplica replica, Offset end)
+    private static async Task<string?> CheckReplica(
+        Cluster cluster,
+        Table table,
+        CommittedReplicaReader replica,
+        Offset end
+    )
     {
-        var offsets = await replica.Offsets(CancellationToken.None).ConfigureAwait(false);
+        var offsets = await replica.GetOffsets(CancellationToken.None).ConfigureAwait(false);
         for (var seconds = 0; offsets.LastStable < end; seconds++)
         {
             if (seconds == StableSecondsMax)
                 return $"the last stable offset stays at {offsets.LastStable} of {end}";
             await cluster.Delay(1000).ConfigureAwait(false);
-            offsets = await replica.Offsets(CancellationToken.None).ConfigureAwait(false);
+            offsets = await replica.GetOffsets(CancellationToken.None).ConfigureAwait(false);
         }
 
         List<ConsumedRecord> records = [];

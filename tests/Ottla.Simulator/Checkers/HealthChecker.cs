@@ -35,7 +35,7 @@ internal sealed class HealthChecker(Cluster cluster, string topic)
                 );
                 foreach (
                     var alert in demoted
-                        .Select(demotion => demotion.Alert)
+                        .Select(demotion => demotion.AlertMessage)
                         .Concat(excluded.Select(exclusion => exclusion.Alert))
                 )
                     cluster.ReportViolation($"a healthy broker was demoted: {alert}");

@@ -18,7 +18,7 @@ internal sealed class IsrExpansionChecker(IReadOnlyList<ClusterNode> nodes)
     public string? Check(ClusterNode node, Partition partition)
     {
         if (
-            partition.Leader.InSync is not { PendingProposal: { } proposal } leader
+            partition.Leader.IsrState is not { PendingProposal: { } proposal } leader
             || _checked.GetValueOrDefault(leader) == proposal
         )
             return null;

@@ -47,7 +47,7 @@ internal sealed class ReplicaStates
 
         public bool Update(Partition partition)
         {
-            var (log, inSync) = (partition.Log, partition.Leader.InSync);
+            var (log, inSync) = (partition.Log, partition.Leader.IsrState);
             (object?, object?, object?, object?, long, long, int) now = (
                 partition.Registration,
                 log,

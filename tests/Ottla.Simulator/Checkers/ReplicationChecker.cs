@@ -125,7 +125,7 @@ internal sealed class ReplicationChecker(IReadOnlyList<ClusterNode> nodes)
             // The controller's response reaches the leader before any image does.
             var hasNewIsr =
                 UpdateIsr(registration.PartitionEpoch, registration.Isr)
-                | (partition.Leader.InSync is { } inSync && UpdateIsr(inSync.PartitionEpoch, inSync.Isr));
+                | (partition.Leader.IsrState is { } inSync && UpdateIsr(inSync.PartitionEpoch, inSync.Isr));
             isChanged = hasNewIsr || replica.End != end || replica.SeenAt != checkNumber - 1 || partition.IsLeader;
             var (epoch, before) = replica.Led;
             var minIsr = partition.Topic.Policy.MinInsyncReplicas;

@@ -31,7 +31,10 @@ internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
             return null;
 
         // An incomplete replica copies the log again if the leader has removed tombstones that it might need.
-        if (!registration.Isr.Contains(node.Id) && leaderLog.State.RemovalsOrNull?.MayLackFrom(before.End) == true)
+        if (
+            !registration.Isr.Contains(node.Id)
+            && leaderLog.State.TombstoneRemovalsOrNull?.MayLackTombstonesFrom(before.End) == true
+        )
             return null;
         var common = CommonEndOffset(
             before.Epochs!,

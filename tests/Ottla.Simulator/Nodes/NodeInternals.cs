@@ -23,7 +23,7 @@ internal static class NodeInternals
 
         public NodeHealth Health => MemberOf(server).Health;
 
-        public Registry.RegistryService Registry => RoleOf(server).Registry.Service();
+        public Registry.RegistryService Registry => RoleOf(server).Registry.GetOrCreateService();
 
         /// <summary>The metadata image that this broker has applied and serves to clients.</summary>
         public MetadataImage Applied => PublishedOf(server).Image;

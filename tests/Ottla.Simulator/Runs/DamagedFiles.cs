@@ -96,7 +96,7 @@ internal sealed class DamagedFiles(Cluster cluster, string keptTopic, Func<Func<
         Damage(victim, segment.Path, changesBytes: Random.Next(3) > 0);
         if (!replica.IsLeader)
             return Task.CompletedTask;
-        using var check = new SegmentCheck(replica.Hosted!, log.State, segment, fromDisk: true);
+        using var check = new SegmentVerifier(replica.Hosted!, log.State, segment, fromDisk: true);
         check.Step(long.MaxValue);
         return Task.CompletedTask;
     }

@@ -58,7 +58,7 @@ internal sealed class DamagedMetadata(Cluster cluster)
             FlipBit(leader, path);
 
         follower.Start();
-        while (follower.Server is null || follower.Server.Controller.DamageReporter.AwaitsCopy)
+        while (follower.Server is null || follower.Server.Controller.DamageReporter.AwaitsRefetch)
             await cluster.Delay(ClusterNode.SessionMs).ConfigureAwait(false);
 
         // Damage that no fetch has met is found at the next start.

@@ -158,6 +158,6 @@ internal sealed class SickBrokers(Cluster cluster, string topic, Func<Task<bool>
     private static List<DiskActivity.Operation> BeginWrites(BrokerServer server, bool withMetadata)
     {
         var disks = server.Directories.SelectMany(directory => Enumerable.Repeat(directory.Writes, StalledWrites));
-        return [.. disks.Concat(withMetadata ? [server.Controller.Writes] : []).Select(disk => disk.Begin())];
+        return [.. disks.Concat(withMetadata ? [server.Controller.WriteTimer] : []).Select(disk => disk.Begin())];
     }
 }

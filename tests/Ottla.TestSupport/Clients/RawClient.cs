@@ -42,7 +42,7 @@ internal sealed class RawClient(ClientOptions options, TimeProvider clock) : IDi
         );
         var metadata = await _admin.DescribeAll();
         var leader = metadata.Partition(new(topic, partition))?.Leader ?? 1;
-        var connection = await _admin.Calls.Cluster.ConnectToNode(leader, Purpose.Control, default);
+        var connection = await _admin.Calls.Cluster.ConnectToNode(leader, ConnectionPurpose.Control, default);
         await connection.SendRequest(Apis.ProduceTransactionV1, request, default);
     }
 

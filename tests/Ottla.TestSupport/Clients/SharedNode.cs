@@ -46,7 +46,7 @@ public sealed class SharedNode : IAsyncLifetime
 
         _kafka = await EmbeddedKafka.StartAsync(options =>
         {
-            (options.IsMeasured, options.Timeout) = (true, TestWait.Timeout);
+            (options.CollectsMetrics, options.Timeout) = (true, TestWait.Timeout);
             // Tests write fixed timestamps that are past the default retention.
             options.Config["log.initial.task.delay.ms"] = "3600000";
             options.Config["offsets.topic.num.partitions"] = "2";

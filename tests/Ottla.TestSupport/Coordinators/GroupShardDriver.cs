@@ -101,7 +101,7 @@ internal sealed class GroupShardDriver
                 }
                 foreach (var group in Shard.KeysToSweep(deadline.Kind, NowMs).ToList())
                     Run(decision => Shard.Sweep(deadline.Kind, group, decision));
-                Run(decision => Shard.ScheduleSweep(deadline.Kind, decision));
+                Run(decision => Shard.ScheduleNextSweep(deadline.Kind, decision));
             }
         }
         NowMs = end;

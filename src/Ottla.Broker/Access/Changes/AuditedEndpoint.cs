@@ -63,7 +63,7 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
         var isFromThisNode = context.Stream is null && !context.IsForwarded;
 
         // Routine requests between brokers, such as a coordinator's transaction markers, are not audited either.
-        if (isFromThisNode || RoutineRequests.Include(context, cluster))
+        if (isFromThisNode || RoutineRequests.IsRoutine(context, cluster))
             return endpoint.Run(context);
 
         var changes = ListChangesUpToLimit(context);

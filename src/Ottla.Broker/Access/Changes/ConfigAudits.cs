@@ -25,7 +25,7 @@ internal static class ConfigAudits
         };
 
     /// <summary>NAME=VALUE. As in DescribeConfigs, the value of a password or of an unknown config is hidden.</summary>
-    public static string Setting(ConfigResourceType type, string name, string? value) =>
+    public static string FormatSetting(ConfigResourceType type, string name, string? value) =>
         value is null ? name : $"{name}={(MayLogValue(type, name) ? value : "[hidden]")}";
 
     private static ChangeAudit AuditOfAlterConfigs() =>
@@ -50,7 +50,7 @@ internal static class ConfigAudits
 
             foreach (var config in resource.Configs)
             {
-                var setting = Setting((ConfigResourceType)resource.ResourceType, config.Name, config.Value);
+                var setting = FormatSetting((ConfigResourceType)resource.ResourceType, config.Name, config.Value);
                 yield return ResourceChange(resource.ResourceType, resource.ResourceName, $"Set {setting}");
             }
         }
@@ -63,7 +63,7 @@ internal static class ConfigAudits
                     ? []
                     : from resource in request.Resources
                     from config in resource.Configs
-                    let setting = Setting((ConfigResourceType)resource.ResourceType, config.Name, config.Value)
+                    let setting = FormatSetting((ConfigResourceType)resource.ResourceType, config.Name, config.Value)
                     select ResourceChange(
                         resource.ResourceType,
                         resource.ResourceName,

@@ -11,7 +11,7 @@ namespace Ottla.Broker.Access.Changes;
 /// </summary>
 internal static class RoutineRequests
 {
-    public static bool Include(RequestContext context, PublishedMetadata cluster) =>
+    public static bool IsRoutine(RequestContext context, PublishedMetadata cluster) =>
         context.Request switch
         {
             // A broker that mirrors another cluster commits the copied group offsets. It adds a BrokerProof: a tagged

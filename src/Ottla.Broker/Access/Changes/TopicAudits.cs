@@ -41,7 +41,7 @@ internal static class TopicAudits
             ? (topic.Assignments.Count, first.BrokerIds.Count)
             : (topic.NumPartitions, topic.ReplicationFactor);
         var configs = topic.Configs.Select(config =>
-            " " + ConfigAudits.Setting(ConfigResourceType.Topic, config.Name, config.Value)
+            " " + ConfigAudits.FormatSetting(ConfigResourceType.Topic, config.Name, config.Value)
         );
         return TopicChange(topic.Name, $"partitions={partitions} replicas={replicas}{string.Concat(configs)}");
     }

@@ -51,7 +51,7 @@ internal sealed partial class ControllerChannel : IDisposable
     /// <summary>
     /// Tracks consecutive failures, and returns a message when an outage or its end should be logged.
     /// </summary>
-    private readonly ControllerOutage _outageTracker;
+    private readonly ControllerOutageTracker _outageTracker;
     private readonly Lock _gate = new();
     private NodeLink? _link;
     private bool _isDisposed;
@@ -83,7 +83,7 @@ internal sealed partial class ControllerChannel : IDisposable
             ReconnectBackoffMs = RetryMs,
             ReconnectBackoffMaxMs = RetryMsMax,
         };
-        _outageTracker = new ControllerOutage(purpose, configuredControllers);
+        _outageTracker = new ControllerOutageTracker(purpose, configuredControllers);
     }
 
     /// <summary>

@@ -22,7 +22,7 @@ namespace Ottla.Broker.Cluster.Health;
 /// <param name="recoveryFromMs">
 /// Before this time, not all brokers may have reported, so a lack of evidence means nothing.
 /// </param>
-internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromMs)
+internal sealed class DemotionPlanner(ClusterHealthReports reports, long recoveryFromMs)
 {
     /// <summary>
     /// How long a slow disk must be diagnosed before its broker is demoted. If all disks stall together, the other
@@ -154,7 +154,7 @@ internal sealed class DemotionPlanner(ClusterReports reports, long recoveryFromM
             DemotionState.FullDisk => HealthEventKind.FullDisk,
             _ => HealthEventKind.Unreachable,
         };
-        return new HealthAction.StoreDemotion(demotion, shrinksIsr, new HealthEvent(kind, demotion.Alert));
+        return new HealthAction.StoreDemotion(demotion, shrinksIsr, new HealthEvent(kind, demotion.AlertMessage));
     }
 
     /// <summary>

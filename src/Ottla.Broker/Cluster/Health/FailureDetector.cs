@@ -50,7 +50,7 @@ internal sealed class FailureDetector
     private readonly VoluntaryFencing _voluntaryFencing;
 
     /// <summary>This node's latest health report and, on the active controller, the reports of all brokers.</summary>
-    private readonly ClusterReports _reports;
+    private readonly ClusterHealthReports _reports;
 
     /// <summary>Decides whether this node gives up the quorum leadership because of its disk.</summary>
     private readonly ResignationPolicy _resignation;
@@ -124,10 +124,10 @@ internal sealed class FailureDetector
             return;
 
         _isPlanDue = true;
-        _deadBrokers.SetBrokers([.. _view.Monitored.Select(broker => (broker.Id, broker.Epoch))]);
+        _deadBrokers.SetBrokers([.. _view.MonitoredBrokers.Select(broker => (broker.Id, broker.Epoch))]);
         _brokerTargets =
         [
-            .. _view.Monitored.Where(broker => broker.Id != _self).Select(targetOf).OfType<ProbeTarget>(),
+            .. _view.MonitoredBrokers.Where(broker => broker.Id != _self).Select(targetOf).OfType<ProbeTarget>(),
         ];
         UpdateProbeTargets(now);
         if (NeedsTicks)
@@ -145,7 +145,7 @@ internal sealed class FailureDetector
             ? new DemotionPlanner(_reports, recoveryFromMs: now + _reportAgeMsMax)
             : null;
         _isPlanDue = true;
-        _resignation.QuorumChanged();
+        _resignation.OnQuorumChanged();
         _remoteQuorumLeader = leader;
         UpdateProbeTargets(now);
     }
@@ -193,7 +193,7 @@ internal sealed class FailureDetector
 
         // Comparing all reports takes quadratic time, so only a report of a fault triggers planning at once. Other
         // heartbeats wait for the next tick.
-        var reportsSilentPeer = heartbeat.Report is { Silences.Count: > 0 };
+        var reportsSilentPeer = heartbeat.Report is { SilentPeers.Count: > 0 };
         if (reportsSilentPeer || heartbeat.Report?.WorstDiskLevel == HealthLevel.Sick)
             _isPlanDue = true;
         return _deadBrokers.OnHeartbeat(
@@ -377,8 +377,7 @@ internal sealed class FailureDetector
         }
 
         var report = CreateReport(peers);
-        var isUrgent =
-            fencingChange is not null || (NeedsTicks && report.DiffersSignificantlyFrom(_reports.LocalReport));
+        var isUrgent = fencingChange is not null || (NeedsTicks && report.IsUrgentComparedTo(_reports.LocalReport));
         _reports.LocalReport = report;
         _actions.Add(new HealthAction.SendReport(report, WantsFence, isUrgent));
     }
@@ -399,9 +398,9 @@ internal sealed class FailureDetector
             AllowsFencing = settings.FencesEarly,
             AllowsIsrShrink = settings.ShrinksIsrEarly,
             MetadataLogLevel = _disks.IsMetadataDiskFull ? HealthLevel.Sick : _disks.MetadataLog.Level,
-            NeedsLeadersAfter = _metadataStall.NeedsLeadersAfter,
+            NeedsLeadersAfterOffset = _metadataStall.NeedsLeadersAfterOffset,
             Disks = _disks.Reports,
-            Silences = [.. silences],
+            SilentPeers = [.. silences],
         };
     }
 }

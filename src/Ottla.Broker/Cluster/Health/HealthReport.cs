@@ -62,32 +62,32 @@ internal sealed record HealthReport
     /// Set while the broker cannot apply metadata, for example on a hung disk. The broker knows the partition leaders
     /// up to this metadata offset, and requests newer leaders in the heartbeat response (<see cref="LeaderUpdate"/>).
     /// </summary>
-    public Offset? NeedsLeadersAfter { get; init; }
+    public Offset? NeedsLeadersAfterOffset { get; init; }
 
     public IReadOnlyList<DiskReport> Disks { get; init; } = [];
 
-    public IReadOnlyList<SilenceReport> Silences { get; init; } = [];
+    public IReadOnlyList<SilenceReport> SilentPeers { get; init; } = [];
 
     public HealthLevel WorstDiskLevel => Disks.Count == 0 ? HealthLevel.Healthy : Disks.Max(disk => disk.Level);
 
     /// <summary>How unresponsive the sender found the broker. Healthy if the report does not list it.</summary>
     public HealthLevel SilenceLevelOf(BrokerId broker, BrokerEpoch epoch) =>
-        Silences.FirstOrDefault(silence => silence.Broker == broker && silence.Epoch == epoch).Level;
+        SilentPeers.FirstOrDefault(silence => silence.Broker == broker && silence.Epoch == epoch).Level;
 
     /// <summary>
     /// Whether this report should be sent at once instead of with the next regular heartbeat. A change in latencies
     /// alone does not justify that. While the broker needs new leaders, even an unchanged report is urgent, because the
     /// response brings them.
     /// </summary>
-    public bool DiffersSignificantlyFrom(HealthReport earlier)
+    public bool IsUrgentComparedTo(HealthReport earlier)
     {
-        if (NeedsLeadersAfter is not null)
+        if (NeedsLeadersAfterOffset is not null)
             return true;
 
         if (AllowsFencing != earlier.AllowsFencing || AllowsIsrShrink != earlier.AllowsIsrShrink)
             return true;
 
-        if (MetadataLogLevel != earlier.MetadataLogLevel || !Silences.SequenceEqual(earlier.Silences))
+        if (MetadataLogLevel != earlier.MetadataLogLevel || !SilentPeers.SequenceEqual(earlier.SilentPeers))
             return true;
 
         var diskStates = Disks.Select(disk => (disk.Level, disk.IsHung));
@@ -102,7 +102,7 @@ internal sealed record HealthReport
         writer.WriteBool(AllowsFencing);
         writer.WriteBool(AllowsIsrShrink);
         writer.WriteUInt8((byte)MetadataLogLevel);
-        writer.WriteInt64(NeedsLeadersAfter?.Value ?? -1);
+        writer.WriteInt64(NeedsLeadersAfterOffset?.Value ?? -1);
         writer.WriteArrayLength(Disks.Count, flexible: true);
         foreach (var disk in Disks)
         {
@@ -113,8 +113,8 @@ internal sealed record HealthReport
             writer.WriteInt64(disk.LatencyMs);
         }
 
-        writer.WriteArrayLength(Silences.Count, flexible: true);
-        foreach (var silence in Silences)
+        writer.WriteArrayLength(SilentPeers.Count, flexible: true);
+        foreach (var silence in SilentPeers)
         {
             writer.WriteInt32(silence.Broker.Value);
             writer.WriteInt64(silence.Epoch.Value);
@@ -143,7 +143,7 @@ internal sealed record HealthReport
             AllowsFencing = reader.ReadBool(),
             AllowsIsrShrink = reader.ReadBool(),
             MetadataLogLevel = ReadLevel(ref reader),
-            NeedsLeadersAfter = ReadOptionalOffset(ref reader),
+            NeedsLeadersAfterOffset = ReadOptionalOffset(ref reader),
         };
         var disks = new List<DiskReport>();
         for (var left = reader.ReadArrayLength(flexible: true, DiskBytesMin); left > 0; left--)
@@ -173,7 +173,7 @@ internal sealed record HealthReport
         return report with
         {
             Disks = disks,
-            Silences = silences,
+            SilentPeers = silences,
         };
     }
 

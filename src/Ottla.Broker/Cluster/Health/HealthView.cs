@@ -19,7 +19,7 @@ internal sealed record HealthView(MetadataImage Image, Demotions Demotions, Heal
     /// The brokers that other nodes ping: the unfenced brokers, and the brokers that were fenced for being unreachable.
     /// The latter stay fenced until pings reach them again.
     /// </summary>
-    public IEnumerable<BrokerRegistration> Monitored =>
+    public IEnumerable<BrokerRegistration> MonitoredBrokers =>
         Brokers.Where(broker => !broker.Fenced || Demotions.IsUnreachable(broker.Id));
 
     public BrokerRegistration? Broker(BrokerId id) => Image.Cluster.Broker(id);

@@ -37,11 +37,11 @@ internal sealed class LocalDiskHealth
 
         // A broker that cannot store or apply metadata misses the leader changes of all its replicas. So a hung
         // metadata operation counts as a fault of every log directory.
-        var worstMetadataCall = samples.MetadataCall.Worse(applying);
+        var worstMetadataCall = samples.MetadataCall.MoreOverdue(applying);
         Reports =
         [
             .. samples.Directories.Select(sample =>
-                ObserveDirectory(sample, sample.WorstCall.Worse(worstMetadataCall))
+                ObserveDirectory(sample, sample.WorstCall.MoreOverdue(worstMetadataCall))
             ),
         ];
     }

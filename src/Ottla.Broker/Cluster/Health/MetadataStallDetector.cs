@@ -50,14 +50,14 @@ internal sealed class MetadataStallDetector
     /// <summary>
     /// Null unless the metadata is stalled. The broker then needs the leader changes after this metadata offset.
     /// </summary>
-    public Offset? NeedsLeadersAfter { get; private set; }
+    public Offset? NeedsLeadersAfterOffset { get; private set; }
 
     /// <summary>Whether clients should get their metadata from other brokers.</summary>
     /// <param name="isFencedByKafka">
     /// Whether the broker requested fencing from an Apache Kafka controller, which does not send the new leaders.
     /// </param>
     public bool IsStale(bool isFencedByKafka, long now) =>
-        NeedsLeadersAfter is not null && (isFencedByKafka || now - _stalledSinceMs >= StaleAfterMs);
+        NeedsLeadersAfterOffset is not null && (isFencedByKafka || now - _stalledSinceMs >= StaleAfterMs);
 
     public void OnControllerResponse(LeaderUpdate? update, long now)
     {
@@ -90,11 +90,11 @@ internal sealed class MetadataStallDetector
         // A stall has two forms: a call on the metadata log is blocked, or committed metadata is not being applied.
         var logBlockedMs = Math.Max(samples.MetadataLog.PendingMs, samples.MetadataCall.AgeMs);
         var isStalled = hasSickDisk && Math.Max(logBlockedMs, now - _lastProgressMs) >= StallMs;
-        var wasStalled = NeedsLeadersAfter is not null;
+        var wasStalled = NeedsLeadersAfterOffset is not null;
         // Keep setting both timestamps to the current time until a stall begins. They then hold the start of the stall.
         if (!wasStalled)
             _attemptStartedMs = _stalledSinceMs = now;
-        NeedsLeadersAfter = isStalled ? Offset.Max(_appliedOffset, _leaderUpdateOffset) : null;
+        NeedsLeadersAfterOffset = isStalled ? Offset.Max(_appliedOffset, _leaderUpdateOffset) : null;
 
         // While the metadata log works, the broker still learns of a new active controller and need not search for it.
         var needsSearch = isStalled && logBlockedMs >= SearchAfterMs;

@@ -27,13 +27,13 @@ internal enum FollowerHealthState
 /// The follower replicas in one log directory of another broker, which this leader has found slow and keeps out of its
 /// ISRs.
 /// </summary>
-internal readonly record struct FollowerExclusion(ReplicaGroup Group, FollowerHealthState State, string Alert);
+internal readonly record struct FollowerExclusion(FollowerDirectory Group, FollowerHealthState State, string Alert);
 
 /// <summary>The failure detector's current view of replica health, for other threads. Immutable.</summary>
 /// <param name="ShrinksIsr">
 /// False if the operator's `replica.lag.time.max.ms` alone decides when a follower leaves.
 /// </param>
-/// <param name="OwnAlert">Set while this broker has asked to be fenced.</param>
+/// <param name="VoluntaryFencingAlert">Set while this broker has asked to be fenced.</param>
 /// <param name="Demotions">
 /// The brokers that the controller has found unhealthy, which should neither lead nor be waited for.
 /// </param>
@@ -41,16 +41,17 @@ internal sealed record ReplicaHealthSnapshot(
     Demotions Demotions,
     FollowerExclusion[] Exclusions,
     bool ShrinksIsr,
-    string? OwnAlert
+    string? VoluntaryFencingAlert
 )
 {
-    public static ReplicaHealthSnapshot None { get; } = new(Demotions.None, [], ShrinksIsr: false, OwnAlert: null);
+    public static ReplicaHealthSnapshot None { get; } =
+        new(Demotions.None, [], ShrinksIsr: false, VoluntaryFencingAlert: null);
 
     public IEnumerable<string> Alerts =>
         Demotions
-            .InEffect.Select(demotion => demotion.Alert)
+            .InEffect.Select(demotion => demotion.AlertMessage)
             .Concat(Exclusions.Select(exclusion => exclusion.Alert))
-            .Concat(OwnAlert is null ? [] : [OwnAlert]);
+            .Concat(VoluntaryFencingAlert is null ? [] : [VoluntaryFencingAlert]);
 
     /// <summary>
     /// Returns how to treat a follower whose replica is in the given log directory. A demotion by the controller takes
@@ -58,7 +59,7 @@ internal sealed record ReplicaHealthSnapshot(
     /// </summary>
     public FollowerHealthState FollowerStateOf(int broker, Uuid directory)
     {
-        if (Demotions.Of(broker) is { } demotion && demotion.Covers(directory))
+        if (Demotions.Of(broker) is { } demotion && demotion.AppliesToDirectory(directory))
         {
             if (demotion.State == DemotionState.FullDisk)
                 return FollowerHealthState.Full;
@@ -67,7 +68,7 @@ internal sealed record ReplicaHealthSnapshot(
 
         foreach (var exclusion in Exclusions)
         {
-            if (exclusion.Group == new ReplicaGroup(broker, directory))
+            if (exclusion.Group == new FollowerDirectory(broker, directory))
                 return exclusion.State;
         }
 
@@ -75,6 +76,7 @@ internal sealed record ReplicaHealthSnapshot(
     }
 
     public bool IsSameAs(ReplicaHealthSnapshot other) =>
-        (Demotions, ShrinksIsr, OwnAlert) == (other.Demotions, other.ShrinksIsr, other.OwnAlert)
+        (Demotions, ShrinksIsr, VoluntaryFencingAlert)
+            == (other.Demotions, other.ShrinksIsr, other.VoluntaryFencingAlert)
         && Exclusions.SequenceEqual(other.Exclusions);
 }

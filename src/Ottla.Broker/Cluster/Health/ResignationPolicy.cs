@@ -11,7 +11,7 @@ namespace Ottla.Broker.Cluster.Health;
 /// Resigning helps only if another node has a better disk, so the policy also reads the health reports in the brokers'
 /// heartbeats. <see cref="HealthLevel.Sick"/> means that a disk is full or has been slow for long enough to act on.
 /// </remarks>
-internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, ClusterReports reports)
+internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, ClusterHealthReports reports)
 {
     private const int FirstRetryMs = 1_000;
     private const int RetryMsMax = 5 * 60_000;
@@ -24,7 +24,7 @@ internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, Cl
     private int _fullDiskResignations;
     private long _fullDiskBackoffEndMs;
 
-    public void QuorumChanged() => _wasHealthyAsLeader = false;
+    public void OnQuorumChanged() => _wasHealthyAsLeader = false;
 
     /// <summary>
     /// Returns the event to log if this node should resign now, otherwise null. Call it in each periodic check while

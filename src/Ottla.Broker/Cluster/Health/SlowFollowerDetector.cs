@@ -43,7 +43,8 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         {
             // A broker that was never reached has no entry, and gets the default value: no wait and no round-trip time.
             var peer = peers.Find(peer => peer.Target.Role == ProcessRole.Broker && peer.Target.Id == follower.Id);
-            var isDemoted = view.Demotions.Of(follower.Group.Broker)?.Covers(follower.Group.Directory) == true;
+            var isDemoted =
+                view.Demotions.Of(follower.Group.Broker)?.AppliesToDirectory(follower.Group.Directory) == true;
             // If early fencing is disabled, a follower that does not respond to pings is left to Kafka's usual
             // timeouts.
             var waitsForSessionTimeout = peer.Level != HealthLevel.Healthy && !view.Settings.FencesEarly;
@@ -171,7 +172,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         _followers.Where(other => other.Id != follower.Id).Max(other => other.Tracker.LatencyMs);
 
     /// <summary>One log directory of a follower, in one broker epoch.</summary>
-    private sealed record Follower(ReplicaGroup Group, BrokerEpoch Epoch)
+    private sealed record Follower(FollowerDirectory Group, BrokerEpoch Epoch)
     {
         public BrokerId Id => new(Group.Broker);
 

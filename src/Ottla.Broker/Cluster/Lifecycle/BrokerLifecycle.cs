@@ -160,7 +160,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _registrationStartedMs = _lastResponseMs = _nextRequestMs = now;
                 break;
             // The node is the only voter, and has registered and unfenced itself without a request.
-            case LifecycleInput.Joined(var assignedEpoch):
+            case LifecycleInput.RegisteredLocally(var assignedEpoch):
                 Invariant.That(_stage == Stage.NotStarted);
                 _stage = Stage.Registered;
                 _epoch = assignedEpoch;
@@ -174,7 +174,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 break;
             case LifecycleInput.TimePassed:
                 break;
-            case LifecycleInput.Registered(var error, var epoch):
+            case LifecycleInput.RegistrationResponded(var error, var epoch):
                 _isRequestInFlight = false;
                 HandleRegistrationResponse(error, epoch, now);
                 break;
@@ -190,7 +190,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _hasUrgentChange = true;
                 _consecutiveFailures = 0;
                 break;
-            case LifecycleInput.Applied(var end, var isAwaitedByShutdown):
+            case LifecycleInput.MetadataApplied(var end, var isAwaitedByShutdown):
                 var wasFenceRequested = WantsFence;
                 _appliedEndOffset = Offset.Max(_appliedEndOffset, end);
                 // Send a heartbeat at once if the new offset allows unfencing, or if another broker's controlled
@@ -209,7 +209,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _unreportedDirectoryFailures.Add((directory, now + settings.DirectoryFailureTimeoutMs));
                 _hasUrgentChange = true;
                 break;
-            case LifecycleInput.Cordoned(var directories):
+            case LifecycleInput.CordonedDirectoriesChanged(var directories):
                 _cordonedDirectories = [.. directories];
                 _hasUrgentChange = true;
                 break;
@@ -245,7 +245,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _outputs.Add(new LifecycleOutput.EpochAssigned(epoch));
                 if (_hasWarnedOfSlowRegistration)
                     _outputs.Add(
-                        new LifecycleOutput.Notice($"Broker {settings.Id} is registered, with epoch {epoch}.")
+                        new LifecycleOutput.LogWarning($"Broker {settings.Id} is registered, with epoch {epoch}.")
                     );
                 _hasWarnedOfSlowRegistration = false;
                 break;
@@ -287,7 +287,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         if (response.Error is ErrorCode.StaleBrokerEpoch or ErrorCode.BrokerIdNotRegistered)
         {
             _outputs.Add(
-                new LifecycleOutput.Notice(
+                new LifecycleOutput.LogWarning(
                     $"The controller no longer recognizes epoch {_epoch} of broker {settings.Id}; registering again."
                 )
             );
@@ -356,7 +356,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         {
             _hasWarnedOfSlowRegistration = true;
             _outputs.Add(
-                new LifecycleOutput.Notice(
+                new LifecycleOutput.LogWarning(
                     $"Broker {settings.Id} is not registered after {(now - _registrationStartedMs) / 1000} s: {reason}. It serves no requests until then; retrying."
                 )
             );
@@ -387,7 +387,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                     ? "no controller is responding."
                     : $"some of its partitions have no other leader after {ShutdownTimeoutMs / 1000} s.";
             _outputs.Add(
-                new LifecycleOutput.Notice(
+                new LifecycleOutput.LogWarning(
                     $"Broker {settings.Id} is stopping without completing controlled shutdown: " + cause
                 )
             );

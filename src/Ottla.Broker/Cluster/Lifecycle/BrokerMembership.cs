@@ -103,7 +103,7 @@ internal sealed partial class BrokerMembership : IDisposable
     /// Starts the heartbeats without registering. Used when the controller in this process has already registered and
     /// unfenced the broker.
     /// </summary>
-    public void Start(BrokerEpoch registered) => Post(new LifecycleInput.Joined(registered));
+    public void Start(BrokerEpoch registered) => Post(new LifecycleInput.RegisteredLocally(registered));
 
     /// <summary>Reports that the broker has applied the metadata log up to this end offset. Any thread.</summary>
     /// <param name="isAwaited">
@@ -111,7 +111,7 @@ internal sealed partial class BrokerMembership : IDisposable
     /// </param>
     /// <param name="end">The end offset of the applied metadata.</param>
     public void OnMetadataApplied(Offset end, bool isAwaited = false) =>
-        Post(new LifecycleInput.Applied(end, isAwaited));
+        Post(new LifecycleInput.MetadataApplied(end, isAwaited));
 
     /// <summary>Reports that the first image is applied, so the broker can be unfenced. Any thread.</summary>
     public void MarkReady() => Post(new LifecycleInput.Ready());
@@ -119,7 +119,7 @@ internal sealed partial class BrokerMembership : IDisposable
     public void DirectoryFailed(Uuid directory) => Post(new LifecycleInput.DirectoryFailed(directory));
 
     public void SetCordonedDirectories(IReadOnlyList<Uuid> directories) =>
-        Post(new LifecycleInput.Cordoned(directories));
+        Post(new LifecycleInput.CordonedDirectoriesChanged(directories));
 
     /// <summary>
     /// Sets the encoded results of this broker's liveness checks of other brokers, which heartbeats carry to the
@@ -129,7 +129,7 @@ internal sealed partial class BrokerMembership : IDisposable
         Post(new LifecycleInput.ProbeResultsChanged(probeResults));
 
     /// <summary>Sets the report on this broker's own health that heartbeats carry to the controller.</summary>
-    public void Report(HealthAction.SendReport sent) =>
+    public void SetHealthReport(HealthAction.SendReport sent) =>
         Post(new LifecycleInput.HealthChanged(sent.Report, sent.WantsFence, sent.IsUrgent));
 
     /// <summary>
@@ -206,7 +206,7 @@ internal sealed partial class BrokerMembership : IDisposable
                 _shutdownAllowed.TrySetResult();
                 _onFatalError(reason);
                 break;
-            case LifecycleOutput.Notice(var text):
+            case LifecycleOutput.LogWarning(var text):
                 LogNotice(_log, text);
                 break;
             default:
@@ -219,7 +219,10 @@ internal sealed partial class BrokerMembership : IDisposable
             NodeApis.BrokerRegistration,
             _ => request,
             response => response.ErrorCode,
-            response => new LifecycleInput.Registered(response.ErrorCode, new BrokerEpoch(response.BrokerEpoch))
+            response => new LifecycleInput.RegistrationResponded(
+                response.ErrorCode,
+                new BrokerEpoch(response.BrokerEpoch)
+            )
         );
 
     private Task SendHeartbeat(BrokerHeartbeatRequest request) =>

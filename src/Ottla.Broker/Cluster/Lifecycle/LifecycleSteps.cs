@@ -15,13 +15,13 @@ internal abstract record LifecycleInput
     /// Replaces <see cref="Started"/> on a combined node that is the only voter. Its own controller has already
     /// registered and unfenced the broker, without any request.
     /// </summary>
-    public sealed record Joined(BrokerEpoch Epoch) : LifecycleInput;
+    public sealed record RegisteredLocally(BrokerEpoch Epoch) : LifecycleInput;
 
     /// <summary><see cref="BrokerLifecycle.Deadline"/> has been reached.</summary>
     public sealed record TimePassed : LifecycleInput;
 
     /// <summary>The response to a <see cref="LifecycleOutput.Register"/>.</summary>
-    public sealed record Registered(ErrorCode Error, BrokerEpoch Epoch) : LifecycleInput;
+    public sealed record RegistrationResponded(ErrorCode Error, BrokerEpoch Epoch) : LifecycleInput;
 
     /// <summary>The response to a <see cref="LifecycleOutput.Heartbeat"/>.</summary>
     public sealed record HeartbeatResponded(ErrorCode Error, bool IsFenced, bool ShouldShutDown) : LifecycleInput;
@@ -37,7 +37,7 @@ internal abstract record LifecycleInput
     /// <param name="IsAwaited">
     /// Another broker's controlled shutdown waits until all brokers have applied it, so a heartbeat is due immediately.
     /// </param>
-    public sealed record Applied(Offset End, bool IsAwaited = false) : LifecycleInput;
+    public sealed record MetadataApplied(Offset End, bool IsAwaited = false) : LifecycleInput;
 
     /// <summary>The logs are open and the first image is applied, so the broker can be unfenced.</summary>
     public sealed record Ready : LifecycleInput;
@@ -45,7 +45,7 @@ internal abstract record LifecycleInput
     public sealed record DirectoryFailed(Uuid Directory) : LifecycleInput;
 
     /// <summary>`cordoned.log.dirs` has changed.</summary>
-    public sealed record Cordoned(IReadOnlyList<Uuid> Directories) : LifecycleInput;
+    public sealed record CordonedDirectoriesChanged(IReadOnlyList<Uuid> Directories) : LifecycleInput;
 
     /// <summary>
     /// The results of this broker's connection attempts to other brokers have changed. The next heartbeat reports them,
@@ -81,5 +81,5 @@ internal abstract record LifecycleOutput
     public sealed record FatalError(string Reason) : LifecycleOutput;
 
     /// <summary>A warning to log.</summary>
-    public sealed record Notice(string Text) : LifecycleOutput;
+    public sealed record LogWarning(string Text) : LifecycleOutput;
 }

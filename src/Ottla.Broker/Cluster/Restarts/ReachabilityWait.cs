@@ -19,7 +19,7 @@ internal enum Reachability
 /// <remarks>
 /// A node that restarts with a new IP address rejoins its ISRs through its outgoing connections, while its peers may
 /// still get the old address from a DNS cache. If the next node stopped at that time, this node would become the leader
-/// of partitions that no follower can fetch. Any thread may read <see cref="Reason"/>.
+/// of partitions that no follower can fetch. Any thread may read <see cref="WaitReason"/>.
 /// </remarks>
 /// <param name="requestProbe">Requests a peer to connect to this node, and returns the peer's result.</param>
 internal sealed partial class ReachabilityWait(
@@ -37,7 +37,7 @@ internal sealed partial class ReachabilityWait(
     private volatile string? _reason;
 
     /// <summary>What the node is waiting for; null if it is not waiting.</summary>
-    public string? Reason => _reason;
+    public string? WaitReason => _reason;
 
     /// <param name="getPeers">Returns null until this node has caught up with the metadata.</param>
     public async Task Run(Func<IEnumerable<BrokerId>?> getPeers, CancellationToken stopping)

@@ -44,7 +44,7 @@ internal sealed class StopQueue(
 
         // The tool connects only to brokers, so it cannot see by itself that a controller's address is stale.
         var unreachable = isBroker ? [] : await FindUnreachable(sameRole).ConfigureAwait(false);
-        var isWaitingToBecomeReachable = ownWait.Reason is not null;
+        var isWaitingToBecomeReachable = ownWait.WaitReason is not null;
         if (isWaitingToBecomeReachable)
             unreachable.Add(self.Value);
         var state = new StopQueueState(tickets, sameRole.ConvertAll(node => node.Value), unreachable);

@@ -13,7 +13,7 @@ internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long
     /// <summary>
     /// The most entries of one connection. Producing to a topic and fetching from it are separate entries.
     /// </summary>
-    public const int UsesMax = 1_000;
+    public const int EntriesMax = 1_000;
 
     /// <summary>
     /// How long an entry must be idle before it can be evicted, and also the shortest interval between evictions.
@@ -51,7 +51,7 @@ internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long
     /// </summary>
     private TopicUse? TryAdd(string topic, bool writes)
     {
-        if (_entries.Count < UsesMax && budget.TryTake())
+        if (_entries.Count < EntriesMax && budget.TryTake())
         {
             lock (_entries)
                 return _entries[(topic, writes)] = new(topic, writes, nowMs());

@@ -14,7 +14,7 @@ internal sealed class RequestMeter(TimeProvider time)
     /// <summary>
     /// One array per processor, indexed by request kind. <c>Mine</c> is the array of the current processor.
     /// </summary>
-    private readonly Striped<ApiTimes?[]> _times = new(static () => new ApiTimes?[(int)RequestKind.Count]);
+    private readonly Striped<ApiStatistics?[]> _times = new(static () => new ApiStatistics?[(int)RequestKind.Count]);
     private readonly SharedTable<(RequestKind Kind, ErrorCode Error), StrongBox<long>> _errors = new();
 
     private readonly int[] _waiting = new int[(int)RequestKind.Count];
@@ -22,15 +22,15 @@ internal sealed class RequestMeter(TimeProvider time)
     /// <summary>A monotonic timestamp.</summary>
     public long Now => time.GetTimestamp();
 
-    public long Microseconds(long from, long to) => (long)time.GetElapsedTime(from, to).TotalMicroseconds;
+    public long ElapsedMicroseconds(long from, long to) => (long)time.GetElapsedTime(from, to).TotalMicroseconds;
 
     /// <summary>Returns the current processor's statistics for a request kind.</summary>
-    public ApiTimes Of(RequestKind kind)
+    public ApiStatistics StatisticsOf(RequestKind kind)
     {
         ref var times = ref _times.Mine[(int)kind];
         if (Volatile.Read(ref times) is { } existing)
             return existing;
-        var created = new ApiTimes();
+        var created = new ApiStatistics();
         return Interlocked.CompareExchange(ref times, created, null) ?? created;
     }
 
@@ -47,8 +47,8 @@ internal sealed class RequestMeter(TimeProvider time)
         _errors.Select(static found => (found.Key.Kind, found.Key.Error, Volatile.Read(ref found.Value.Value)));
 
     /// <summary>Returns the statistics of each processor that has handled a request of this kind.</summary>
-    public IEnumerable<ApiTimes> All(RequestKind kind) =>
-        _times.All.Select(table => Volatile.Read(ref table[(int)kind])).OfType<ApiTimes>();
+    public IEnumerable<ApiStatistics> All(RequestKind kind) =>
+        _times.All.Select(table => Volatile.Read(ref table[(int)kind])).OfType<ApiStatistics>();
 }
 
 /// <summary>

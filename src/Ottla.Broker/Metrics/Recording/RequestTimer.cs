@@ -50,18 +50,23 @@ internal sealed class RequestTimer(RequestMeter meter)
     public void End(short version, int bytes, int throttleMs)
     {
         var now = meter.Now;
-        var statistics = meter.Of(_kind);
-        Interlocked.Increment(ref statistics.Versions[Math.Min((int)version, ApiTimes.VersionsMax - 1)]);
-        statistics.Bytes.Record(bytes);
+        var statistics = meter.StatisticsOf(_kind);
+        Interlocked.Increment(
+            ref statistics.RequestCountsByVersion[Math.Min((int)version, ApiStatistics.VersionsMax - 1)]
+        );
+        statistics.RequestSizes.Record(bytes);
         if (throttleMs > 0)
             statistics.RecordThrottle(throttleMs * 1000L);
         if (_waitStartedAt == 0)
         {
-            statistics.Immediate.Record(meter.Microseconds(_startedAt, now));
+            statistics.TimesWithoutWait.Record(meter.ElapsedMicroseconds(_startedAt, now));
             return;
         }
 
-        statistics.RecordWait(meter.Microseconds(_startedAt, _waitStartedAt), meter.Microseconds(_waitStartedAt, now));
+        statistics.RecordWait(
+            meter.ElapsedMicroseconds(_startedAt, _waitStartedAt),
+            meter.ElapsedMicroseconds(_waitStartedAt, now)
+        );
         EndWait();
     }
 
@@ -84,7 +89,7 @@ internal sealed class RequestTimer(RequestMeter meter)
     {
         var startedAt = meter.Now;
         await sending.ConfigureAwait(false);
-        meter.Of(_kind).RecordSend(meter.Microseconds(startedAt, meter.Now));
+        meter.StatisticsOf(_kind).RecordSend(meter.ElapsedMicroseconds(startedAt, meter.Now));
     }
 
     /// <summary>

@@ -53,27 +53,27 @@ internal enum FollowerAction
 /// <param name="Key">The partition.</param>
 /// <param name="Epoch">The leader epoch.</param>
 /// <param name="Action">The operation.</param>
-/// <param name="At">
+/// <param name="TargetOffset">
 /// The offset to truncate to or to start at, or the end offset of <paramref name="DivergingEpoch"/>.
 /// </param>
 /// <param name="DivergingEpoch">For <see cref="FollowerAction.TruncateToEpoch"/>.</param>
 /// <param name="Records">For an append: the records, borrowed from the fetch response.</param>
 /// <param name="HighWatermark">For an append: the leader's high watermark.</param>
 /// <param name="LogStart">For an append: the leader's log start offset.</param>
-/// <param name="Prefix">
+/// <param name="RemotePrefix">
 /// For <see cref="FollowerAction.StartAfterRemote"/>: the state of the log's part in remote storage. Null until the
 /// fetcher has loaded it.
 /// </param>
-/// <param name="Removals">For an append: the leader's notice about removed tombstones and markers.</param>
+/// <param name="RemovalNotice">For an append: the leader's notice about removed tombstones and markers.</param>
 internal readonly record struct FollowerCommand(
     FollowKey Key,
     LeaderEpoch Epoch,
     FollowerAction Action,
-    Offset At = default,
+    Offset TargetOffset = default,
     LeaderEpoch DivergingEpoch = default,
     ReadOnlyMemory<byte> Records = default,
     Offset HighWatermark = default,
     Offset LogStart = default,
-    RemotePrefix? Prefix = null,
-    RemovalNotice Removals = default
+    RemotePrefix? RemotePrefix = null,
+    TombstoneRemovalNotice RemovalNotice = default
 );

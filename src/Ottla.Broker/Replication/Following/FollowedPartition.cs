@@ -45,7 +45,7 @@ internal sealed class FollowedPartition(FollowKey key)
     public bool IsChanged { get; set; }
 
     /// <summary>Whether it is in the list of delayed partitions.</summary>
-    public bool IsWaiting { get; set; }
+    public bool IsDelayed { get; set; }
 
     /// <summary>Whether it is no longer followed. Lists that still contain it skip it.</summary>
     public bool IsRemoved { get; set; }

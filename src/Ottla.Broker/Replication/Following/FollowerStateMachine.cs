@@ -344,7 +344,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 partition.Key,
                 partition.Epoch,
                 FollowerAction.TruncateToEpoch,
-                At: new(Math.Max(0, data.DivergingEpoch.EndOffset)),
+                TargetOffset: new(Math.Max(0, data.DivergingEpoch.EndOffset)),
                 DivergingEpoch: new(data.DivergingEpoch.Epoch)
             );
         }
@@ -356,7 +356,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
             Records: data.Records.Memory,
             HighWatermark: new(data.HighWatermark),
             LogStart: new(data.LogStartOffset),
-            Removals: RemovalNotice.Read(data.UnknownTags)
+            RemovalNotice: TombstoneRemovalNotice.Read(data.UnknownTags)
         );
     }
 
@@ -395,9 +395,9 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         if (!partition.MayFetch(nowMs))
         {
             var isDueLater = partition.State != FollowState.Stopped && partition.NotBeforeMs > nowMs;
-            if (isDueLater && !partition.IsWaiting)
+            if (isDueLater && !partition.IsDelayed)
             {
-                partition.IsWaiting = true;
+                partition.IsDelayed = true;
                 _delayed.Add(partition);
             }
 
@@ -474,7 +474,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
             var partition = _delayed[i];
             if (!partition.IsRemoved && partition.NotBeforeMs > nowMs)
                 continue;
-            partition.IsWaiting = false;
+            partition.IsDelayed = false;
             _delayed.RemoveAt(i);
             if (!partition.IsRemoved)
                 MarkChanged(partition);

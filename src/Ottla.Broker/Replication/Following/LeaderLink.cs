@@ -14,7 +14,7 @@ namespace Ottla.Broker.Replication.Following;
 /// <remarks>
 /// A fetch can wait at the leader for half a second, and another request on the same connection would queue behind
 /// it. So a fetch that is outdated or hung is abandoned by replacing the connection.
-/// For each fetch, the fetch loop calls <see cref="BeginRound"/>, <see cref="SendFetch"/> and <see cref="EndFetch"/>.
+/// For each fetch, the fetch loop calls <see cref="BeginFetch"/>, <see cref="SendFetch"/> and <see cref="EndFetch"/>.
 /// </remarks>
 internal sealed class LeaderLink : IDisposable
 {
@@ -55,7 +55,7 @@ internal sealed class LeaderLink : IDisposable
         _link.Send(NodeApis.ListOffsets, request, _context.RequestTimeoutMs);
 
     /// <summary>Called when a request is built. Earlier calls of <see cref="Abandon"/> do not apply to it.</summary>
-    public void BeginRound()
+    public void BeginFetch()
     {
         lock (_gate)
             _isAbandonRequested = false;

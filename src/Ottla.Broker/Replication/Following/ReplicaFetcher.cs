@@ -27,7 +27,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
 {
     private readonly FollowerStateMachine _stateMachine;
     private readonly Dictionary<FollowKey, Partition> _partitions = [];
-    private readonly FetchDispatcher _responseApplier;
+    private readonly FetchResponseApplier _responseApplier;
     private readonly LeaderLink _link;
     private readonly FetcherContext _context;
     private readonly int _leaderId;
@@ -152,7 +152,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         {
             if (flushing is not null)
                 await _responseApplier.AwaitFlushes(flushing).ConfigureAwait(false);
-            var run = new FetchRun();
+            var run = new FetchLoopRun();
             while (!_stopping.IsCancellationRequested && !run.IsReplaced)
             {
                 if (await PrepareFetch(run).ConfigureAwait(false) is not { } request)
@@ -178,7 +178,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     /// <summary>
     /// Returns the next request. If there is nothing to fetch, it waits for a change and returns null.
     /// </summary>
-    private async ValueTask<FetchRequest?> PrepareFetch(FetchRun run)
+    private async ValueTask<FetchRequest?> PrepareFetch(FetchLoopRun run)
     {
         List<(FollowKey Key, LeaderEpoch Epoch)> outOfRange;
         FetchRequest? request;
@@ -188,7 +188,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         {
             if (_wakeSignal.Task.IsCompleted)
                 _wakeSignal = NewSignal();
-            _link.BeginRound();
+            _link.BeginFetch();
             woken = _wakeSignal.Task;
             var nowMs = _context.NowMs;
             outOfRange = _stateMachine.GetOutOfRangePartitions(nowMs);
@@ -207,7 +207,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     }
 
     /// <summary>Applies a response to the logs, or backs off if the fetch has failed.</summary>
-    private async ValueTask HandleResponse(Answer<FetchResponse> response, FetchRun run)
+    private async ValueTask HandleResponse(Answer<FetchResponse> response, FetchLoopRun run)
     {
         _link.EndFetch(response.HasMessage, out var wasAbandoned);
         if (!response.HasMessage)
@@ -279,19 +279,22 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         }
         else if (command.Action == FollowerAction.TruncateFullyAndStartAt)
         {
-            LogStartedAnew(_context.Log, partition.Name, _leaderId, command.At);
+            LogStartedAnew(_context.Log, partition.Name, _leaderId, command.TargetOffset);
         }
-        else if (command.Prefix is { } prefix)
+        else if (command.RemotePrefix is { } prefix)
         {
             if (outcome.Error == ErrorCode.None)
                 LogStartedAfterRemote(_context.Log, partition.Name, prefix.End);
         }
-        else if (command.Removals.UpTo > Offset.Zero && outcome.Position.LogEnd == outcome.Position.LogStart)
+        else if (
+            command.RemovalNotice.RemovedBelowOffset > Offset.Zero
+            && outcome.Position.LogEnd == outcome.Position.LogStart
+        )
         {
             // The log was emptied, because the leader has removed tombstones or markers that this replica had not
             // fetched.
             if (outcome.Error == ErrorCode.None)
-                LogCopiesAgain(_context.Log, partition.Name, _leaderId, command.Removals.UpTo);
+                LogCopiesAgain(_context.Log, partition.Name, _leaderId, command.RemovalNotice.RemovedBelowOffset);
         }
         else if (command.Action != FollowerAction.Append)
         {
@@ -311,7 +314,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     /// Looks up the leader's start and end offsets, and truncates the logs accordingly. That takes two requests,
     /// because ListOffsets allows each partition only once.
     /// </summary>
-    private async Task RecoverOutOfRange(List<(FollowKey Key, LeaderEpoch Epoch)> outOfRange, FetchRun run)
+    private async Task RecoverOutOfRange(List<(FollowKey Key, LeaderEpoch Epoch)> outOfRange, FetchLoopRun run)
     {
         const long latest = -1;
         const long earliest = -2;

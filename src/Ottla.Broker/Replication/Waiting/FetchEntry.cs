@@ -34,7 +34,7 @@ internal sealed class FetchEntry(FetchKey key)
     /// <summary>
     /// Whether the partition has a change that no fetch has read yet. Changed only by <see cref="FetchWatch"/>.
     /// </summary>
-    public bool IsWoken
+    public bool HasUnreadChange
     {
         get => _hasUnreadChange;
         set => _hasUnreadChange = value;
@@ -61,7 +61,7 @@ internal sealed class FetchEntry(FetchKey key)
     /// The partition's state when there was nothing left to send. It is the default value if there is more to send, or
     /// the client has changed its request.
     /// </summary>
-    public FetchStateVersion UpToDateVersion { get; set; }
+    public ObservedPartitionState StateWhenUpToDate { get; set; }
 
     private LinkedListNode<FetchEntry>? _activeNode;
     private volatile bool _hasUnreadChange;
@@ -71,7 +71,7 @@ internal sealed class FetchEntry(FetchKey key)
     private long _sentLogStartOffset = -1;
 
     /// <summary>Makes the next fetch read the partition, even if the partition has not changed.</summary>
-    public void MarkForReread() => UpToDateVersion = default;
+    public void MarkForReread() => StateWhenUpToDate = default;
 
     public void Update(FetchRequest.FetchPartition requested)
     {

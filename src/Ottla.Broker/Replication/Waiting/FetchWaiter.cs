@@ -72,7 +72,7 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
     }
 
     /// <summary>Shortens the wait, unless it ends sooner anyway. Only the fetch itself may call it.</summary>
-    public void EndWithin(TimeSpan delay)
+    public void ShortenTimeoutTo(TimeSpan delay)
     {
         var shortened = _time.GetElapsedTime(_startTimestamp) + delay;
         if (shortened >= _timeout)

@@ -68,14 +68,14 @@ internal sealed class FetchWatch
     /// The pass over ready sockets that the calling network thread is running. The fetch resumes on that thread at the
     /// end of the pass. If null, it resumes on the thread pool.
     /// </param>
-    public void Wake(FetchEntry entry, Turn? turn = null)
+    public void MarkChanged(FetchEntry entry, Turn? turn = null)
     {
         FetchWaiter? waiter;
         lock (_changedEntriesLock)
         {
-            if (!entry.IsWoken)
+            if (!entry.HasUnreadChange)
                 _changedEntries.Add(entry);
-            entry.IsWoken = true;
+            entry.HasUnreadChange = true;
             waiter = _waiter;
         }
 
@@ -121,7 +121,7 @@ internal sealed class FetchWatch
     /// Returns the entries whose partitions have changed since the last call. Read their partitions only after this
     /// call.
     /// </summary>
-    public FetchEntry[] TakeWoken()
+    public FetchEntry[] TakeChangedPartitions()
     {
         FetchEntry[] taken;
         lock (_changedEntriesLock)
@@ -131,12 +131,13 @@ internal sealed class FetchWatch
             taken = _changedEntries.ToArray();
             _changedEntries.Clear();
             foreach (var entry in taken)
-                entry.IsWoken = false;
+                entry.HasUnreadChange = false;
         }
 
         // The lock is not enough here. An appending thread changes the partition, reads HasUnreadChange without the
-        // lock (in FetchWaiters.Wake), and skips the entry if it is set. The barrier makes the cleared flag visible
-        // before the caller reads the partition, so that a change is either read now or queues the entry again.
+        // lock (in PartitionFetchSubscriptions.Wake), and skips the entry if it is set. The barrier makes the cleared
+        // flag visible before the caller reads the partition, so that a change is either read now or queues the entry
+        // again.
         Interlocked.MemoryBarrier();
         return taken;
     }

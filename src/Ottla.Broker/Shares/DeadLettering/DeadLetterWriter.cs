@@ -210,7 +210,7 @@ internal sealed partial class DeadLetterWriter(
         );
         if (!prepared.Validation.IsValid)
             return prepared.Validation.Error;
-        PendingBatch[] pending = [prepared.Pending];
+        PendingBatch[] pending = [prepared.BatchToAppend];
         var appended = partition.Append(pending, wantsAllReplicas: true);
         if (appended.Error != ErrorCode.None)
             return appended.Error;

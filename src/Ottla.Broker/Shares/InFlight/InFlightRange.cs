@@ -43,7 +43,7 @@ internal readonly record struct InFlightRange(long First, long Last, DeliverySta
     /// The state to persist. Acquisitions are not persisted, so an acquired range is stored as it was before this
     /// delivery.
     /// </summary>
-    public StateRange Stored =>
+    public StateRange PersistentState =>
         State == DeliveryState.Acquired
             ? new(First, Last, DeliveryState.Available, (short)(DeliveryCount - 1))
             : new(First, Last, State, DeliveryCount);

@@ -175,9 +175,9 @@ internal sealed partial class InFlightRecords
                 continue;
 
             // The share coordinator assumes this state for every offset that it has no range for.
-            var isInitialState = range.Stored is { State: DeliveryState.Available, DeliveryCount: 0 };
+            var isInitialState = range.PersistentState is { State: DeliveryState.Available, DeliveryCount: 0 };
             if (!isInitialState)
-                (changed ??= []).Add(range.Stored);
+                (changed ??= []).Add(range.PersistentState);
         }
 
         _ranges.SetAllDirty(isDirty: false);

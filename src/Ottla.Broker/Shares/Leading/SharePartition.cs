@@ -38,7 +38,7 @@ internal sealed class SharePartition(
 
     private readonly Lock _gate = new();
     private readonly ShareWaiters _waitingFetches = new();
-    private readonly StoredShareState _statePersister = new(key, partition, services);
+    private readonly ShareStatePersister _statePersister = new(key, partition, services);
 
     /// <summary>Null while loading.</summary>
     private InFlightRecords? _records;
@@ -86,7 +86,7 @@ internal sealed class SharePartition(
     /// Registers a session that uses this share partition. In the background, it then loads the state, or checks that
     /// the loaded state has not been reset. Returns false if this instance is closed.
     /// </summary>
-    public bool TryAttach()
+    public bool TryAttachSession()
     {
         bool isLoaded;
         lock (_gate)
@@ -109,7 +109,7 @@ internal sealed class SharePartition(
     /// Unregisters a session that has ended, and releases its member's records. The task completes when that is stored
     /// or has failed.
     /// </summary>
-    public ValueTask<ErrorCode> Detach(string member)
+    public ValueTask<ErrorCode> DetachSession(string member)
     {
         lock (_gate)
         {
@@ -119,7 +119,7 @@ internal sealed class SharePartition(
         }
 
         CloseIfUnused();
-        return Flush();
+        return PersistChanges();
     }
 
     /// <summary>
@@ -158,7 +158,7 @@ internal sealed class SharePartition(
                 var emptyReads = 0;
                 while (emptyReads < EmptyReadsMax)
                 {
-                    var isDone = _reader!.TryAcquire(
+                    var isDone = _reader!.TryCompleteAcquisition(
                         log,
                         request,
                         maxBytes,
@@ -189,7 +189,7 @@ internal sealed class SharePartition(
         }
 
         if (needsFlush)
-            Unawaited.Watch(Flush().AsTask(), services.Fault);
+            Unawaited.Watch(PersistChanges().AsTask(), services.Fault);
         return acquisition;
     }
 
@@ -208,7 +208,7 @@ internal sealed class SharePartition(
     /// Writes the pending changes to the share coordinator. The task completes when all changes so far are committed,
     /// or with an error if that cannot be confirmed.
     /// </summary>
-    public ValueTask<ErrorCode> Flush()
+    public ValueTask<ErrorCode> PersistChanges()
     {
         ShareStateOperation write;
         lock (_gate)
@@ -226,7 +226,8 @@ internal sealed class SharePartition(
     }
 
     /// <summary>
-    /// Applies acknowledgements in memory. The caller then calls <see cref="Flush"/> and <see cref="WakeWaiters"/>.
+    /// Applies acknowledgements in memory. The caller then calls <see cref="PersistChanges"/> and
+    /// <see cref="WakeWaiters"/>.
     /// </summary>
     public (ErrorCode Error, string? Message) Acknowledge(
         string member,
@@ -331,7 +332,7 @@ internal sealed class SharePartition(
     private async ValueTask<ErrorCode> WriteState(ShareStateOperation write)
     {
         var storeError = (await services.Store.Execute(write).ConfigureAwait(false)).Error;
-        var error = StoredShareState.ToClientError(storeError);
+        var error = ShareStatePersister.ToClientError(storeError);
         ShareStateOperation? nextWrite;
         lock (_gate)
         {
@@ -393,7 +394,7 @@ internal sealed class SharePartition(
     {
         long confirmedStartOffset;
         lock (_gate)
-            confirmedStartOffset = _statePersister.StartOffset;
+            confirmedStartOffset = _statePersister.ConfirmedStartOffset;
         var stored = await services.Store.Execute(new(ShareStateAction.ReadSummary, key)).ConfigureAwait(false);
         lock (_gate)
         {
@@ -423,7 +424,7 @@ internal sealed class SharePartition(
         List<InFlightRange> ranges;
         lock (_gate)
             ranges = _records!.PendingDeadLetters();
-        var flushError = await Flush().ConfigureAwait(false);
+        var flushError = await PersistChanges().ConfigureAwait(false);
         long? lastWrittenOffset = null;
         if (flushError == ErrorCode.None)
             lastWrittenOffset = await services
@@ -535,7 +536,7 @@ internal sealed class SharePartition(
 
         if (writesDeadLetters)
             await WriteDeadLetters().ConfigureAwait(false);
-        await Flush().ConfigureAwait(false);
+        await PersistChanges().ConfigureAwait(false);
         CloseIfUnused();
     }
 }

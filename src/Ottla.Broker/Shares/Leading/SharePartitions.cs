@@ -61,7 +61,7 @@ internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServ
 
         // A leadership change just before the instance was added to the table would have missed it, so check again.
         found.CheckLeadership();
-        return found.TryAttach() ? (ErrorCode.None, found) : (ErrorCode.NotLeaderOrFollower, null);
+        return found.TryAttachSession() ? (ErrorCode.None, found) : (ErrorCode.NotLeaderOrFollower, null);
     }
 
     /// <summary>

@@ -67,7 +67,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     /// False if the read only moved past offsets without deliverable records, so the caller should try again. True
     /// otherwise, even if nothing was acquired.
     /// </returns>
-    public bool TryAcquire(
+    public bool TryCompleteAcquisition(
         PartitionLog log,
         in AcquireRequest request,
         int maxBytes,
@@ -85,7 +85,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
 
         // The read ends with the batch that contains this offset.
         _headerListing.Through = new(through);
-        partition.Cache.NoteRead(new Offset(from));
+        partition.PageCache.NoteRead(new Offset(from));
         var slice = log.ReadBatches(
             new(from),
             maxBytes,
@@ -136,8 +136,9 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     }
 
     /// <summary>
-    /// Acquires records that were read from remote storage, with the same result as <see cref="TryAcquire"/>. If they
-    /// are still being loaded, it acquires nothing, and their arrival wakes the waiting fetches.
+    /// Acquires records that were read from remote storage, with the same result as
+    /// <see cref="TryCompleteAcquisition"/>. If they are still being loaded, it acquires nothing, and their arrival
+    /// wakes the waiting fetches.
     /// </summary>
     private bool TryAcquireRemote(
         in RemoteSlice slice,

@@ -50,7 +50,7 @@ internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSetti
                 Apply(partition);
             if (partition.AppliedTo is null)
                 continue;
-            var stored = partition.AppliedTo.Flush();
+            var stored = partition.AppliedTo.PersistChanges();
             if (stored.IsCompletedSuccessfully)
                 partition.Error = stored.Result;
             else

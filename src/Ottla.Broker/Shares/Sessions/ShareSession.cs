@@ -22,7 +22,7 @@ internal sealed class SessionPartition(TopicIdPartition id)
     /// <summary>
     /// The group's in-memory state for this partition, which holds the record locks. Null until a fetch needs it.
     /// </summary>
-    public SharePartition? Attached { get; set; }
+    public SharePartition? SharePartition { get; set; }
 
     /// <summary>The error in the last response; null if no response has named the partition yet.</summary>
     public ErrorCode? ReportedError { get; set; }
@@ -148,7 +148,7 @@ internal sealed class ShareSession
             _partitionsToFetch = null;
 
             // An entry with an open share partition stays, because the member may still hold records in it.
-            if (entry.Attached is null or { IsClosed: true })
+            if (entry.SharePartition is null or { IsClosed: true })
                 _entries.Remove(id);
         }
     }
@@ -161,7 +161,7 @@ internal sealed class ShareSession
             return (error, null);
         lock (_gate)
         {
-            return _entries.GetValueOrDefault(id)?.Attached is { IsClosed: false } attached
+            return _entries.GetValueOrDefault(id)?.SharePartition is { IsClosed: false } attached
                 ? (ErrorCode.None, attached)
                 : (ErrorCode.InvalidRecordState, null);
         }
@@ -173,22 +173,22 @@ internal sealed class ShareSession
     /// </summary>
     public ShareStateResult EnsureAttached(SessionPartition entry)
     {
-        if (entry.Attached is { IsClosed: false, Partition.IsLeader: true })
+        if (entry.SharePartition is { IsClosed: false, Partition.IsLeader: true })
             return ShareStateResult.Success;
         lock (_gate)
         {
             if (_isClosed || !entry.IsFetched)
                 return ShareStateResult.Success;
             // This closes the share partition if this broker has lost the leadership since it was loaded.
-            entry.Attached?.CheckLeadership();
-            if (entry.Attached is { IsClosed: false })
+            entry.SharePartition?.CheckLeadership();
+            if (entry.SharePartition is { IsClosed: false })
                 return ShareStateResult.Success;
             // Report a failed load once. The next call loads the state again.
-            var failure = entry.Attached?.LoadFailure;
-            entry.Attached = null;
+            var failure = entry.SharePartition?.LoadFailure;
+            entry.SharePartition = null;
             if (failure is not null)
                 return failure;
-            (var error, entry.Attached) = _sharePartitions.Attach(Group, entry.Id);
+            (var error, entry.SharePartition) = _sharePartitions.Attach(Group, entry.Id);
             return error == ErrorCode.None ? ShareStateResult.Success : ShareStateResult.Failure(error);
         }
     }
@@ -200,12 +200,12 @@ internal sealed class ShareSession
         lock (_gate)
         {
             _isClosed = true;
-            attached = [.. _entries.Values.Select(static entry => entry.Attached).OfType<SharePartition>()];
+            attached = [.. _entries.Values.Select(static entry => entry.SharePartition).OfType<SharePartition>()];
             _entries.Clear();
             _partitionsToFetch = null;
         }
 
         Waiter?.Signal();
-        return Task.WhenAll(attached.Select(partition => partition.Detach(Member).AsTask()));
+        return Task.WhenAll(attached.Select(partition => partition.DetachSession(Member).AsTask()));
     }
 }

@@ -19,8 +19,8 @@ internal sealed record PartitionProgress(
 {
     /// <summary>The records from the start offset on that are not complete (KIP-1226); -1 if that is unknown.</summary>
     public long Lag =>
-        Stored is { StartOffset: >= 0, CompleteCount: >= 0 } && EndOffset is { } end
-            ? Math.Max(0, end - Stored.StartOffset - Stored.CompleteCount)
+        Stored is { StartOffset: >= 0, DeliveryCompleteCount: >= 0 } && EndOffset is { } end
+            ? Math.Max(0, end - Stored.StartOffset - Stored.DeliveryCompleteCount)
             : -1;
 }
 
@@ -127,7 +127,7 @@ internal sealed class ShareProgress(
             start = resetOffset >= 0 ? resetOffset : end;
 
         // CompleteCount is negative if it is unknown.
-        var incomplete = end - start - Math.Max(0, progress.Stored.CompleteCount);
+        var incomplete = end - start - Math.Max(0, progress.Stored.DeliveryCompleteCount);
 
         // Retention can have deleted records since the state was stored, so the lag is capped at the records that
         // remain.

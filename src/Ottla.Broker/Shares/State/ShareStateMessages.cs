@@ -134,7 +134,7 @@ internal static class ShareStateMessages
                         StateEpoch = operation.StateEpoch,
                         LeaderEpoch = operation.LeaderEpoch,
                         StartOffset = operation.StartOffset,
-                        DeliveryCompleteCount = operation.CompleteCount,
+                        DeliveryCompleteCount = operation.DeliveryCompleteCount,
                         StateBatches =
                         [
                             .. operation.Ranges.Select(static range => new WriteShareGroupStateRequest.StateBatch
@@ -214,7 +214,7 @@ internal static class ShareStateMessages
                         StateEpoch = result.StateEpoch,
                         LeaderEpoch = result.LeaderEpoch,
                         StartOffset = result.StartOffset,
-                        CompleteCount = result.DeliveryCompleteCount,
+                        DeliveryCompleteCount = result.DeliveryCompleteCount,
                     }
                 )
         );

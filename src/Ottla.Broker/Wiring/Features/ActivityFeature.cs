@@ -8,7 +8,7 @@ namespace Ottla.Broker.Wiring.Features;
 /// <summary>
 /// What the broker remembers of its clients, groups and traffic for `ottla clients`, `ottla doctor` and the console.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "StopWork disposes of the history.")]
+[SuppressMessage("Design", "CA1001", Justification = "StopBackgroundWork disposes of the history.")]
 internal sealed class ActivityFeature : BrokerFeature
 {
     private readonly TrafficHistory? _traffic;
@@ -17,13 +17,15 @@ internal sealed class ActivityFeature : BrokerFeature
     {
         var time = node.Host.Time;
         _traffic = node.Host.IsMeasured ? new TrafficHistory(replication.Partitions.GetTotalTraffic, time) : null;
-        Clients = new ClientRegistry(node.Settings.NodeId.Value, time, id => node.Cluster.Image.Topics.Find(id)?.Name);
+        Clients = new ClientRegistry(node.Settings.NodeId.Value, time, id =>
+            node.PublishedMetadata.Image.Topics.Find(id)?.Name
+        );
         Service = new ActivityService(
             Clients,
             groups.Coordinator,
             replication.Logs.Cleaner,
             _traffic,
-            node.Member.ReachabilityWait,
+            node.ClusterMember.ReachabilityWait,
             time
         );
     }
@@ -32,7 +34,7 @@ internal sealed class ActivityFeature : BrokerFeature
 
     public ActivityService Service { get; }
 
-    public override Task StopWork()
+    public override Task StopBackgroundWork()
     {
         _traffic?.Dispose();
         return Task.CompletedTask;

@@ -21,23 +21,24 @@ internal sealed class ClusterFeature(NodeParts node, ControllerLink link) : Brok
         [
             .. ControllerEndpoints(link),
             Serve.With<DescribeClusterRequest, DescribeClusterResponse, DescribeCluster>(
-                new(node.Cluster, isControllerListener: false)
+                new(node.PublishedMetadata, isControllerListener: false)
             ),
             Serve.With<DescribeQuorumRequest, DescribeQuorumResponse, DescribeQuorum>(
-                new(node.Controller, node.Member.Forwarder)
+                new(node.Controller, node.ClusterMember.Forwarder)
             ),
             Serve.With<UpdateFeaturesRequest, UpdateFeaturesResponse, UpdateFeaturesAtNode>(
-                new(link, new QuorumRequests(node.Controller), node.Member.Forwarder)
+                new(link, new QuorumRequests(node.Controller), node.ClusterMember.Forwarder)
             ),
             Serve.ByQuorumLeader<AddRaftVoterRequest, AddRaftVoterResponse, AddRaftVoter>(
                 new(node.Controller),
-                node.Member.Forwarder
+                node.ClusterMember.Forwarder
             ),
             Serve.ByQuorumLeader<RemoveRaftVoterRequest, RemoveRaftVoterResponse, RemoveRaftVoter>(
                 new(node.Controller),
-                node.Member.Forwarder
+                node.ClusterMember.Forwarder
             ),
         ];
 
-    public override void AfterPublish(MetadataImage image, MetadataDelta delta) => node.Member.OnMetadataApplied(image);
+    public override void AfterPublish(MetadataImage image, MetadataDelta delta) =>
+        node.ClusterMember.OnMetadataApplied(image);
 }

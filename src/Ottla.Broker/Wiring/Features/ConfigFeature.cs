@@ -10,7 +10,7 @@ namespace Ottla.Broker.Wiring.Features;
 /// <summary>Describing and altering configs and log levels.</summary>
 internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : BrokerFeature
 {
-    private readonly BrokerConfigValidator _own = new(node.Cluster, node.Dynamic, node.Security);
+    private readonly BrokerConfigValidator _own = new(node.PublishedMetadata, node.DynamicSettings, node.Security);
 
     /// <summary>
     /// The service that checks the logs for corruption. DescribeConfigs reports its findings as read-only configs. Must
@@ -21,12 +21,17 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
     public override IEnumerable<Endpoint> Endpoints() =>
         [
             Serve.With<DescribeConfigsRequest, DescribeConfigsResponse, DescribeConfigs>(
-                new(node.Cluster, node.Dynamic, node.Loggers, node.Limits, node.Member.Health) { Scrub = Scrub }
+                new(node.PublishedMetadata, node.DynamicSettings, node.Loggers, node.Limits, node.ClusterMember.Health)
+                {
+                    Scrub = Scrub,
+                }
             ),
             Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsAtBroker>(new(link, _own)),
             Serve.With<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsAtNode>(
-                new(link, node.Loggers, node.Cluster.Self, _own)
+                new(link, node.Loggers, node.PublishedMetadata.Self, _own)
             ),
-            Serve.With<ListConfigResourcesRequest, ListConfigResourcesResponse, ListConfigResources>(new(node.Cluster)),
+            Serve.With<ListConfigResourcesRequest, ListConfigResourcesResponse, ListConfigResources>(
+                new(node.PublishedMetadata)
+            ),
         ];
 }

@@ -23,12 +23,12 @@ internal sealed class GroupFeature : BrokerFeature
         _node = node;
         var host = node.Host;
         Log = replication.CoordinatorLogOf(TopicNames.ConsumerOffsets, node.Settings.Offsets.LoadBufferBytes);
-        Settings = CoordinatorSettings.Of(node.Settings, node.Dynamic, node.Cluster);
-        Protocols = new GroupProtocols(node.Cluster, node.Dynamic);
+        Settings = CoordinatorSettings.Of(node.Settings, node.DynamicSettings, node.PublishedMetadata);
+        Protocols = new GroupProtocols(node.PublishedMetadata, node.DynamicSettings);
         Coordinator = new GroupCoordinator(
             Settings,
             Log,
-            new TopicCatalog(node.Cluster),
+            new TopicCatalog(node.PublishedMetadata),
             host.Time,
             host.Random,
             node.Logger(nameof(GroupCoordinator)),
@@ -38,9 +38,9 @@ internal sealed class GroupFeature : BrokerFeature
         {
             StateLimits = node.Limits,
         };
-        _lookups = new(replication.Finder, node.Cluster, topics.LeaderLinks);
+        _lookups = new(replication.Finder, node.PublishedMetadata, topics.LeaderLinks);
         _leadership = new(node, TopicNames.ConsumerOffsets, Coordinator.OnElected, Coordinator.OnResigned);
-        replication.LeadershipAbandoned += _leadership.Abandon;
+        replication.LeadershipAbandoned += _leadership.UnloadIfNotLeader;
         replication.ServingChanged += _leadership.Reload;
     }
 
@@ -54,7 +54,9 @@ internal sealed class GroupFeature : BrokerFeature
 
     public override IEnumerable<Endpoint> Endpoints() =>
         [
-            Serve.With<OffsetCommitRequest, OffsetCommitResponse, OffsetCommit>(new(Coordinator, _node.Cluster)),
+            Serve.With<OffsetCommitRequest, OffsetCommitResponse, OffsetCommit>(
+                new(Coordinator, _node.PublishedMetadata)
+            ),
             Serve.With<OffsetFetchRequest, OffsetFetchResponse, OffsetFetch>(new(Coordinator)),
             Serve.With<JoinGroupRequest, JoinGroupResponse, JoinGroup>(new(Coordinator)),
             Serve.With<HeartbeatRequest, HeartbeatResponse, Heartbeat>(new(Coordinator)),
@@ -77,7 +79,7 @@ internal sealed class GroupFeature : BrokerFeature
             new GroupMetrics(
                 Coordinator,
                 _lookups,
-                _node.Cluster,
+                _node.PublishedMetadata,
                 _node.Settings.Node.Metrics.GroupOffsetsMax,
                 _node.Host.Time
             ),
@@ -94,5 +96,5 @@ internal sealed class GroupFeature : BrokerFeature
     /// Stops the coordinator in the first step of shutdown, because a request that waits for a rebalance could
     /// otherwise keep its listener open for minutes.
     /// </summary>
-    public override Task ReleaseRequests() => Coordinator.Stop();
+    public override Task CompleteWaitingRequests() => Coordinator.Stop();
 }

@@ -59,13 +59,13 @@ internal sealed class ImportFeature(
         [
             Serve.With<EnvelopeRequest, EnvelopeResponse, BrokerEnvelope>(
                 new(
-                    registry.Service,
-                    new ImportService(replication.Finder, replication.StoreLogStarts, node.Host.Time),
+                    registry.GetOrCreateService,
+                    new ImportService(replication.Finder, replication.CheckpointLogStartOffsets, node.Host.Time),
                     new MirrorService(GetOrCreateMirrorManager, node.Security.Audit),
                     scrub,
                     clients,
                     activity,
-                    node.Member.StopQueue
+                    node.ClusterMember.StopQueue
                 )
             ),
         ];
@@ -80,12 +80,12 @@ internal sealed class ImportFeature(
             return;
         lock (_gate)
         {
-            if (!_isStopped && (_mirrorManager is not null || MirrorViews.HasMirrors(image)))
+            if (!_isStopped && (_mirrorManager is not null || MirrorViewCache.HasMirrors(image)))
                 GetOrCreateMirrorManager().ApplyDefinitions();
         }
     }
 
-    public override Task StopWork()
+    public override Task StopBackgroundWork()
     {
         lock (_gate)
             _isStopped = true;
@@ -101,21 +101,25 @@ internal sealed class ImportFeature(
             return _mirrorManager ??= new(
                 new()
                 {
-                    Self = node.Settings.NodeId.Value,
-                    ClusterId = node.Cluster.ClusterId,
-                    View = new MirrorViews(node.Cluster).GetCurrentView,
-                    Lead = FindLeaderReplica,
+                    BrokerId = node.Settings.NodeId.Value,
+                    ClusterId = node.PublishedMetadata.ClusterId,
+                    CurrentView = new MirrorViewCache(node.PublishedMetadata).GetCurrentView,
+                    FindLeaderReplica = FindLeaderReplica,
                     ConnectToDestination = ConnectToThisCluster,
                     // Marks a mirror's offset commits as sent by a broker, so that they are not audited as offset
                     // resets.
-                    BrokerProof = BrokerProof.Of(node.Member.Incarnation),
+                    BrokerProof = BrokerProof.Of(node.ClusterMember.Incarnation),
                     // The client calls this node's registry in process, so the URL is only a placeholder.
                     Registry = () =>
-                        new(new(new Uri("http://localhost")), platform) { InProcess = registry.Service().ServeBroker },
+                        new(new(new Uri("http://localhost")), platform)
+                        {
+                            InProcess = registry.GetOrCreateService().ServeBroker,
+                        },
                     DefaultReplicationFactor = DefaultReplicationFactor,
                     Platform = platform,
                     Security = node.Host.SecurityOf(node.Settings),
-                    Resolve = text => node.Settings.Config.Static.Providers?.TryResolveDynamicValue(text),
+                    ResolveConfigReferences = text =>
+                        node.Settings.Config.Static.Providers?.TryResolveDynamicValue(text),
                     Log = node.Logger("Mirror"),
                 }
             );
@@ -129,14 +133,14 @@ internal sealed class ImportFeature(
 
     private short DefaultReplicationFactor()
     {
-        var configured = node.Dynamic.Current.Topics.DefaultReplicationFactor;
-        var usual = Math.Min(UsualReplicationFactor, node.Cluster.Image.Cluster.Brokers.Count);
+        var configured = node.DynamicSettings.Current.Topics.DefaultReplicationFactor;
+        var usual = Math.Min(UsualReplicationFactor, node.PublishedMetadata.Image.Cluster.Brokers.Count);
         return (short)Math.Max(configured, usual);
     }
 
     private AdminClient ConnectToThisCluster()
     {
-        var brokers = node.Cluster.Brokers(node.Settings.Node.InterBrokerListenerName, includeFenced: true);
+        var brokers = node.PublishedMetadata.Brokers(node.Settings.Node.InterBrokerListenerName, includeFenced: true);
         var options = new ClientOptions
         {
             BootstrapServers =

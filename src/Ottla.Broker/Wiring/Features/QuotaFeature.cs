@@ -27,7 +27,7 @@ internal sealed class QuotaFeature(NodeParts node, ControllerLink link) : Broker
         [
             .. ControllerEndpoints(link),
             Serve.With<DescribeClientQuotasRequest, DescribeClientQuotasResponse, DescribeClientQuotas>(
-                new(node.Cluster)
+                new(node.PublishedMetadata)
             ),
         ];
 

@@ -31,7 +31,7 @@ internal sealed class RecordsFeature(
     /// That needs followers that could deduplicate the retries of those requests if they became leader, which they
     /// report in their fetches.
     /// </summary>
-    private readonly PipeliningSupport _pipelining = new(node.Cluster);
+    private readonly PipeliningSupport _pipelining = new(node.PublishedMetadata);
 
     /// <summary>
     /// Limits the Produce requests that wait for a hung log to a third of the request memory, so that requests for
@@ -46,7 +46,9 @@ internal sealed class RecordsFeature(
         [
             CreateProduceEndpoint(),
             Serve.With<FetchRequest, FetchResponse, Fetch>(
-                new(replication.Finder, _sessions, node.Host.Time, () => node.Dynamic.Current.Requests.FetchMaxBytes)
+                new(replication.Finder, _sessions, node.Host.Time, () =>
+                    node.DynamicSettings.Current.Requests.FetchMaxBytes
+                )
                 {
                     Expirations = _expirations,
                     Pipelining = _pipelining,
@@ -85,7 +87,7 @@ internal sealed class RecordsFeature(
             produce,
             replication.Finder,
             replication.Policies,
-            registry.Service,
+            registry.GetOrCreateService,
             node.Host.Time
         );
         return new(Produce.Versions, withSchemaValidation.Handle);

@@ -37,7 +37,7 @@ internal sealed partial class RegistryFeature(
 
     private ILogger Log => node.Logger("SchemaRegistry");
 
-    public RegistryService Service()
+    public RegistryService GetOrCreateService()
     {
         if (_service is { } started)
             return started;
@@ -48,20 +48,20 @@ internal sealed partial class RegistryFeature(
             // Reads, writes and checks that this node's view is current (confirmations) each have their own connections
             // to other brokers, because a broker handles the requests of one connection in order.
             var links = (
-                Reads: node.LinksFor("registry-reads"),
-                Writes: node.LinksFor("registry-writes"),
-                Confirmations: node.LinksFor("registry-confirmations")
+                Reads: node.CreateBrokerLinks("registry-reads"),
+                Writes: node.CreateBrokerLinks("registry-writes"),
+                Confirmations: node.CreateBrokerLinks("registry-confirmations")
             );
             _links.AddRange([links.Reads, links.Writes, links.Confirmations]);
             var externalRegistryDetector = new OtherRegistryDetector(
                 node.Settings.Node.Registry.GroupId,
-                node.Cluster,
+                node.PublishedMetadata,
                 groups.Coordinator,
                 topics.LeaderLinks
             );
 
             var topic = new SchemaTopic(
-                node.Cluster,
+                node.PublishedMetadata,
                 replication.Partitions,
                 links,
                 topics.Creation.CreateSchemas,
@@ -71,14 +71,14 @@ internal sealed partial class RegistryFeature(
             return _service = new(topic, Time, Log, node.Stopping)
             {
                 Limit = node.Limits[StateKind.Schemas],
-                Metadata = new(node.Cluster.ClusterId, node.Settings.Node.Registry.GroupId),
+                Metadata = new(node.PublishedMetadata.ClusterId, node.Settings.Node.Registry.GroupId),
             };
         }
     }
 
-    /// <summary>Binds the listener. Clients wait in the system's queue until <see cref="Begin"/>.</summary>
+    /// <summary>Binds the listener. Clients wait in the system's queue until <see cref="StartAccepting"/>.</summary>
     /// <exception cref="BrokerStartException">The user set the address, and it cannot be bound.</exception>
-    public void Listen()
+    public void Bind()
     {
         var settings = node.Settings.Node;
         if (settings.Registry.Listener is not { } address)
@@ -89,7 +89,7 @@ internal sealed partial class RegistryFeature(
             _listener = new(
                 node.Host.Transport.Listen(address.Host, address.Port, Backlog),
                 address.Host,
-                Service,
+                GetOrCreateService,
                 security,
                 Time,
                 Log
@@ -106,12 +106,12 @@ internal sealed partial class RegistryFeature(
         }
     }
 
-    public void Begin() => _listener?.Begin();
+    public void StartAccepting() => _listener?.Begin();
 
     /// <inheritdoc cref="RegistryListener.Drain"/>
     public Task Drain() => _listener?.Drain() ?? Task.CompletedTask;
 
-    public override Task ReleaseRequests() => _listener?.Stop() ?? Task.CompletedTask;
+    public override Task CompleteWaitingRequests() => _listener?.Stop() ?? Task.CompletedTask;
 
     public override Task Close()
     {

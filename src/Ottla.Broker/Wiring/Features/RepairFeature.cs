@@ -28,7 +28,7 @@ internal sealed class RepairFeature : BrokerFeature
     private readonly CancellationTokenSource _stopping = new();
     private readonly DamageMonitor _monitor;
     private readonly BrokerLinks _links;
-    private readonly RepairLane[] _schedulers;
+    private readonly RepairScheduler[] _schedulers;
     private readonly Scrubbers _scrubbers;
     private readonly AlterPartitionManager _withdrawalSender;
     private volatile bool _hasAppliedFirstImage;
@@ -40,23 +40,23 @@ internal sealed class RepairFeature : BrokerFeature
 
         // Report damage of the metadata log together with the damage of partitions.
         node.Controller.DamageReporter.Subscribe(
-            (kind, text) => _monitor.Record(kind, new(TopicName.ClusterMetadata, 0), text)
+            (kind, text) => _monitor.RecordWithoutLogging(kind, new(TopicName.ClusterMetadata, 0), text)
         );
-        _links = node.LinksFor("repair");
+        _links = node.CreateBrokerLinks("repair");
         var time = node.Host.Time;
-        var donors = new Donors(_links, node.Cluster, time, _stopping.Token);
-        var send = AlterPartitionManager.CreateSender(node.Member.BrokerChannel, node.Stopping);
-        _withdrawalSender = new(send, () => (node.Settings.NodeId, node.OwnEpoch()), time, node.Host.Fault);
-        var withdrawals = new Withdrawals(_withdrawalSender);
+        var donors = new DonorClient(_links, node.PublishedMetadata, time, _stopping.Token);
+        var send = AlterPartitionManager.CreateSender(node.ClusterMember.BrokerToControllerChannel, node.Stopping);
+        _withdrawalSender = new(send, () => (node.Settings.NodeId, node.OwnBrokerEpoch()), time, node.Host.Fault);
+        var withdrawals = new LeadershipWithdrawals(_withdrawalSender);
         var acceptedLosses = new AcceptedLosses(replication.Partitions);
         IRepair[] repairs =
         [
-            new LogEndRepair(donors, withdrawals, node.Cluster, time),
+            new LogEndRepair(donors, withdrawals, node.PublishedMetadata, time),
             new StartConfirmation(donors),
-            new GapCheck(donors, time),
-            new RangeRepair(donors, withdrawals, logs.Cleaner, acceptedLosses, time),
+            new OffsetGapVerifier(donors, time),
+            new DamagedSegmentRepair(donors, withdrawals, logs.Cleaner, acceptedLosses, time),
         ];
-        _schedulers = Array.ConvertAll(repairs, repair => new RepairLane(
+        _schedulers = Array.ConvertAll(repairs, repair => new RepairScheduler(
             repair,
             replication.Partitions,
             logs.Threads,
@@ -81,7 +81,7 @@ internal sealed class RepairFeature : BrokerFeature
             TickSchedulers(isRequested: true);
     }
 
-    public override async Task StopWork()
+    public override async Task StopBackgroundWork()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(_schedulers.Select(scheduler => scheduler.Stop())).ConfigureAwait(false);

@@ -57,11 +57,11 @@ internal sealed class ReplicationFeature : BrokerFeature
     )
     {
         (_node, _storage, _applier) = (node, storage, applier);
-        var (settings, host, dynamic) = (node.Settings, node.Host, node.Dynamic);
+        var (settings, host, dynamic) = (node.Settings, node.Host, node.DynamicSettings);
         _policies = new TopicPolicies(dynamic, host.Memory, node.Logger(nameof(TopicPolicies)));
         _alterPartitions = new AlterPartitionManager(
-            AlterPartitionManager.CreateSender(node.Member.BrokerChannel, node.Stopping),
-            () => (settings.NodeId, node.OwnEpoch()),
+            AlterPartitionManager.CreateSender(node.ClusterMember.BrokerToControllerChannel, node.Stopping),
+            () => (settings.NodeId, node.OwnBrokerEpoch()),
             host.Time,
             host.Fault
         );
@@ -69,7 +69,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         IsrChangeCounters = replicaContext.IsrChangeCounters;
         var throttles = CreateThrottles(node);
         _fetchers = new ReplicaFetchers(
-            FetcherContext.Of(settings, host, node.Security.ToBrokers, node.OwnEpoch, throttles),
+            FetcherContext.Of(settings, host, node.Security.ToBrokers, node.OwnBrokerEpoch, throttles),
             settings.Node.InterBrokerListenerName,
             () => dynamic.Current.Replication.NumFetchers
         );
@@ -84,7 +84,7 @@ internal sealed class ReplicationFeature : BrokerFeature
 
         // The cleaner keeps tombstones and transaction markers while an out-of-sync replica may still need them.
         storage.Logs.Cleaner.AreAllReplicasInSync = name =>
-            Partitions.Find(name)?.Removals.AreAllReplicasInSync == true;
+            Partitions.Find(name)?.TombstoneGuard.AreAllReplicasInSync == true;
         _isrChecks = new IsrChecks(
             Partitions,
             settings.Replication.LagTimeMaxMs,
@@ -93,7 +93,12 @@ internal sealed class ReplicationFeature : BrokerFeature
             host.Fault,
             host.Loops
         );
-        Finder = new PartitionFinder(Partitions, node.Cluster, throttles.Leader, settings.Replication.IsRackAware);
+        Finder = new PartitionFinder(
+            Partitions,
+            node.PublishedMetadata,
+            throttles.Leader,
+            settings.Replication.IsRackAware
+        );
         EverySecond = () =>
         {
             RetryMissingLogs();
@@ -107,11 +112,17 @@ internal sealed class ReplicationFeature : BrokerFeature
             host.Fault,
             host.Loops
         );
-        StalledRequests = new(Partitions, host.Time, host.Fault);
+        StuckRequestInterrupter = new(Partitions, host.Time, host.Fault);
         Delays = new(host.Time);
 
         // Give the node's failure detection access to the local replicas.
-        node.Member.Health.Replicas = new ReplicaHealth(Partitions, storage.Logs, _isrChecks, Delays, replicaContext);
+        node.ClusterMember.Health.Replicas = new ReplicaHealth(
+            Partitions,
+            storage.Logs,
+            _isrChecks,
+            Delays,
+            replicaContext
+        );
     }
 
     /// <summary>
@@ -137,7 +148,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     /// Fails the requests that are stuck when this broker loses a leadership, so that their clients move to the new
     /// leader.
     /// </summary>
-    public StalledRequests StalledRequests { get; }
+    public StuckRequestInterrupter StuckRequestInterrupter { get; }
 
     public Partitions Partitions { get; }
 
@@ -168,7 +179,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         }
     }
 
-    public Task<ErrorCode> StoreLogStarts() => Logs.StoreLogStarts(Logs.All);
+    public Task<ErrorCode> CheckpointLogStartOffsets() => Logs.StoreLogStarts(Logs.All);
 
     /// <inheritdoc cref="LogMaintenanceScheduler.ApplyRetention"/>
     public Task ApplyRetention() => _logMaintenance.ApplyRetention();
@@ -184,7 +195,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             new FetcherMetrics(_fetchers, partitionsMax),
             new PartitionMetrics(Partitions, partitionsMax),
             new RemovalMetrics(FindBlockedTombstoneRemovals, partitionsMax),
-            new ExporterMetrics(_node.Cluster, Partitions, partitionsMax),
+            new ExporterMetrics(_node.PublishedMetadata, Partitions, partitionsMax),
         ];
     }
 
@@ -193,7 +204,7 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public override void BeforePublish(MetadataImage image, MetadataDelta delta)
     {
-        var isFirstImage = !_applier.Ready.IsCompleted;
+        var isFirstImage = !_applier.FirstImageApplied.IsCompleted;
         if (isFirstImage)
             OpenLogs(image);
         Partitions.Apply(delta, image);
@@ -204,15 +215,15 @@ internal sealed class ReplicationFeature : BrokerFeature
         Partitions.RemoveDeletedTopics(delta);
         // Stop waiting for followers that have just been fenced.
         if (delta.ClusterChanged)
-            _isrChecks.Wake();
+            _isrChecks.ScheduleCheck();
 
         // A new leader or a larger ISR may allow an unhealthy follower to be removed from the ISR.
-        if (!delta.Topics.IsEmpty && _node.Member.Health.ReplicaHealth.Alerts.Any())
-            _isrChecks.Wake();
+        if (!delta.Topics.IsEmpty && _node.ClusterMember.Health.ReplicaHealth.Alerts.Any())
+            _isrChecks.ScheduleCheck();
         ScheduleDeferredRetry();
     }
 
-    public override async Task StopWork()
+    public override async Task StopBackgroundWork()
     {
         await _logMaintenance.Stop().ConfigureAwait(false);
         _isrChecks.Dispose();
@@ -236,9 +247,9 @@ internal sealed class ReplicationFeature : BrokerFeature
             Self = settings.NodeId,
             Time = _node.Host.Time,
             LagTimeMaxMs = settings.Replication.LagTimeMaxMs,
-            RegisteredEpoch = RegisteredEpoch,
+            ActiveBrokerEpochOf = ActiveBrokerEpochOf,
             IsDirectoryOffline = IsDirectoryOffline,
-            FollowerHealth = () => _node.Member.Health.ReplicaHealth,
+            FollowerHealth = () => _node.ClusterMember.Health.ReplicaHealth,
             OnLeadershipAbandoned = OnLeadershipAbandoned,
             OnChangeDeferred = partition => _partitionsWithDeferredChange.Add(partition),
             OnSuspensionChanged = partition => ServingChanged?.Invoke(partition),
@@ -258,12 +269,12 @@ internal sealed class ReplicationFeature : BrokerFeature
         return new ReplicationThrottles(
             Leader: new(
                 budget: new(node.Host.Time, window),
-                () => node.Dynamic.Current.Replication.LeaderThrottledRate,
+                () => node.DynamicSettings.Current.Replication.LeaderThrottledRate,
                 policy => policy.ThrottledLeaders
             ),
             Follower: new(
                 budget: new(node.Host.Time, window),
-                () => node.Dynamic.Current.Replication.FollowerThrottledRate,
+                () => node.DynamicSettings.Current.Replication.FollowerThrottledRate,
                 policy => policy.ThrottledFollowers
             )
         );
@@ -273,7 +284,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     {
         // Coordinators resign first, so that no further request gets stuck.
         LeadershipAbandoned?.Invoke(partition);
-        StalledRequests.OnLeadershipLost(partition);
+        StuckRequestInterrupter.OnLeadershipLost(partition);
     }
 
     private void ScheduleDeferredRetry()
@@ -297,17 +308,19 @@ internal sealed class ReplicationFeature : BrokerFeature
     {
         if (_node.Stopping.IsCancellationRequested)
             return;
-        foreach (var partition in _partitionsWithDeferredChange.Where(partition => !partition.Stalls.IsStuck).ToList())
+        foreach (
+            var partition in _partitionsWithDeferredChange.Where(partition => !partition.WriteMonitor.IsHung).ToList()
+        )
         {
             _partitionsWithDeferredChange.Remove(partition);
             var hasTakenEffect = partition.ApplyDeferred();
             if (!hasTakenEffect)
                 continue;
-            _fetchers.Update(partition, _node.Cluster.Image.Cluster);
+            _fetchers.Update(partition, _node.PublishedMetadata.Image.Cluster);
             ServingChanged?.Invoke(partition);
         }
 
-        _fetchers.RetryStalled(_node.Cluster.Image.Cluster);
+        _fetchers.RetryStalled(_node.PublishedMetadata.Image.Cluster);
         if (HasChangesToRetry)
             return;
         _deferredRetryTimer?.Dispose();
@@ -317,10 +330,10 @@ internal sealed class ReplicationFeature : BrokerFeature
     /// <summary>
     /// The compacted partitions led here that keep their tombstones and markers because a replica is out of sync.
     /// </summary>
-    private IEnumerable<RemovalWait> FindBlockedTombstoneRemovals() =>
-        RemovalWaits
-            .Find(_node.Cluster.Image, _node.Dynamic.Current.Config)
-            .Where(wait => wait.Leader == _node.Cluster.Self.Value);
+    private IEnumerable<BlockedTombstoneRemoval> FindBlockedTombstoneRemovals() =>
+        BlockedTombstoneRemovals
+            .Find(_node.PublishedMetadata.Image, _node.DynamicSettings.Current.Config)
+            .Where(wait => wait.Leader == _node.PublishedMetadata.Self.Value);
 
     /// <summary>
     /// Opens the logs in the directories, and sets aside those that the first image does not assign to this broker.
@@ -329,8 +342,8 @@ internal sealed class ReplicationFeature : BrokerFeature
     {
         // A directory whose clean shutdown marker is older than this broker's previous run was probably restored from a
         // backup.
-        if (image.Cluster.Broker(_node.Cluster.Self) is { } self)
-            _storage.Logs.MarkOutdatedDirectories(self.EpochBeforeIncarnation(_node.Member.Incarnation));
+        if (image.Cluster.Broker(_node.PublishedMetadata.Self) is { } self)
+            _storage.Logs.MarkOutdatedDirectories(self.EpochBeforeIncarnation(_node.ClusterMember.Incarnation));
         _storage.Logs.Load(partition => _policies.For(partition.Topic, image).Log);
         _storage.Logs.RemoveStrays((partition, topicId) => IsAssignedHere(image, partition, topicId));
     }
@@ -344,7 +357,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         if (!topicId.IsZero && topicId != topic.Id)
             return false;
         return topic.Partition(partition.Partition) is { } registration
-            && Array.IndexOf(registration.Replicas, _node.Cluster.Self.Value) >= 0;
+            && Array.IndexOf(registration.Replicas, _node.PublishedMetadata.Self.Value) >= 0;
     }
 
     /// <summary>Retries creating the logs that failed with a disk error. Any thread; returns at once.</summary>
@@ -354,17 +367,17 @@ internal sealed class ReplicationFeature : BrokerFeature
             return;
         _applier.PostIfIdle(() =>
         {
-            Partitions.RetryMissingLogs(_node.Cluster.Image);
+            Partitions.RetryMissingLogs(_node.PublishedMetadata.Image);
             _storage.Assignments.SendQueued();
         });
     }
 
     /// <summary>The epoch of a broker that is eligible for an ISR; none if the broker is not active.</summary>
-    private BrokerEpoch RegisteredEpoch(int broker) =>
-        _node.Cluster.Image.Cluster.Broker(new(broker)) is { IsActive: true } registration
+    private BrokerEpoch ActiveBrokerEpochOf(int broker) =>
+        _node.PublishedMetadata.Image.Cluster.Broker(new(broker)) is { IsActive: true } registration
             ? registration.Epoch
             : BrokerEpoch.None;
 
     private bool IsDirectoryOffline(int broker, Uuid directory) =>
-        _node.Cluster.Image.Cluster.Broker(new(broker))?.CanServeFrom(directory) == false;
+        _node.PublishedMetadata.Image.Cluster.Broker(new(broker))?.CanServeFrom(directory) == false;
 }

@@ -13,7 +13,7 @@ internal sealed class SecurityFeature(NodeParts node, ControllerLink link) : Bro
         [
             Serve.With<SaslHandshakeRequest, SaslHandshakeResponse, SaslHandshake>(new()),
             Serve.With<SaslAuthenticateRequest, SaslAuthenticateResponse, SaslAuthenticate>(new()),
-            Serve.With<DescribeAclsRequest, DescribeAclsResponse, DescribeAcls>(new(node.Cluster)),
+            Serve.With<DescribeAclsRequest, DescribeAclsResponse, DescribeAcls>(new(node.PublishedMetadata)),
             Serve.ByController<CreateAclsRequest, CreateAclsResponse, CreateAcls>(link),
             Serve.ByController<DeleteAclsRequest, DeleteAclsResponse, DeleteAcls>(link),
             Serve.ByController<CreateDelegationTokenRequest, CreateDelegationTokenResponse, CreateDelegationToken>(
@@ -24,13 +24,13 @@ internal sealed class SecurityFeature(NodeParts node, ControllerLink link) : Bro
                 link
             ),
             Serve.With<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, DescribeDelegationToken>(
-                new(node.Cluster, node.Security.TokenSecret)
+                new(node.PublishedMetadata, node.Security.TokenSecret)
             ),
             Serve.With<
                 DescribeUserScramCredentialsRequest,
                 DescribeUserScramCredentialsResponse,
                 DescribeUserScramCredentials
-            >(new(node.Cluster)),
+            >(new(node.PublishedMetadata)),
             Serve.ByController<
                 AlterUserScramCredentialsRequest,
                 AlterUserScramCredentialsResponse,

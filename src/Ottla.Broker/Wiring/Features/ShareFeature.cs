@@ -45,9 +45,9 @@ internal sealed class ShareFeature : BrokerFeature
     public ShareFeature(NodeParts node, ReplicationFeature replication, GroupFeature groups, TopicFeature topics)
     {
         (_node, _groups, _finder) = (node, groups, replication.Finder);
-        var (host, cluster, config) = (node.Host, node.Cluster, node.Settings.Config);
+        var (host, cluster, config) = (node.Host, node.PublishedMetadata, node.Settings.Config);
         var logger = node.Logger(nameof(ShareCoordinator));
-        _settingsOf = group => groups.Protocols.LimitToFeatureLevel(groups.Settings.OfShareGroup(group));
+        _settingsOf = group => groups.Protocols.LimitToFeatureLevel(groups.Settings.ShareSettingsOf(group));
         _coordinator = new ShareCoordinator(
             () => ShareCoordinatorSettings.Of(config),
             replication.CoordinatorLogOf(
@@ -64,7 +64,7 @@ internal sealed class ShareFeature : BrokerFeature
 
         // Group coordinators and partition leaders read and write share state through one client, which finds the share
         // coordinator on this or another broker.
-        _remoteCoordinators = new RemoteShareCoordinators(() => node.LinksFor("share-state"), host.Fault);
+        _remoteCoordinators = new RemoteShareCoordinators(() => node.CreateBrokerLinks("share-state"), host.Fault);
         var stateClient = new ShareStateClient(
             _coordinator,
             _remoteCoordinators,
@@ -77,11 +77,11 @@ internal sealed class ShareFeature : BrokerFeature
 
         // The partition leader's side: records in flight, share sessions, and dead-letter topics for undeliverable
         // records.
-        _deadLetterLinks = node.LinksFor("dead-letters");
+        _deadLetterLinks = node.CreateBrokerLinks("dead-letters");
         var deadLetters = new DeadLetterWriter(
             _finder,
             cluster,
-            node.Dynamic,
+            node.DynamicSettings,
             _deadLetterLinks,
             topic => topics.Creation.Create(topic, client: null),
             _counters,
@@ -101,13 +101,13 @@ internal sealed class ShareFeature : BrokerFeature
         _lookups = new PartitionLookups(_finder, cluster, topics.LeaderLinks);
         _progress = new ShareProgress(stateClient, _lookups, cluster, _settingsOf, host.Time);
         _leadership = new(node, TopicNames.ShareGroupState, _coordinator.OnElected, _coordinator.OnResigned);
-        replication.LeadershipAbandoned += _leadership.Abandon;
+        replication.LeadershipAbandoned += _leadership.UnloadIfNotLeader;
         replication.ServingChanged += _leadership.Reload;
     }
 
     public override IEnumerable<Endpoint> Endpoints()
     {
-        var (groups, protocols, cluster) = (_groups.Coordinator, _groups.Protocols, _node.Cluster);
+        var (groups, protocols, cluster) = (_groups.Coordinator, _groups.Protocols, _node.PublishedMetadata);
         return
         [
             Serve.With<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, ShareGroupHeartbeat>(
@@ -122,7 +122,7 @@ internal sealed class ShareFeature : BrokerFeature
                     _finder,
                     protocols,
                     _settingsOf,
-                    () => _node.Dynamic.Current.Requests.FetchMaxBytes,
+                    () => _node.DynamicSettings.Current.Requests.FetchMaxBytes,
                     _node.Host.Time
                 )
             ),
@@ -182,7 +182,7 @@ internal sealed class ShareFeature : BrokerFeature
             _partitions.WakeWaiters();
     }
 
-    public override Task ReleaseRequests()
+    public override Task CompleteWaitingRequests()
     {
         _partitions.Stop();
         _remoteCoordinators.Dispose();

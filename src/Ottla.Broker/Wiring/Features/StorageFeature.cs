@@ -27,7 +27,7 @@ internal sealed class StorageFeature : BrokerFeature
     private const int AssignTimeoutMs = 10_000;
 
     private readonly NodeParts _node;
-    private readonly Cleaners? _cleaners;
+    private readonly CleanerWorkerPool? _cleaners;
     private volatile MetadataImage _image = MetadataImage.Empty;
 
     public StorageFeature(NodeParts node)
@@ -37,7 +37,7 @@ internal sealed class StorageFeature : BrokerFeature
         Logs = node.Directories.OpenLogs(settings, host, OnDirectoryFailed);
         Assignments = new DirectoryAssignments(
             AssignDirectories,
-            () => (settings.NodeId, node.OwnEpoch()),
+            () => (settings.NodeId, node.OwnBrokerEpoch()),
             host.Time,
             host.Fault
         );
@@ -51,7 +51,7 @@ internal sealed class StorageFeature : BrokerFeature
         if (!settings.Log.CleanerEnable)
             return;
         Logs.Cleaner.Options = DynamicSettings.GetCleanerOptions(settings, host.Memory);
-        _cleaners = new Cleaners(Logs, host.Time, host.Fault, host.Loops);
+        _cleaners = new CleanerWorkerPool(Logs, host.Time, host.Fault, host.Loops);
     }
 
     public LogDirectories Logs { get; }
@@ -73,7 +73,7 @@ internal sealed class StorageFeature : BrokerFeature
     public override IEnumerable<Endpoint> Endpoints() =>
         [
             Serve.With<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, AlterReplicaLogDirs>(
-                new(Logs, _node.Cluster)
+                new(Logs, _node.PublishedMetadata)
             ),
             Serve.With<DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirs>(new(Logs)),
         ];
@@ -90,7 +90,7 @@ internal sealed class StorageFeature : BrokerFeature
         Logs.MoveBytesPerSecondMax = settings.Replication.AlterLogDirsMaxBytesPerSecond;
         _cleaners?.Apply(DynamicSettings.GetCleanerOptions(settings, _node.Host.Memory));
         if (Logs.Cordon(settings.Log.CordonedLogDirs))
-            _node.Member.Membership?.SetCordonedDirectories(CordonedDirectories);
+            _node.ClusterMember.Membership?.SetCordonedDirectories(CordonedDirectories);
     }
 
     /// <summary>
@@ -101,7 +101,7 @@ internal sealed class StorageFeature : BrokerFeature
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta) => Assignments.SendQueued();
 
-    public override async Task StopWork()
+    public override async Task StopBackgroundWork()
     {
         if (_cleaners is not null)
             await _cleaners.Stop().ConfigureAwait(false);
@@ -111,7 +111,7 @@ internal sealed class StorageFeature : BrokerFeature
     /// <summary>Flushes all logs, and writes the clean shutdown file last.</summary>
     public override Task Close()
     {
-        Logs.Close(_node.OwnEpoch());
+        Logs.Close(_node.OwnBrokerEpoch());
         _cleaners?.Dispose();
         return Task.CompletedTask;
     }
@@ -122,7 +122,7 @@ internal sealed class StorageFeature : BrokerFeature
     /// </summary>
     private bool HasOtherReplicas(TopicPartition name) =>
         _image.Topics.Find(name.Topic)?.Partition(name.Partition) is not { } registration
-        || Donors.OtherReplicasOf(registration, _node.Settings.NodeId.Value).Any();
+        || DonorClient.OtherReplicasOf(registration, _node.Settings.NodeId.Value).Any();
 
     private void OnDirectoryFailed(DirectoryFailure failure)
     {
@@ -136,13 +136,13 @@ internal sealed class StorageFeature : BrokerFeature
             return;
         }
 
-        _node.Member.Membership?.DirectoryFailed(failure.Directory.Id);
+        _node.ClusterMember.Membership?.DirectoryFailed(failure.Directory.Id);
     }
 
     private async Task<ErrorCode> AssignDirectories(AssignReplicasToDirsRequest request)
     {
         var reply = await _node
-            .Member.BrokerChannel.Send(
+            .ClusterMember.BrokerToControllerChannel.Send(
                 NodeApis.AssignReplicasToDirs,
                 _ => request,
                 response => response.ErrorCode,

@@ -32,8 +32,8 @@ internal sealed class TieringFeature : BrokerFeature
     {
         var (host, settings) = (node.Host, node.Settings.Tiering!.Store);
         _node = node;
-        _readLinks = node.LinksFor("remote-log-reads");
-        _writeLinks = node.LinksFor("remote-log-writes");
+        _readLinks = node.CreateBrokerLinks("remote-log-reads");
+        _writeLinks = node.CreateBrokerLinks("remote-log-writes");
         var store = settings.S3 is { } bucket
             ? host.OpenBucket?.Invoke(bucket)
             : new DirectoryStore(host.Files, settings.Directory!, host.Loops, host.Fault);
@@ -44,9 +44,13 @@ internal sealed class TieringFeature : BrokerFeature
             new()
             {
                 Self = node.Settings.NodeId,
-                Settings = () => node.Dynamic.Current.Tiering!,
-                Image = () => node.Cluster.Image,
-                CatchUpWithController = new MetadataBarrier(controller, node.Cluster, host.Time).WaitUntilCurrent,
+                Settings = () => node.DynamicSettings.Current.Tiering!,
+                Image = () => node.PublishedMetadata.Image,
+                CatchUpWithController = new MetadataBarrier(
+                    controller,
+                    node.PublishedMetadata,
+                    host.Time
+                ).WaitUntilCurrent,
                 ReadLinks = _readLinks.GetLink,
                 WriteLinks = _writeLinks.GetLink,
                 CreateTopic = topic => topics.Creation.Create(topic, client: null),
@@ -65,12 +69,12 @@ internal sealed class TieringFeature : BrokerFeature
 
     /// <summary>
     /// The hosted partitions, set once before the first metadata image. They cannot be passed to the constructor,
-    /// because creating them needs <see cref="Attach"/>.
+    /// because creating them needs <see cref="CreateRemoteReplica"/>.
     /// </summary>
     public Partitions? Partitions { get; set; }
 
     /// <summary>Creates the object through which a partition accesses its segments in remote storage.</summary>
-    public RemoteReplica Attach(Partition partition) => new(partition, _manager!);
+    public RemoteReplica CreateRemoteReplica(Partition partition) => new(partition, _manager!);
 
     public override IEnumerable<IMetricSource> MetricSources() =>
         _manager is null
@@ -91,7 +95,7 @@ internal sealed class TieringFeature : BrokerFeature
         _isStarted = true;
     }
 
-    public override Task ReleaseRequests() => _manager?.Stop() ?? Task.CompletedTask;
+    public override Task CompleteWaitingRequests() => _manager?.Stop() ?? Task.CompletedTask;
 
     public override async Task Close()
     {

@@ -9,7 +9,14 @@ namespace Ottla.Broker.Wiring.Features;
 internal sealed class TopicFeature(NodeParts node, ControllerLink link) : BrokerFeature
 {
     public TopicCreation Creation { get; } =
-        new(link, node.Dynamic, node.Cluster, node.Host.Time, node.Logger(nameof(TopicCreation)), node.Host.Fault)
+        new(
+            link,
+            node.DynamicSettings,
+            node.PublishedMetadata,
+            node.Host.Time,
+            node.Logger(nameof(TopicCreation)),
+            node.Host.Fault
+        )
         {
             Audit = node.Security.Audit,
         };
@@ -18,7 +25,7 @@ internal sealed class TopicFeature(NodeParts node, ControllerLink link) : Broker
     /// Connections to other brokers, shared by several features for quick requests such as ListOffsets. A request that
     /// waits at the other broker must not use them, because it would delay the requests behind it.
     /// </summary>
-    public BrokerLinks LeaderLinks { get; } = node.LinksFor("offsets");
+    public BrokerLinks LeaderLinks { get; } = node.CreateBrokerLinks("offsets");
 
     /// <summary>
     /// The topic APIs that the active controller handles. Both broker listeners and controller listeners serve them.
@@ -44,11 +51,11 @@ internal sealed class TopicFeature(NodeParts node, ControllerLink link) : Broker
         [
             .. ControllerEndpoints(link),
             Serve.With<CreateTopicsRequest, CreateTopicsResponse, CreateTopicsAtBroker>(
-                new(link, new NewLeaderWaiter(node.Cluster, LeaderLinks, node.Host.Time))
+                new(link, new NewLeaderWaiter(node.PublishedMetadata, LeaderLinks, node.Host.Time))
             ),
-            Serve.With<MetadataRequest, MetadataResponse, Handlers.Metadata>(new(node.Cluster, Creation)),
+            Serve.With<MetadataRequest, MetadataResponse, Handlers.Metadata>(new(node.PublishedMetadata, Creation)),
             Serve.With<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribeTopicPartitions>(
-                new(node.Cluster, node.Settings.Requests.MaxRequestPartitionSizeLimit)
+                new(node.PublishedMetadata, node.Settings.Requests.MaxRequestPartitionSizeLimit)
             ),
         ];
 

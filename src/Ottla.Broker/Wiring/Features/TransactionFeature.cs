@@ -34,7 +34,7 @@ internal sealed class TransactionFeature : BrokerFeature
     private readonly CoordinatorLeadership _leadership;
     private readonly GroupFeature _groups;
     private readonly TopicCreation _creation;
-    private readonly ProducerIdBlocks _producerIds;
+    private readonly ProducerIdManager _producerIds;
     private readonly MarkerWriter _markerWriter;
     private readonly MarkerSender _markerSender;
     private readonly TransactionVerifier _verifier;
@@ -50,10 +50,10 @@ internal sealed class TransactionFeature : BrokerFeature
     )
     {
         (_node, _groups, _creation) = (node, groups, creation);
-        var (settings, host, cluster) = (node.Settings, node.Host, node.Cluster);
-        _markerLinks = node.LinksFor("transaction-markers");
-        _verificationLinks = node.LinksFor("transaction-partitions");
-        _producerIds = new ProducerIdBlocks(link, cluster);
+        var (settings, host, cluster) = (node.Settings, node.Host, node.PublishedMetadata);
+        _markerLinks = node.CreateBrokerLinks("transaction-markers");
+        _verificationLinks = node.CreateBrokerLinks("transaction-partitions");
+        _producerIds = new ProducerIdManager(link, cluster);
         _markerWriter = new MarkerWriter(replication.Finder, groups.Coordinator, host.Time);
         _markerSender = new MarkerSender(
             partition => DestinationOf(partition, cluster.Image),
@@ -89,7 +89,7 @@ internal sealed class TransactionFeature : BrokerFeature
         );
         Gate = new TransactionGate(_verifier, IsVerificationEnabled);
         _leadership = new(node, TopicNames.TransactionState, Coordinator.OnElected, Coordinator.OnResigned);
-        replication.LeadershipAbandoned += _leadership.Abandon;
+        replication.LeadershipAbandoned += _leadership.UnloadIfNotLeader;
         replication.ServingChanged += _leadership.Reload;
     }
 
@@ -103,10 +103,10 @@ internal sealed class TransactionFeature : BrokerFeature
                 new(_producerIds.Next, Coordinator)
             ),
             Serve.With<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, AddPartitionsToTxn>(
-                new(Coordinator, _node.Cluster)
+                new(Coordinator, _node.PublishedMetadata)
             ),
             Serve.With<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddOffsetsToTxn>(
-                new(Coordinator, _groups.Coordinator, _creation, _node.Cluster)
+                new(Coordinator, _groups.Coordinator, _creation, _node.PublishedMetadata)
             ),
             Serve.With<EndTxnRequest, EndTxnResponse, EndTxn>(new(Coordinator)),
             Serve.With<WriteTxnMarkersRequest, WriteTxnMarkersResponse, WriteTxnMarkers>(
@@ -115,7 +115,7 @@ internal sealed class TransactionFeature : BrokerFeature
             Serve.With<TxnOffsetCommitRequest, TxnOffsetCommitResponse, TxnOffsetCommit>(
                 new(
                     new TransactionalOffsets(_groups.Coordinator, _groups.Log, _verifier, IsVerificationEnabled),
-                    _node.Cluster
+                    _node.PublishedMetadata
                 )
             ),
             Serve.With<DescribeTransactionsRequest, DescribeTransactionsResponse, DescribeTransactions>(
@@ -134,7 +134,7 @@ internal sealed class TransactionFeature : BrokerFeature
     }
 
     /// <summary>Completes when the coordinator has resigned and failed all waiting requests.</summary>
-    public override async Task ReleaseRequests()
+    public override async Task CompleteWaitingRequests()
     {
         await Coordinator.Stop().ConfigureAwait(false);
         _markerSender.Dispose();
@@ -142,7 +142,7 @@ internal sealed class TransactionFeature : BrokerFeature
         _verificationLinks.Dispose();
     }
 
-    private bool IsVerificationEnabled() => _node.Dynamic.Current.Transactions.PartitionVerificationEnable;
+    private bool IsVerificationEnabled() => _node.DynamicSettings.Current.Transactions.PartitionVerificationEnable;
 
     private static MarkerDestination DestinationOf(TopicPartition partition, MetadataImage image)
     {

@@ -123,7 +123,7 @@ internal sealed class AclsOptions(OptionParser parser)
             throw new UsageException("One of --bootstrap-server or --bootstrap-controller must be specified");
         if (options.Has(Explain))
         {
-            options.Exclude(
+            options.RejectCombination(
                 Explain,
                 List,
                 Add,
@@ -147,9 +147,9 @@ internal sealed class AclsOptions(OptionParser parser)
             throw new UsageException("The --host option is only available if --explain is set");
         if (new[] { List, Add, Remove }.Count(options.Has) != 1)
             throw new UsageException("Command must include exactly one action: --list, --add, --remove.");
-        options.Exclude(List, Producer, Consumer, AllowHost, AllowPrincipal, DenyHost, DenyPrincipal);
-        options.Exclude(Producer, Operation, DenyPrincipal, DenyHost);
-        options.Exclude(Consumer, Operation, DenyPrincipal, DenyHost);
+        options.RejectCombination(List, Producer, Consumer, AllowHost, AllowPrincipal, DenyHost, DenyPrincipal);
+        options.RejectCombination(Producer, Operation, DenyPrincipal, DenyHost);
+        options.RejectCombination(Consumer, Operation, DenyPrincipal, DenyHost);
         if (options.Has(Principal) && !options.Has(List))
             throw new UsageException("The --principal option is only available if --list is set");
         if (options.Has(Producer) && !options.Has(Topic))

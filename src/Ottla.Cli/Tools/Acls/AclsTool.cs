@@ -45,7 +45,7 @@ internal sealed class AclsTool : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Out.WriteLine($"Error while executing ACL command: {Failures.Of(failure)}");
+            context.Out.WriteLine($"Error while executing ACL command: {Failures.FormatWithExceptionName(failure)}");
         }
         catch (ToolException invalid)
         {

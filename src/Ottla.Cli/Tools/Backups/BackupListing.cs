@@ -107,7 +107,7 @@ internal sealed class BackupListing(BackupStore store, CliContext context)
         Dictionary<Series, BackupAge?> newest = [];
 
         // Backups are read newest first, so the first one that is found for a series is kept.
-        var backups = store.ReadAll(
+        var backups = store.ReadAllManifests(
             (_, error) => context.Warn(BackupReport.Printable(error.Message)),
             context.Cancelled
         );

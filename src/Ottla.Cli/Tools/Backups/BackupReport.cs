@@ -103,7 +103,7 @@ internal sealed class BackupReport(CliContext context)
     public bool WriteConfigs(List<Result> topics, bool isDryRun)
     {
         if (topics.Count == 0)
-            context.Notify("ottla: The backup has no such configs for these topics.");
+            context.WriteNotice("ottla: The backup has no such configs for these topics.");
         foreach (var (topic, error, message) in topics)
         {
             var successText = isDryRun ? "would get" : "now has";

@@ -91,7 +91,7 @@ internal sealed class BackupTool : OptionTool
 
             // The remaining action is --prune.
             var isDryRun = options.Has(_pruneOptions.DryRun);
-            var pruned = await new Pruning(store, context.Cancelled).Run(_pruneOptions.Policy(options), isDryRun);
+            var pruned = await new BackupPruner(store, context.Cancelled).Run(_pruneOptions.Policy(options), isDryRun);
             report.WritePruning(pruned, isDryRun);
             return 0;
         }
@@ -108,21 +108,21 @@ internal sealed class BackupTool : OptionTool
         if (actions.Count(options.Has) != 1)
             throw new OptionException("Give exactly one of --to, --list, --verify, --prune and --max-age.");
 
-        options.Exclude(_to, _from, _backupId);
+        options.RejectCombination(_to, _from, _backupId);
 
         // The actions with --from use only the store, not a cluster. Of these, only --max-age selects topics.
-        options.Exclude(_from, _transferOptions.Server, _transferOptions.Config, _transferOptions.Registry);
+        options.RejectCombination(_from, _transferOptions.Server, _transferOptions.Config, _transferOptions.Registry);
         if (!options.Has(_maxAge))
-            options.Exclude(_from, [.. _transferOptions.Topics.Both, _transferOptions.Excluded]);
+            options.RejectCombination(_from, [.. _transferOptions.Topics.AllOptions, _transferOptions.Excluded]);
 
-        options.Exclude(_list, _transferOptions.Throttle);
-        options.Exclude(_maxAge, _backupId, _transferOptions.Throttle);
+        options.RejectCombination(_list, _transferOptions.Throttle);
+        options.RejectCombination(_maxAge, _backupId, _transferOptions.Throttle);
 
         Option[] actionsExceptPrune = [_to, _list, _verify, _maxAge];
         foreach (var action in actionsExceptPrune)
-            options.Exclude(action, _pruneOptions.All);
+            options.RejectCombination(action, _pruneOptions.All);
 
-        options.Exclude(_prune, _backupId, _transferOptions.Throttle);
+        options.RejectCombination(_prune, _backupId, _transferOptions.Throttle);
     }
 
     private async Task<BackupResult> CreateBackup(ParsedOptions options, CliContext context)
@@ -131,7 +131,7 @@ internal sealed class BackupTool : OptionTool
         var topics = TransferOptions.Pattern(_transferOptions.Topics.Pattern(options));
         var excluded = TransferOptions.Pattern(options.Text(_transferOptions.Excluded));
         var bytesPerSecond = _transferOptions.BytesPerSecond(options);
-        var fetchBytes = (int)Math.Clamp(bytesPerSecond ?? long.MaxValue, FetchBytesMin, FileBuffer.StepBytes);
+        var fetchBytes = (int)Math.Clamp(bytesPerSecond ?? long.MaxValue, FetchBytesMin, FileBuffer.TargetReadBytes);
         var cluster = _transferOptions.Connect(options, context);
         using var admin = cluster.Admin;
         using var store = _storeOptions.Open(options.Text(_to)!, mayCreate: true, options, context);

@@ -73,7 +73,7 @@ internal sealed class RestoreTool : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_transferOptions.Server, _from);
-        options.Exclude(_only, _skip, _skipDamaged, _replicationFactor, _applyConfigs);
+        options.RejectCombination(_only, _skip, _skipDamaged, _replicationFactor, _applyConfigs);
 
         // A restore creates topics with unlimited retention, and --apply-configs later sets the original values. A
         // backup that was made in between has saved the unlimited retention, so the newest backup is not a safe default
@@ -120,12 +120,12 @@ internal sealed class RestoreTool : OptionTool
         {
             BackupId = options.Text(_backupId),
             Topics = TransferOptions.Pattern(_transferOptions.Topics.Pattern(options)),
-            Excluded = TransferOptions.Pattern(options.Text(_transferOptions.Excluded)),
+            ExcludedTopics = TransferOptions.Pattern(options.Text(_transferOptions.Excluded)),
             Renames = ParseRenames(options),
             UntilMs = options.Text(_until) is { } time ? UntilTime.ParseMs(time) : null,
             ReplicationFactor = (short?)replicationFactor,
-            Skipped = ParseParts(_skip, options),
-            Only = ParseParts(_only, options),
+            SkippedParts = ParseParts(_skip, options),
+            OnlyParts = ParseParts(_only, options),
             SkipsDamaged = options.Has(_skipDamaged),
             IsDryRun = options.Has(_dryRun),
         };
@@ -133,7 +133,7 @@ internal sealed class RestoreTool : OptionTool
         var report = new BackupReport(context);
         if (options.Has(_applyConfigs))
         {
-            var manifest = await new BackupChoice(store, restoreOptions, [], context.Cancelled).Choose(
+            var manifest = await new BackupSelector(store, restoreOptions, [], context.Cancelled).Choose(
                 new HashSet<string>()
             );
             var configResults = await ConfigRestore.Run(admin, manifest, restoreOptions, context.Cancelled);

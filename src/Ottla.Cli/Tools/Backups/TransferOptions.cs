@@ -40,7 +40,7 @@ internal sealed class TransferOptions(OptionParser parser)
     }
 
     public static TopicPattern? Pattern(string? text) =>
-        text is not null ? new(text, TopicFilter.ForSubscription(text).Accepts) : null;
+        text is not null ? new(text, TopicFilter.WithQuantifiers(text).Accepts) : null;
 
     public long? BytesPerSecond(ParsedOptions options) =>
         options.Long(Throttle) is <= 0

@@ -105,8 +105,9 @@ internal sealed record BenchResult(
             (long)Amount(item, "records"),
             Amount(item, "mean"),
             [.. LatencyResult.Percents.Select(percent => Amount(item, LatencyResult.NameOf(percent)))],
-            [.. JsonInput.List(item, "p99BySecond").Select(JsonInput.Amount)]
+            [.. JsonInput.List(item, "p99BySecond").Select(JsonInput.NonNegativeNumber)]
         );
 
-    private static double Amount(JsonItem owner, string name) => JsonInput.Amount(JsonInput.Field(owner, name));
+    private static double Amount(JsonItem owner, string name) =>
+        JsonInput.NonNegativeNumber(JsonInput.Field(owner, name));
 }

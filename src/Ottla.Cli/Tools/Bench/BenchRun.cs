@@ -51,7 +51,7 @@ internal sealed class BenchRun(
     private long _acknowledgedWhileMeasuring;
 
     /// <summary>The first reason why a record was refused.</summary>
-    public BrokerException? Failure { get; private set; }
+    public BrokerException? FirstSendFailure { get; private set; }
 
     public async Task<BenchResult> Run(
         string label,
@@ -108,7 +108,7 @@ internal sealed class BenchRun(
         get
         {
             var unacknowledged = Volatile.Read(ref _sent) - Volatile.Read(ref _failedSends) - _publishLatency.Count;
-            var unconsumed = Math.Max(0, _publishLatency.Count * workload.Subscriptions - _endToEndLatency.Count);
+            var unconsumed = Math.Max(0, _publishLatency.Count * workload.ConsumerCount - _endToEndLatency.Count);
             return unacknowledged + unconsumed;
         }
     }
@@ -154,7 +154,7 @@ internal sealed class BenchRun(
 
     private void GenerateClosedLoop(Sender[] senders)
     {
-        for (var slot = 0; slot < senders.Length * workload.InFlight; slot++)
+        for (var slot = 0; slot < senders.Length * workload.InFlightPerProducer; slot++)
             _freeInFlightSlots.Add(senders[slot % senders.Length]);
         while (true)
         {
@@ -252,7 +252,7 @@ internal sealed class BenchRun(
             var record = new ProducerRecord(run.Topic)
             {
                 Value = value,
-                Partition = run.Workload.InFlight == 1 ? _partition : null,
+                Partition = run.Workload.InFlightPerProducer == 1 ? _partition : null,
             };
             var enqueued = producer.Enqueue(record, this, run._stop.Token);
             if (!enqueued.IsCompletedSuccessfully)
@@ -270,7 +270,7 @@ internal sealed class BenchRun(
 
         public void Failed(ProducerRecord record, BrokerException why)
         {
-            run.Failure ??= why;
+            run.FirstSendFailure ??= why;
             Interlocked.Increment(ref run._failedSends);
             ReleaseInFlightSlot();
         }

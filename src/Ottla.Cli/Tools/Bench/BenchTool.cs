@@ -155,10 +155,10 @@ internal sealed class BenchTool : OptionTool
         {
             while (producers.Count < workload.Producers)
                 producers.Add(Clients.CreateProducer(clientProperties, context));
-            while (consumers.Count < workload.Subscriptions)
+            while (consumers.Count < workload.ConsumerCount)
                 consumers.Add(Clients.CreateConsumer(clientProperties, context));
             var result = await run.Run(options.Text(_label) ?? servers, producers, consumers);
-            if (run.Failure is { } failure)
+            if (run.FirstSendFailure is { } failure)
                 context.Warn($"records were refused: {Clients.FormatError(failure)}");
             var topicConfigs = string.Concat(configs.Select(static config => $", {config.Key}={config.Value}"));
             return result with
@@ -213,7 +213,7 @@ internal sealed class BenchTool : OptionTool
             RecordBytes = IntInRange(options, _size, BenchRun.DueTimestampBytes, 100 << 20) ?? preset.RecordBytes,
             Partitions = IntInRange(options, _partitions, 1, 100_000) ?? preset.Partitions,
             Producers = IntInRange(options, _producers, 1, 1_000) ?? preset.Producers,
-            Subscriptions = IntInRange(options, _subscriptions, 0, 1_000) ?? preset.Subscriptions,
+            ConsumerCount = IntInRange(options, _subscriptions, 0, 1_000) ?? preset.ConsumerCount,
         };
     }
 

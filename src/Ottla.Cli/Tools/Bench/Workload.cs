@@ -13,13 +13,13 @@ internal sealed record Workload(string Name, int Partitions, int RecordBytes, in
         new("one-partition", Partitions: 1, RecordBytes: 1024, Rate: 1_000),
         new("many-partitions", Partitions: 100, RecordBytes: 1024, Rate: 10_000) { Producers = 4 },
         new("small-records", Partitions: 16, RecordBytes: 100, Rate: 50_000),
-        new("fan-out", Partitions: 16, RecordBytes: 1024, Rate: 5_000) { Subscriptions = 4 },
+        new("fan-out", Partitions: 16, RecordBytes: 1024, Rate: 5_000) { ConsumerCount = 4 },
         new("max-rate", Partitions: 16, RecordBytes: 1024, Rate: 0),
         new("fsync", Partitions: 16, RecordBytes: 1024, Rate: 0)
         {
             Producers = 64,
-            InFlight = 1,
-            Subscriptions = 0,
+            InFlightPerProducer = 1,
+            ConsumerCount = 0,
             FlushesEachRecord = true,
         },
     ];
@@ -28,16 +28,16 @@ internal sealed record Workload(string Name, int Partitions, int RecordBytes, in
     public int Producers { get; init; } = 1;
 
     /// <summary>Consumers that each read every record.</summary>
-    public int Subscriptions { get; init; } = 1;
+    public int ConsumerCount { get; init; } = 1;
 
     /// <summary>Without a rate, the unacknowledged records of each producer.</summary>
-    public int InFlight { get; init; } = 10_000;
+    public int InFlightPerProducer { get; init; } = 10_000;
 
     /// <summary>The topic has `flush.messages=1`.</summary>
     public bool FlushesEachRecord { get; init; }
 
     public override string ToString() =>
         FormattableString.Invariant(
-            $"{Name}: {(Rate == 0 ? "highest rate" : $"{Rate:N0} records/s")}, {RecordBytes:N0} bytes, partitions {Partitions}, producers {Producers}, subscriptions {Subscriptions}"
+            $"{Name}: {(Rate == 0 ? "highest rate" : $"{Rate:N0} records/s")}, {RecordBytes:N0} bytes, partitions {Partitions}, producers {Producers}, subscriptions {ConsumerCount}"
         );
 }

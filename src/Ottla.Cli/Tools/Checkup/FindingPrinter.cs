@@ -75,7 +75,7 @@ internal sealed class FindingPrinter(CliContext context)
         // An outage is printed as every other tool prints it.
         if (finding.Rule == QuorumRules.OutageRule)
         {
-            context.Out.WriteLine($"{context.Paint(Colours.Bad, finding.Summary)}\n{finding.Details[0]}");
+            context.Out.WriteLine($"{context.Colorize(Colours.Bad, finding.Summary)}\n{finding.Details[0]}");
             return;
         }
 
@@ -85,7 +85,7 @@ internal sealed class FindingPrinter(CliContext context)
             Severity.Warning => (Colours.Warning, "warning"),
             _ => (Colours.Bad, "failure"),
         };
-        context.Out.WriteLine(context.Paint(colour, label.PadRight(LabelWidth)) + Clean(finding.Summary));
+        context.Out.WriteLine(context.Colorize(colour, label.PadRight(LabelWidth)) + Clean(finding.Summary));
         PrintIndented("Effect: ", finding.Effect);
         PrintIndented("Cause:  ", finding.Cause);
         foreach (var line in finding.Details)

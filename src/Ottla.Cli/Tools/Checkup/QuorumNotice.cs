@@ -22,7 +22,7 @@ internal sealed class QuorumNotice(ClientOptions options, CliContext context, Ac
     private async Task Report(Task<bool> hasOutage, string reason)
     {
         if (!await hasOutage)
-            context.Notify($"ottla: {reason}");
+            context.WriteNotice($"ottla: {reason}");
     }
 
     private async Task<bool> Check()
@@ -34,7 +34,7 @@ internal sealed class QuorumNotice(ClientOptions options, CliContext context, Ac
                 await new QuorumCheck(platform, context.Disposed).FindOutage(options.BootstrapServers) is not { } outage
             )
                 return false;
-            context.Notify($"{outage.Summary}\n{outage.Details}");
+            context.WriteNotice($"{outage.Summary}\n{outage.Details}");
             onOutage?.Invoke();
             return true;
         }

@@ -63,14 +63,14 @@ internal sealed class CompareReplicas : OptionTool
         if (keysMax < 1)
             throw new OptionException("--max-keys must be at least 1.");
         var patterns = _topics.Pattern(options);
-        var filter = TopicFilter.ForSubscription(patterns ?? ".*");
+        var filter = TopicFilter.WithQuantifiers(patterns ?? ".*");
         using var admin = Clients.CreateAdmin(options.Text(_server)!, options.Text(_config), context);
         var topics = await ListCompactedTopics(admin, filter, context);
         if (topics.Count == 0 && patterns is not null)
             throw new ToolException($"No compacted topic matches {patterns}.");
         foreach (var name in _topics.Names(options).Except(topics.Select(topic => topic.Name)))
             context.Warn($"there is no compacted topic {name}");
-        await new Caveats(admin, context).WarnOfHiddenTopics(filter.Accepts);
+        await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(filter.Accepts);
 
         var followers =
             from topic in topics
@@ -137,9 +137,9 @@ internal sealed class CompareReplicas : OptionTool
         if (!partition.InSyncReplicas.Contains(broker))
             return (Outcome.Unchecked, "It is not in the ISR.");
         var name = new TopicPartition(topic.Name, partition.Index);
-        var leaderReader = admin.Replicas.Committed(name, partition.Leader);
-        var followerReader = admin.Replicas.Committed(name, broker);
-        var pair = new ReplicaPair(
+        var leaderReader = admin.Replicas.CreateCommittedReader(name, partition.Leader);
+        var followerReader = admin.Replicas.CreateCommittedReader(name, broker);
+        var pair = new ReplicaComparer(
             leaderReader,
             followerReader,
             hasRetention: topic.Policy.Contains("delete", StringComparison.Ordinal),

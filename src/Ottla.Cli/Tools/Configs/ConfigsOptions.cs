@@ -92,8 +92,8 @@ internal sealed class ConfigsOptions
         if (new[] { Alter, Describe }.Count(options.Has) != 1)
             throw new UsageException("Command must include exactly one action: --describe, --alter");
 
-        options.Exclude(Alter, Describe);
-        options.Exclude(Describe, Alter, AddConfig, AddConfigFile, DeleteConfig);
+        options.RejectCombination(Alter, Describe);
+        options.RejectCombination(Describe, Alter, AddConfig, AddConfigFile, DeleteConfig);
         var entities = ParseEntities(options);
         if (entities.Count == 0)
             throw new ToolException("At least one entity type must be specified");
@@ -123,7 +123,7 @@ internal sealed class ConfigsOptions
             throw new ToolException(
                 "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter"
             );
-        options.Exclude(AddConfig, AddConfigFile);
+        options.RejectCombination(AddConfig, AddConfigFile);
         return entities;
     }
 
@@ -151,7 +151,7 @@ internal sealed class ConfigsOptions
         // In command-line order. Null stands for --entity-default.
         var names = new List<string?>();
         var nextName = 0;
-        foreach (var option in options.Sequence)
+        foreach (var option in options.OptionsInOrder)
         {
             if (option == EntityDefault)
                 names.Add(null);
@@ -163,13 +163,13 @@ internal sealed class ConfigsOptions
             throw new ToolException("Each --entity-name or --entity-default needs an --entity-type");
         // A type with neither a name nor --entity-default selects all entities of that type.
         var entities = types
-            .Select((type, i) => new Entity(type, IsGiven: i < names.Count, Name: names.ElementAtOrDefault(i)))
+            .Select((type, i) => new Entity(type, HasNameOrDefault: i < names.Count, Name: names.ElementAtOrDefault(i)))
             .ToList();
         foreach (var (named, defaults, type) in _shorthands)
         {
-            entities.AddRange(options.All(named).Select(name => new Entity(type, IsGiven: true, name)));
+            entities.AddRange(options.All(named).Select(name => new Entity(type, HasNameOrDefault: true, name)));
             if (defaults is not null && options.Has(defaults))
-                entities.Add(new Entity(type, IsGiven: true, Name: null));
+                entities.Add(new Entity(type, HasNameOrDefault: true, Name: null));
         }
 
         return entities;
@@ -193,10 +193,10 @@ internal sealed class ConfigsOptions
                 throw new ToolException(
                     $"The entity name for ips must be a valid IP or resolvable host, but it is: {host}"
                 );
-            var isDefaultEntity = entity is { IsGiven: true, Name: null };
+            var isDefaultEntity = entity is { HasNameOrDefault: true, Name: null };
             if (isDefaultEntity && !EntityTypes.HaveDefaults(entity.Type))
                 throw new ToolException($"--entity-default must not be specified with --{action} of {entity.Type}");
-            if (!entity.IsGiven && (options.Has(Alter) || entity.Type == EntityTypes.BrokerLoggers))
+            if (!entity.HasNameOrDefault && (options.Has(Alter) || entity.Type == EntityTypes.BrokerLoggers))
                 throw new ToolException(
                     $"An entity name must be specified with --{action} of {string.Join(",", entities.Select(e => e.Type))}"
                 );

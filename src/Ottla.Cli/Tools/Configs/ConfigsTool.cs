@@ -40,7 +40,7 @@ internal sealed class ConfigsTool : OptionTool
         try
         {
             if (changes is null)
-                await new ConfigDescriptions(admin, options.Has(_options.All), context).Print(entities);
+                await new DescribeConfigsAction(admin, options.Has(_options.All), context).Print(entities);
             else
                 await Alter(admin, entities, changes, options, context);
 
@@ -48,13 +48,13 @@ internal sealed class ConfigsTool : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine($"Error while executing config command with args '{options.Line}'");
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine($"Error while executing config command with args '{options.CommandLine}'");
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             ErrorHints.Print(failure, context);
         }
         catch (ToolException unreadable) when (options.Has(_options.AddConfigFile))
         {
-            context.Error.WriteLine($"Error while executing config command with args '{options.Line}'");
+            context.Error.WriteLine($"Error while executing config command with args '{options.CommandLine}'");
             context.Error.WriteLine(unreadable.Message);
         }
 
@@ -87,14 +87,14 @@ internal sealed class ConfigsTool : OptionTool
         if (options.Text(_options.AddConfigFile) is { } file)
             changes = changes.With(PropertyList.ReadFile(file, context));
 
-        await new ConfigAlterations(admin, context).Apply(entities, changes);
+        await new AlterConfigsAction(admin, context).Apply(entities, changes);
         if (entities is [{ Type: EntityTypes.Brokers } broker])
         {
             // A cluster-wide default has no effect on a broker that overrides it. Looking for overrides needs a
             // connection to the brokers.
             var isClusterDefault = broker.Name is null;
             var checksOverrides = isClusterDefault && !options.Has(_options.BootstrapController);
-            await new Caveats(admin, context).WarnOfBrokerConfigsWithoutEffect(
+            await new FollowUpWarnings(admin, context).WarnOfBrokerConfigsWithoutEffect(
                 [.. changes.Added.Keys],
                 checksOverrides
             );

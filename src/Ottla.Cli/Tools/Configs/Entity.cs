@@ -3,18 +3,18 @@ using Ottla.Client.Admin;
 namespace Ottla.Cli.Tools.Configs;
 
 /// <summary>The target of a `configs` command.</summary>
-/// <param name="IsGiven">
+/// <param name="HasNameOrDefault">
 /// Whether the command line has --entity-name or --entity-default for this type. If not, the command applies to all
 /// entities of the type.
 /// </param>
 /// <param name="Name">The entity name, or null for the default entity.</param>
-internal sealed record Entity(string Type, bool IsGiven, string? Name)
+internal sealed record Entity(string Type, bool HasNameOrDefault, string? Name)
 {
     /// <summary>The config resource. Not valid for quota entity types.</summary>
     public ConfigResource Resource => new(EntityTypes.Resources[Type], Name ?? "");
 
     /// <summary>`topic` for `topics`.</summary>
-    public string Singular => Type.TrimEnd('s');
+    public string SingularTypeName => Type.TrimEnd('s');
 }
 
 /// <summary>The values of --entity-type.</summary>

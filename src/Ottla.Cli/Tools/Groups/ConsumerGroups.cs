@@ -47,8 +47,10 @@ internal sealed class ConsumerGroups : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.ReportFailure($"Executing consumer group command failed due to {Failures.Of(failure)}");
-            context.Error.WriteLine(Failures.Of(failure));
+            context.ReportFailure(
+                $"Executing consumer group command failed due to {Failures.FormatWithExceptionName(failure)}"
+            );
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
         }
         catch (Exception invalid) when (invalid is ToolException or OptionException or MalformedMessageException)
         {
@@ -95,13 +97,13 @@ internal sealed class ConsumerGroups : OptionTool
     private async Task Describe(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var groups = await SelectedGroups(admin, options, context);
-        await new GroupDescriptions(_groupOptions, admin, options, context).Print(groups);
+        await new DescribeGroupsAction(_groupOptions, admin, options, context).Print(groups);
     }
 
     private async Task ResetOffsets(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var groups = await SelectedGroups(admin, options, context);
-        await new OffsetResets(_groupOptions, admin, options, context).Run(groups, StateOf);
+        await new ResetOffsetsAction(_groupOptions, admin, options, context).Run(groups, StateOf);
 
         async Task<string> StateOf(string group) => (await admin.Groups.Describe(group, context.Cancelled)).State;
     }
@@ -194,7 +196,7 @@ internal sealed class ConsumerGroups : OptionTool
         context.ReportFailure("Deletion of some consumer groups failed:");
         foreach (var failed in results.Where(r => r.Error != ErrorCode.None))
             context.Out.WriteLine(
-                $"* Group '{failed.Name}' could not be deleted due to: {Failures.Of(failed.Error, failed.Message)}"
+                $"* Group '{failed.Name}' could not be deleted due to: {Failures.FormatWithExceptionName(failed.Error, failed.Message)}"
             );
         if (deleted.Length > 0)
             context.Out.WriteLine($"\nThese consumer groups were deleted successfully: {deleted}");
@@ -208,7 +210,7 @@ internal sealed class ConsumerGroups : OptionTool
 
         // A scope is a whole topic, or some of its partitions (`topic:0,1`). A whole topic that cannot be described
         // gets a single error row.
-        foreach (var scope in TopicScope.Parse(options.All(_groupOptions.Topic)))
+        foreach (var scope in PartitionSelection.Parse(options.All(_groupOptions.Topic)))
         {
             var described = await admin.DescribeTopics([scope.Topic], cancellation: context.Cancelled);
             var topic = described is [var first, ..] ? first : null;
@@ -246,7 +248,9 @@ internal sealed class ConsumerGroups : OptionTool
             table.Add(
                 row.Topic,
                 row.Partition,
-                row.Error == ErrorCode.None ? "Successful" : $"Error: {Failures.Of(row.Error, null)}"
+                row.Error == ErrorCode.None
+                    ? "Successful"
+                    : $"Error: {Failures.FormatWithExceptionName(row.Error, null)}"
             );
         table.Write(context);
     }

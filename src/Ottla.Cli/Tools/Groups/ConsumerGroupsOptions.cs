@@ -130,11 +130,11 @@ internal sealed class ConsumerGroupsOptions(OptionParser parser) : IResetOptions
         CheckDeletions(options);
         if (options.Has(ResetOffsets))
             CheckReset(options);
-        options.Exclude(Group, AllGroups, List);
+        options.RejectCombination(Group, AllGroups, List);
         foreach (var option in new[] { AllGroups, AllTopics })
-            options.Exclude(option, List);
-        options.Exclude(Topic, Describe, List);
-        options.Exclude(DryRun, Delete, DeleteOffsets);
+            options.RejectCombination(option, List);
+        options.RejectCombination(Topic, Describe, List);
+        options.RejectCombination(DryRun, Delete, DeleteOffsets);
         Option[] actions = [List, Describe, Delete, ResetOffsets, DeleteOffsets, ValidateRegex];
         if (actions.Count(options.Has) != 1)
             throw new UsageException(
@@ -178,7 +178,7 @@ internal sealed class ConsumerGroupsOptions(OptionParser parser) : IResetOptions
         if (!options.Has(Group) && !options.Has(AllGroups))
             throw new UsageException($"Option {ResetOffsets} takes one of these options: {Group}, {AllGroups}");
         foreach (var scenario in ResetScenarios)
-            options.Exclude(scenario, [.. ResetScenarios.Where(other => other != scenario)]);
+            options.RejectCombination(scenario, [.. ResetScenarios.Where(other => other != scenario)]);
         if (!options.Has(FromFile) && !options.Has(Topic) && !options.Has(AllTopics))
             throw new UsageException("One of the reset scopes should be defined: --all-topics, --topic.");
         if (!ResetScenarios.Any(options.Has))

@@ -55,9 +55,9 @@ internal sealed class GroupsTool : OptionTool
             throw new UsageException($"Missing required option(s) {_server}");
         if (!options.Has(_list))
             throw new UsageException("Command must include exactly one action: --list.");
-        options.Exclude(_consumer, _type, _protocol, _share, _streams);
-        options.Exclude(_share, _consumer, _type, _protocol, _streams);
-        options.Exclude(_streams, _consumer, _share, _type, _protocol);
+        options.RejectCombination(_consumer, _type, _protocol, _share, _streams);
+        options.RejectCombination(_share, _consumer, _type, _protocol, _streams);
+        options.RejectCombination(_streams, _consumer, _share, _type, _protocol);
         var requestedType = options.Text(_type)?.ToLowerInvariant();
         if (requestedType is not null && !_types.Contains(requestedType))
             throw new ToolException("--group-type must be a valid group type.");
@@ -74,7 +74,7 @@ internal sealed class GroupsTool : OptionTool
         catch (BrokerException failure)
         {
             context.Out.WriteLine($"Error while executing groups command : {Failures.Message(failure)}");
-            context.Error.WriteLine(Failures.Of(failure));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }

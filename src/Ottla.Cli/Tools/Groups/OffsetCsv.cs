@@ -29,7 +29,7 @@ internal sealed class OffsetCsv
     {
         void WarnOfSkippedLine(int line, string reason) => context.Warn($"{path}, line {line} {reason}.");
 
-        var rows = InputFile.ReadText(path, context, text => OffsetRows.Parse(text, WarnOfSkippedLine));
+        var rows = InputFile.ReadText(path, context, text => OffsetFileParser.Parse(text, WarnOfSkippedLine));
         // A file can have several headers, so any row may lack the group.
         if (needsGroupColumn && rows.FirstOrDefault(row => row.Group is null) is { } withoutGroup)
             throw new InputFileException(
@@ -61,7 +61,7 @@ internal sealed class OffsetCsv
     public bool HasGroup(string group) => _rowsByGroup.Contains(group);
 
     /// <summary>The rows for these topics and partitions.</summary>
-    public OffsetCsv FilterTo(IReadOnlyList<TopicScope> scopes, CliContext context)
+    public OffsetCsv FilterTo(IReadOnlyList<PartitionSelection> scopes, CliContext context)
     {
         var rowsByIsSelected = _rowsByGroup
             .SelectMany(group => group)

@@ -15,7 +15,7 @@ internal sealed class ShareGroups : OptionTool
     private const string MissingValue = "-";
 
     /// <summary>Lists and selects groups of type share, which have these states.</summary>
-    private static readonly GroupsOfType _lister = new("share", "Stable", "Dead", "Empty");
+    private static readonly GroupLister _lister = new("share", "Stable", "Dead", "Empty");
 
     private readonly ShareGroupsOptions _groupOptions;
 
@@ -56,8 +56,10 @@ internal sealed class ShareGroups : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.ReportFailure($"Executing share group command failed due to {Failures.Of(failure)}");
-            context.Error.WriteLine(Failures.Of(failure));
+            context.ReportFailure(
+                $"Executing share group command failed due to {Failures.FormatWithExceptionName(failure)}"
+            );
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
         }
 
         return 0;
@@ -198,7 +200,7 @@ internal sealed class ShareGroups : OptionTool
                     )
                 );
             else if (await admin.Groups.Delete(group, context.Cancelled) is { Error: not ErrorCode.None } failure)
-                faults.Add((group, Failures.Of(failure.Error, failure.Message)));
+                faults.Add((group, Failures.FormatWithExceptionName(failure.Error, failure.Message)));
             else
                 deleted.Add($"'{group}'");
         }

@@ -90,9 +90,9 @@ internal sealed class ShareGroupsOptions(OptionParser parser)
             throw new UsageException($"Option {DeleteOffsets} takes the following options: {Group}, {Topic}");
         if (options.Has(ResetOffsets))
             CheckReset(options);
-        options.Exclude(Group, AllGroups, List);
-        options.Exclude(Topic, Describe, List);
-        options.Exclude(DryRun, Delete, DeleteOffsets);
+        options.RejectCombination(Group, AllGroups, List);
+        options.RejectCombination(Topic, Describe, List);
+        options.RejectCombination(DryRun, Delete, DeleteOffsets);
     }
 
     private void CheckDescribe(ParsedOptions options)

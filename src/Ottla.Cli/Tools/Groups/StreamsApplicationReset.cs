@@ -113,7 +113,7 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         options.Require(_applicationId, _server);
         Option[] scenarios = [ToOffset, ToDatetime, ByDuration, ToEarliest, ToLatest, FromFile, ShiftBy];
         foreach (var scenario in scenarios)
-            options.Exclude(scenario, [.. scenarios.Where(other => other != scenario)]);
+            options.RejectCombination(scenario, [.. scenarios.Where(other => other != scenario)]);
         try
         {
             var servers = options.Text(_server)!;
@@ -124,7 +124,7 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         }
         catch (BrokerException failure)
         {
-            context.Error.WriteLine($"ERROR: {Failures.Of(failure)}");
+            context.Error.WriteLine($"ERROR: {Failures.FormatWithExceptionName(failure)}");
             return 1;
         }
     }
@@ -135,7 +135,10 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         await EnsureGroupIsInactive(admin, applicationId, options, context);
         var (inputs, intermediates) = (TopicNames(options, _inputTopics), TopicNames(options, _intermediateTopics));
         var topics = (await admin.ListTopics(includeInternal: true, context.Cancelled)).Select(t => t.Name).ToHashSet();
-        var userTopics = TopicScope.Parse([.. inputs, .. intermediates]).Select(scope => scope.Topic).ToHashSet();
+        var userTopics = PartitionSelection
+            .Parse([.. inputs, .. intermediates])
+            .Select(scope => scope.Topic)
+            .ToHashSet();
         var missing = userTopics.Where(t => !topics.Contains(t)).ToList();
         if (missing.Count > 0)
             throw new ToolException(
@@ -145,9 +148,9 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         if (inputs.Count > 0)
         {
             var file = options.Text(FromFile) is { } path
-                ? OffsetCsv.Read(path, [applicationId], context).FilterTo(TopicScope.Parse(inputs), context)
+                ? OffsetCsv.Read(path, [applicationId], context).FilterTo(PartitionSelection.Parse(inputs), context)
                 : null;
-            var plan = new ResetPlan(this, admin, options, context, defaultsToEarliest: true);
+            var plan = new ResetOffsetCalculator(this, admin, options, context, defaultsToEarliest: true);
             await PrintAndCommitOffsets(
                 admin,
                 applicationId,
@@ -168,7 +171,7 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
 
         await DeleteInternalTopics(admin, internalTopics, options, context);
         if (!options.Has(_internalTopics))
-            await new Caveats(admin, context).WarnOfHiddenTopics(topic =>
+            await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(topic =>
                 StreamsInternalTopics.HasInternalName(topic, applicationId)
             );
     }

@@ -15,7 +15,7 @@ internal sealed class StreamsGroups : OptionTool
     private const string MissingValue = "-";
 
     /// <summary>Lists and selects groups of type streams, which have these states.</summary>
-    private static readonly GroupsOfType _lister = new(
+    private static readonly GroupLister _lister = new(
         "streams",
         "Assigning",
         "Dead",
@@ -64,8 +64,10 @@ internal sealed class StreamsGroups : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.ReportFailure($"Executing streams group command failed due to {Failures.Of(failure)}");
-            context.Error.WriteLine(Failures.Of(failure));
+            context.ReportFailure(
+                $"Executing streams group command failed due to {Failures.FormatWithExceptionName(failure)}"
+            );
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
     }
@@ -207,7 +209,7 @@ internal sealed class StreamsGroups : OptionTool
                 : [];
             var result = await admin.Groups.Delete(id, context.Cancelled);
             if (result.Error != ErrorCode.None)
-                faults.Add((id, Failures.Of(result.Error, result.Message)));
+                faults.Add((id, Failures.FormatWithExceptionName(result.Error, result.Message)));
             else
                 deleted.Add($"'{id}'");
             if (result.Error == ErrorCode.None && internalTopics.Count > 0)
@@ -246,7 +248,7 @@ internal sealed class StreamsGroups : OptionTool
             ? options.All(_groupOptions.Topic)
             : (await admin.StreamsGroups.Describe(id, context.Cancelled)).SourceTopics;
         // A scope is a whole topic, or some of its partitions (`topic:0,1`).
-        var scopes = TopicScope.Parse(inputTopics);
+        var scopes = PartitionSelection.Parse(inputTopics);
         partitionsToDelete.RemoveAll(partition => !scopes.Any(scope => scope.Contains(partition)));
         var (error, partitionErrors) = await admin.Groups.DeleteOffsets(id, partitionsToDelete, context.Cancelled);
         BrokerException.ThrowIf(error);
@@ -268,7 +270,7 @@ internal sealed class StreamsGroups : OptionTool
         // The reset action first gets a group's state from the callback below, and then calls IsInputTopic. The
         // callback stores the group's description, from which IsInputTopic reads the source topics.
         var described = new Dictionary<string, StreamsGroupDescription>();
-        var resets = new OffsetResets(_groupOptions, admin, options, context)
+        var resets = new ResetOffsetsAction(_groupOptions, admin, options, context)
         {
             IsInputTopic = (id, topic) =>
                 described.TryGetValue(id, out var group) && group.SourceTopics.Contains(topic),

@@ -136,11 +136,11 @@ internal sealed class StreamsGroupsOptions(OptionParser parser) : IResetOptions
             throw new UsageException(
                 $"Option {DeleteOffsets} takes the {Group} option and one of these options: {AllInputTopics}, {Topic}"
             );
-        options.Exclude(Group, AllGroups, List);
-        options.Exclude(Topic, AllInputTopics, Describe, List);
-        options.Exclude(Delete, Topic, AllInputTopics, DeleteInternalTopic);
-        options.Exclude(DryRun, Delete, DeleteOffsets);
-        options.Exclude(DeleteInternalTopic, DeleteAllInternalTopics);
+        options.RejectCombination(Group, AllGroups, List);
+        options.RejectCombination(Topic, AllInputTopics, Describe, List);
+        options.RejectCombination(Delete, Topic, AllInputTopics, DeleteInternalTopic);
+        options.RejectCombination(DryRun, Delete, DeleteOffsets);
+        options.RejectCombination(DeleteInternalTopic, DeleteAllInternalTopics);
         if (options.Has(ResetOffsets))
             CheckReset(options);
     }

@@ -142,7 +142,7 @@ internal sealed class MirrorTool : OptionTool
                 throw new ToolException(
                     $"Timed out: {response.Message} Nothing was promoted, and the mirror continues."
                 );
-            context.Notify($"ottla: {response.Message}");
+            context.WriteNotice($"ottla: {response.Message}");
             response = await Send(client, request, context);
         }
 
@@ -210,7 +210,7 @@ internal sealed class MirrorTool : OptionTool
         Option[] settings =
         [
             _source,
-            .. _topics.Both,
+            .. _topics.AllOptions,
             _groups,
             _throttle,
             _replicationFactor,
@@ -221,14 +221,14 @@ internal sealed class MirrorTool : OptionTool
         {
             MirrorAction.Create => [.. settings, _acls, _schemas],
             MirrorAction.Alter => settings,
-            MirrorAction.Promote => [.. _topics.Both, _force, _timeout, _dryRun],
-            MirrorAction.Resume => [.. _topics.Both, _force],
+            MirrorAction.Promote => [.. _topics.AllOptions, _force, _timeout, _dryRun],
+            MirrorAction.Resume => [.. _topics.AllOptions, _force],
             MirrorAction.Describe => [],
-            _ => _topics.Both,
+            _ => _topics.AllOptions,
         };
         // Reject the options that belong only to other actions.
         var actionSpecific = settings.Concat([_acls, _schemas, _force, _timeout, _dryRun]);
-        options.Exclude(actionFlag, [.. actionSpecific.Except(allowed)]);
+        options.RejectCombination(actionFlag, [.. actionSpecific.Except(allowed)]);
         if (action != MirrorAction.Describe)
             options.Require(_name);
         if (action != MirrorAction.Describe && context.Format != OutputFormat.Kafka)

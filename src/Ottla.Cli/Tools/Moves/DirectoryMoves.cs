@@ -24,7 +24,9 @@ internal sealed class DirectoryMoves(AdminClient admin, CliContext context)
                 if (error == ErrorCode.ReplicaNotAvailable)
                     continue;
                 if (error != ErrorCode.None)
-                    throw new ToolException($"Failed to alter dir for {replica}: {Failures.Of(error, null)}");
+                    throw new ToolException(
+                        $"Failed to alter dir for {replica}: {Failures.FormatWithExceptionName(error, null)}"
+                    );
                 // The trailing space matches Apache Kafka's output.
                 context.Out.WriteLine(
                     $"Successfully started moving log directory to {pending[replica]} for replica {replica.Partition} with broker {replica.Broker} "

@@ -26,11 +26,13 @@ internal sealed class ReassignPartitions : OptionTool
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
-        _reassignOptions.Check(options);
+        _reassignOptions.Validate(options);
         try
         {
-            var servers = (options.Text(_reassignOptions.Servers) ?? options.Text(_reassignOptions.Controllers))!;
-            var connectsToControllers = options.Has(_reassignOptions.Controllers);
+            var servers = (
+                options.Text(_reassignOptions.BootstrapServer) ?? options.Text(_reassignOptions.BootstrapController)
+            )!;
+            var connectsToControllers = options.Has(_reassignOptions.BootstrapController);
             using var admin = Clients.CreateAdmin(
                 servers,
                 options.Text(_reassignOptions.CommandConfig),
@@ -42,7 +44,7 @@ internal sealed class ReassignPartitions : OptionTool
         }
         catch (BrokerException failure)
         {
-            context.Out.WriteLine($"Error: {Failures.Of(failure)}");
+            context.Out.WriteLine($"Error: {Failures.FormatWithExceptionName(failure)}");
         }
         catch (ToolException invalid)
         {
@@ -73,10 +75,10 @@ internal sealed class ReassignPartitions : OptionTool
         var progress = new ReassignmentProgress(admin, throttles, context);
         if (options.Has(_reassignOptions.Execute))
         {
-            await new ReassignmentStart(admin, throttles, context).Run(
+            await new ExecuteReassignmentAction(admin, throttles, context).Run(
                 plan,
                 isAdditional: options.Has(_reassignOptions.Additional),
-                allowsReplicationFactorChange: !options.Has(_reassignOptions.SameFactor),
+                allowsReplicationFactorChange: !options.Has(_reassignOptions.DisallowReplicationFactorChange),
                 interBrokerRate: options.Long(_reassignOptions.Throttle)!.Value,
                 directoryRate: options.Long(_reassignOptions.DirectoryThrottle)!.Value
             );
@@ -139,14 +141,17 @@ internal sealed class ReassignPartitions : OptionTool
         var names = JsonInput.List(root, "topics").Select(t => JsonInput.Text(t, "topic")).ToList();
         if (names.Distinct().Count() != names.Count)
             throw root.Error("Topic list to move contains duplicate entries");
-        var brokerIds = JavaSyntax.Split(options.Text(_reassignOptions.Brokers)!, ',').Select(ParseBrokerId).ToList();
+        var brokerIds = JavaSyntax
+            .Split(options.Text(_reassignOptions.BrokerList)!, ',')
+            .Select(ParseBrokerId)
+            .ToList();
         if (brokerIds.Distinct().Count() != brokerIds.Count)
             throw new ToolException("Broker list contains duplicate entries");
         var current = await CurrentReplicas.Of(admin, names, context.Cancelled);
         var nodes = (await admin.Nodes.Describe(cancellation: context.Cancelled))
             .Nodes.Where(n => brokerIds.Contains(n.Id))
             .ToList();
-        var brokers = PlacementBrokers(nodes, ignoreRacks: options.Has(_reassignOptions.NoRacks));
+        var brokers = PlacementBrokers(nodes, ignoreRacks: options.Has(_reassignOptions.DisableRackAware));
         var proposed = new Dictionary<TopicPartition, IReadOnlyList<int>>();
         foreach (var topic in current.Replicas.GroupBy(r => r.Key.Topic))
         {

@@ -5,14 +5,14 @@ namespace Ottla.Cli.Tools.Moves;
 /// <summary>The options of `reassign-partitions`, and which of them go with which action.</summary>
 internal sealed class ReassignPartitionsOptions(OptionParser parser)
 {
-    public Option Servers { get; } =
+    public Option BootstrapServer { get; } =
         parser.OptionalValue(
             "bootstrap-server",
             "String: Server(s) to use for bootstrapping",
             "The brokers to bootstrap from, as HOST:PORT,..."
         );
 
-    public Option Controllers { get; } =
+    public Option BootstrapController { get; } =
         parser.OptionalValue(
             "bootstrap-controller",
             "String: bootstrap controller to connect to",
@@ -49,10 +49,10 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
             "With --generate: JSON file with the topics: {\"topics\": [{\"topic\": \"foo\"}], \"version\": 1}"
         );
 
-    public Option Brokers { get; } =
+    public Option BrokerList { get; } =
         parser.Value("broker-list", "String: brokerlist", "With --generate: the target brokers, such as `0,1,2`.");
 
-    public Option NoRacks { get; } = parser.Flag("disable-rack-aware", "With --generate: ignore racks.");
+    public Option DisableRackAware { get; } = parser.Flag("disable-rack-aware", "With --generate: ignore racks.");
 
     public Option Throttle { get; } =
         parser.Value(
@@ -76,7 +76,7 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
     public Option Additional { get; } =
         parser.Flag("additional", "With --execute: start even if other reassignments are in progress.");
 
-    public Option SameFactor { get; } =
+    public Option DisallowReplicationFactorChange { get; } =
         parser.Flag("disallow-replication-factor-change", "With --execute: reject changes to the replication factor.");
 
     public Option PreserveThrottles { get; } =
@@ -89,7 +89,7 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
         );
 
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
-    public void Check(ParsedOptions options)
+    public void Validate(ParsedOptions options)
     {
         Option[] actions = [Generate, Execute, Verify, Cancel, List];
         var chosen = actions.Where(options.Has).ToList();
@@ -97,20 +97,29 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
             throw new UsageException(
                 "Command must include exactly one action: --generate, --execute, --verify, --cancel, --list"
             );
-        var hasServers = options.Text(Servers) is not null;
-        var hasControllers = options.Text(Controllers) is not null;
+        var hasServers = options.Text(BootstrapServer) is not null;
+        var hasControllers = options.Text(BootstrapController) is not null;
         if (hasServers == hasControllers)
             throw new UsageException("Please specify either --bootstrap-server or --bootstrap-controller");
         var action = chosen[0];
         if (action == Generate)
-            options.Require(TopicsFile, Brokers);
+            options.Require(TopicsFile, BrokerList);
         else if (action != List)
             options.Require(PlanFile);
         Option[] allowed = [];
         if (action == Generate)
-            allowed = [TopicsFile, Brokers, NoRacks];
+            allowed = [TopicsFile, BrokerList, DisableRackAware];
         else if (action == Execute)
-            allowed = [PlanFile, Throttle, DirectoryThrottle, Timeout, Additional, SameFactor, Wait];
+            allowed =
+            [
+                PlanFile,
+                Throttle,
+                DirectoryThrottle,
+                Timeout,
+                Additional,
+                DisallowReplicationFactorChange,
+                Wait,
+            ];
         else if (action == Verify)
             allowed = [PlanFile, PreserveThrottles, Wait];
         else if (action == Cancel)
@@ -119,14 +128,14 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
         Option[] all =
         [
             TopicsFile,
-            Brokers,
-            NoRacks,
+            BrokerList,
+            DisableRackAware,
             PlanFile,
             Throttle,
             DirectoryThrottle,
             Timeout,
             Additional,
-            SameFactor,
+            DisallowReplicationFactorChange,
             PreserveThrottles,
             Wait,
         ];

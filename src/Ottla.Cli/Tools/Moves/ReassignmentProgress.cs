@@ -116,7 +116,9 @@ internal sealed class ReassignmentProgress(AdminClient admin, ReplicationThrottl
         foreach (var topic in topics)
         {
             if (topic.Error.IsDenial())
-                throw new ToolException($"Cannot verify topic {topic.Name}: {Failures.Of(topic.Error, null)}");
+                throw new ToolException(
+                    $"Cannot verify topic {topic.Name}: {Failures.FormatWithExceptionName(topic.Error, null)}"
+                );
 
             foreach (var described in topic.Partitions)
             {

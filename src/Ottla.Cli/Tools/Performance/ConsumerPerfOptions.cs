@@ -72,7 +72,7 @@ internal sealed class ConsumerPerfOptions(OptionParser parser)
 
     /// <returns>The number of records to consume.</returns>
     /// <exception cref="UsageException">Options are missing, or exclude each other.</exception>
-    public long Check(ParsedOptions options, TextWriter output)
+    public long ValidateAndGetRecordCount(ParsedOptions options, TextWriter output)
     {
         options.Require(BootstrapServer);
         if (options.Has(Topic) == options.Has(Include))
@@ -84,7 +84,7 @@ internal sealed class ConsumerPerfOptions(OptionParser parser)
         return options.Long(options.Has(Messages) ? Messages : NumRecords)!.Value;
     }
 
-    public Dictionary<string, string> Settings(ParsedOptions options, CliContext context)
+    public Dictionary<string, string> BuildSettings(ParsedOptions options, CliContext context)
     {
         var fileOption = Deprecated.Choose(options, CommandConfig, ConsumerConfig, context.Out);
         var settings = options.Text(fileOption) is { } file ? PropertyList.ReadFile(file, context) : [];

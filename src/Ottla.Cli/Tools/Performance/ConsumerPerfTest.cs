@@ -18,8 +18,8 @@ internal sealed class ConsumerPerfTest : OptionTool
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
-        var recordCount = _options.Check(options, context.Out);
-        var settings = _options.Settings(options, context);
+        var recordCount = _options.ValidateAndGetRecordCount(options, context.Out);
+        var settings = _options.BuildSettings(options, context);
         var detailed = options.Has(_options.ShowDetailedStats);
         var report = new ConsumerPerfReport(
             options.Text(_options.DateFormat)!,
@@ -35,7 +35,7 @@ internal sealed class ConsumerPerfTest : OptionTool
         {
             await using var consumer = Clients.CreateConsumer(settings, context);
             if (options.Text(_options.Include) is { } include)
-                consumer.Subscribe(TopicFilter.ForSubscription(include).Accepts, report);
+                consumer.Subscribe(TopicFilter.WithQuantifiers(include).Accepts, report);
             else
                 consumer.Subscribe([options.Text(_options.Topic)!], report);
             await Read(consumer, recordCount, options.Long(_options.Timeout)!.Value, report, context);
@@ -44,7 +44,7 @@ internal sealed class ConsumerPerfTest : OptionTool
         }
         catch (BrokerException failed)
         {
-            context.Error.WriteLine(Failures.Of(failed));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failed));
             return 1;
         }
 

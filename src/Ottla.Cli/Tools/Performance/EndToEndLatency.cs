@@ -134,7 +134,7 @@ internal sealed class EndToEndLatency : OptionTool
         }
         catch (BrokerException failed)
         {
-            throw new ToolException(Failures.Of(failed));
+            throw new ToolException(Failures.FormatWithExceptionName(failed));
         }
     }
 

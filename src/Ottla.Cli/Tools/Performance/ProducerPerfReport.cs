@@ -56,7 +56,8 @@ internal sealed class ProducerPerfReport(int intervalMs, long warmupRecords, Cli
         }
     }
 
-    public void Failed(ProducerRecord record, BrokerException why) => _failures.Report(why, Failures.Of);
+    public void Failed(ProducerRecord record, BrokerException why) =>
+        _failures.Report(why, Failures.FormatWithExceptionName);
 
     public void PrintTotal()
     {

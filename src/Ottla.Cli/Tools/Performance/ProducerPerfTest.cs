@@ -46,7 +46,7 @@ internal sealed class ProducerPerfTest : CommandTool
         Required: true
     )
     {
-        IsNumber = true,
+        IsDouble = true,
     };
     private static readonly CommandOption _deprecatedProperties = new(
         "producer-props",
@@ -54,7 +54,7 @@ internal sealed class ProducerPerfTest : CommandTool
         "Deprecated: use --command-property."
     )
     {
-        TakesMany = true,
+        TakesMultipleWords = true,
     };
     private static readonly CommandOption _properties = new(
         "command-property",
@@ -62,7 +62,7 @@ internal sealed class ProducerPerfTest : CommandTool
         "Producer properties, as NAME=VALUE ..."
     )
     {
-        TakesMany = true,
+        TakesMultipleWords = true,
     };
     private static readonly CommandOption _deprecatedConfig = new(
         "producer.config",
@@ -114,8 +114,8 @@ internal sealed class ProducerPerfTest : CommandTool
     )
     {
         IsInteger = true,
-        Group = PayloadOptionGroup,
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = PayloadOptionGroup,
+        IsGroupRequired = true,
     };
     private static readonly CommandOption _payloadFile = new(
         "payload-file",
@@ -123,8 +123,8 @@ internal sealed class ProducerPerfTest : CommandTool
         "A file of payloads. Each record uses one at random."
     )
     {
-        Group = PayloadOptionGroup,
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = PayloadOptionGroup,
+        IsGroupRequired = true,
     };
     private static readonly CommandOption _monotonic = new(
         "payload-monotonic",
@@ -133,8 +133,8 @@ internal sealed class ProducerPerfTest : CommandTool
         TakesValue: false
     )
     {
-        Group = PayloadOptionGroup,
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = PayloadOptionGroup,
+        IsGroupRequired = true,
     };
     private static readonly CommandOption _strict = new(
         "strict",
@@ -176,13 +176,13 @@ internal sealed class ProducerPerfTest : CommandTool
     {
         ValidateOptions(command, context);
         var settings = BuildProducerProperties(command, context);
-        Payloads payloads;
+        PayloadGenerator payloads;
         if (command.Has(_recordSize))
-            payloads = Payloads.OfSize(command.Int(_recordSize), context.Random);
+            payloads = PayloadGenerator.OfSize(command.Int(_recordSize), context.Random);
         else if (command.Has(_payloadFile))
-            payloads = Payloads.OfFile(command.Text(_payloadFile)!, command.Text(_delimiter)!, context);
+            payloads = PayloadGenerator.OfFile(command.Text(_payloadFile)!, command.Text(_delimiter)!, context);
         else
-            payloads = Payloads.Numbers();
+            payloads = PayloadGenerator.Numbers();
 
         var warmup = command.Long(_warmup);
         if (warmup > 0)
@@ -218,7 +218,7 @@ internal sealed class ProducerPerfTest : CommandTool
         ParsedCommand command,
         Producer producer,
         TimedTransactions? transactions,
-        Payloads payloads,
+        PayloadGenerator payloads,
         ProducerPerfReport report,
         CliContext context
     )

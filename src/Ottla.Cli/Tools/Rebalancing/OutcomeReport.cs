@@ -23,13 +23,13 @@ internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings 
         var scope = "";
         if (snapshot.HiddenTopics.Names.Any(settings.Topics.Contains))
             scope = " of the topics that this user may describe";
-        else if (!settings.Topics.IsEverything)
+        else if (!settings.Topics.SelectsAllTopics)
             scope = " of the selected topics";
         context.Out.WriteLine(
             $"The rebalance{scope} is complete{(areThrottlesRemoved ? " and its throttles are removed" : "")}."
         );
         var failures = new List<string>();
-        foreach (var broker in settings.Drained)
+        foreach (var broker in settings.BrokersToDrain)
         {
             if (DescribeRemainingReplicas(broker) is { } why)
                 failures.Add(why);

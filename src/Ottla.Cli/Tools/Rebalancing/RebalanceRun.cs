@@ -28,7 +28,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         "Moves in progress continue with their throttle. Run the same command to resume, or use --cancel to stop them.";
 
     private readonly PlanReport _report = new(context);
-    private readonly CheckedPlanner _planner = new(settings, context);
+    private readonly ValidatingPlanner _planner = new(settings, context);
 
     public async Task ShowPlan()
     {
@@ -114,7 +114,12 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
     /// <summary>Marks the brokers that this run empties completely, and unmarks those that it fills again.</summary>
     private async Task UpdateDrainedMarks(ClusterSnapshot snapshot, BalancePlan plan, IReadOnlyList<int> drainedEarlier)
     {
-        await BalancerStatus.SetDrained(admin, settings.Drained.Where(WillBeEmpty), isDrained: true, context.Cancelled);
+        await BalancerStatus.SetDrained(
+            admin,
+            settings.BrokersToDrain.Where(WillBeEmpty),
+            isDrained: true,
+            context.Cancelled
+        );
 
         var refilled = plan
             .Brokers.Where(load => !load.Broker.IsDraining && !settings.IsLeadersOnly)
@@ -146,7 +151,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         executor.Progressed = progress.Show;
 
         // A running move is stuck if it waits for an offline replica on a broker that is now being drained.
-        var stuck = _planner.StuckMoves(snapshot);
+        var stuck = _planner.FindStuckMoves(snapshot);
         if (stuck.Count > 0)
         {
             await executor.Revert(stuck, context.Cancelled);
@@ -186,7 +191,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
             var skippedMoveCount = await executor.Execute(plan.Moves, context.Cancelled);
             await executor.RemoveThrottles(context.Cancelled);
             var snapshot = await ReadSnapshot();
-            var topicsOnDrainedBrokers = settings.Drained.SelectMany(broker => TopicsOn(broker, snapshot));
+            var topicsOnDrainedBrokers = settings.BrokersToDrain.SelectMany(broker => TopicsOn(broker, snapshot));
             var isDrained = !topicsOnDrainedBrokers.Any(settings.Topics.Contains);
             if (skippedMoveCount == 0 && isDrained)
                 return snapshot;

@@ -83,7 +83,7 @@ internal sealed class RebalanceTool : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         options.Require(_server);
-        options.Exclude(
+        options.RejectCombination(
             _cancel,
             _execute,
             _drain,
@@ -96,7 +96,7 @@ internal sealed class RebalanceTool : OptionTool
             _excludeTopics,
             _leadersOnly
         );
-        options.Exclude(_leadersOnly, _drain, _tolerance, _disableRackAware);
+        options.RejectCombination(_leadersOnly, _drain, _tolerance, _disableRackAware);
         var settings = new RebalanceSettings(
             ParseDrainedBrokers(options),
             options.Has(_disableRackAware),

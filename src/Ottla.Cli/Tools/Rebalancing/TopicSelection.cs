@@ -23,7 +23,7 @@ internal sealed class TopicSelection(
         public bool Matches(string topic) => Pattern is null ? topic == Text : Pattern.Accepts(topic);
     }
 
-    public bool IsEverything => _included.Count + _excluded.Count == 0;
+    public bool SelectsAllTopics => _included.Count + _excluded.Count == 0;
 
     public bool Contains(string topic) =>
         (_included.Count == 0 || _included.Exists(entry => entry.Matches(topic)))
@@ -34,7 +34,7 @@ internal sealed class TopicSelection(
     /// misspelled exclusion the tool would move the topic that the user meant to exclude. Hidden topics are those that
     /// the user may not describe.
     /// </summary>
-    public string? WhyInvalid(ClusterSnapshot snapshot)
+    public string? FindValidationError(ClusterSnapshot snapshot)
     {
         var visible = snapshot.Metadata.Topics.Keys.ToList();
         foreach (var entry in _included.Concat(_excluded))
@@ -50,7 +50,7 @@ internal sealed class TopicSelection(
 
         if (_included.Count > 0 && snapshot.HiddenTopics.Names.Any(Contains))
             return $"--topics selects topics that this user may not describe: {NameList.Of(snapshot.HiddenTopics.Names.Where(Contains))}.";
-        return IsEverything || visible.Exists(Contains) ? null : "--exclude-topics leaves no topic to rebalance.";
+        return SelectsAllTopics || visible.Exists(Contains) ? null : "--exclude-topics leaves no topic to rebalance.";
     }
 
     private static List<Entry> Parse(string option, IReadOnlyList<string> lists)
@@ -63,7 +63,7 @@ internal sealed class TopicSelection(
                     $"{option} takes topic names or regular expressions, and one of them is empty."
                 );
             var isName = text.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-');
-            entries.Add(new Entry(option, text, isName ? null : TopicFilter.ForSubscription(text)));
+            entries.Add(new Entry(option, text, isName ? null : TopicFilter.WithQuantifiers(text)));
         }
 
         return entries;

@@ -7,7 +7,9 @@ using Ottla.Tiering.Stores;
 
 namespace Ottla.Cli.Tools.RemoteStorage;
 
-/// <summary>`ottla remote-metadata`: its options and its store. <see cref="MetadataRebuild"/> does the work.</summary>
+/// <summary>
+/// `ottla remote-metadata`: its options and its store. <see cref="RemoteMetadataRebuilder"/> does the work.
+/// </summary>
 internal sealed class RemoteMetadataTool : OptionTool
 {
     private readonly Option _server;
@@ -55,7 +57,7 @@ internal sealed class RemoteMetadataTool : OptionTool
         var settings = ReadStoreSettings(options, context);
         var servers = options.Text(_server)!;
         var properties = options.Text(_clientConfig) is { } file ? PropertyList.ReadFile(file, context) : [];
-        using var store = new TimedStore(OpenStore(settings, context), context.Time);
+        using var store = new DeadlineStore(OpenStore(settings, context), context.Time);
         using var admin = Clients.CreateAdmin(servers, properties, context);
         try
         {
@@ -65,7 +67,7 @@ internal sealed class RemoteMetadataTool : OptionTool
                 new(properties) { ["bootstrap.servers"] = servers },
                 context
             );
-            var isComplete = await new MetadataRebuild(admin, metadata, store, settings, context).Run(
+            var isComplete = await new RemoteMetadataRebuilder(admin, metadata, store, settings, context).Run(
                 partitions,
                 options.Has(_rebuild)
             );

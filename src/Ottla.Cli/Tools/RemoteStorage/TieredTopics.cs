@@ -26,7 +26,7 @@ internal static class TieredTopics
         {
             var listed = await admin.ListTopics(includeInternal: false, context.Cancelled);
             names = [.. listed.Select(static topic => topic.Name)];
-            await new Caveats(admin, context).WarnOfHiddenTopics(static _ => true);
+            await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(static _ => true);
         }
 
         var resources = names.ConvertAll(static name => new ConfigResource(ConfigResourceType.Topic, name));

@@ -63,12 +63,12 @@ internal sealed class Scrub : OptionTool
         HashSet<string> topics = [];
         if (patterns is not null)
         {
-            var filter = TopicFilter.ForSubscription(patterns);
+            var filter = TopicFilter.WithQuantifiers(patterns);
             topics = [.. cluster.Topics.Keys.Where(filter.Accepts)];
             if (topics.Count == 0)
                 throw new ToolException($"No topic matches {patterns}.");
             WarnOfUnmatchedNames(options, topics, context);
-            await new Caveats(admin, context).WarnOfHiddenTopics(filter.Accepts);
+            await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(filter.Accepts);
             brokersToCheck = topics
                 .SelectMany(name => cluster.Topics[name].Partitions)
                 .SelectMany(partition => partition.Replicas);
@@ -77,7 +77,7 @@ internal sealed class Scrub : OptionTool
         var scrubs = brokersToCheck
             .Intersect(online)
             .Order()
-            .Select(broker => new BrokerScrub(admin, broker, topics, acceptsLoss))
+            .Select(broker => new BrokerScrubClient(admin, broker, topics, acceptsLoss))
             .ToList();
         await PollUntilFinished(scrubs, context);
         var isIntact = PrintSummary(scrubs, offline: [.. brokersToCheck.Except(online).Order()], context);
@@ -91,7 +91,7 @@ internal sealed class Scrub : OptionTool
             .All(_topics.Topics)
             .SelectMany(TopicFilter.SplitList)
             .Where(entry => entry.Length > 0 && entry.All(IsNameCharacter));
-        var unmatched = names.Where(name => !topics.Any(TopicFilter.ForSubscription(name).Accepts));
+        var unmatched = names.Where(name => !topics.Any(TopicFilter.WithQuantifiers(name).Accepts));
         foreach (var name in unmatched.Union(_topics.Names(options).Except(topics)))
             context.Error.WriteLine($"Warning: no topic matches {name}.");
     }
@@ -99,7 +99,7 @@ internal sealed class Scrub : OptionTool
     private static bool IsNameCharacter(char letter) =>
         char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-';
 
-    private static async Task PollUntilFinished(List<BrokerScrub> scrubs, CliContext context)
+    private static async Task PollUntilFinished(List<BrokerScrubClient> scrubs, CliContext context)
     {
         for (var polls = 0; ; polls++)
         {
@@ -126,7 +126,7 @@ internal sealed class Scrub : OptionTool
     }
 
     /// <summary>Returns true if everything was checked and is intact.</summary>
-    private static bool PrintSummary(List<BrokerScrub> scrubs, int[] offline, CliContext context)
+    private static bool PrintSummary(List<BrokerScrubClient> scrubs, int[] offline, CliContext context)
     {
         var damage = scrubs
             .SelectMany(scrub => (scrub.Status?.Damage ?? []).Select(line => $"Broker {scrub.Broker}: {line}"))
@@ -135,8 +135,8 @@ internal sealed class Scrub : OptionTool
         [
             .. offline.Select(broker => $"Broker {broker} was not checked: it is offline."),
             .. from scrub in scrubs
-            where scrub.Problem is not null
-            select $"Broker {scrub.Broker} was not fully checked: {scrub.Problem!.TrimEnd('.')}.",
+            where scrub.IncompleteReason is not null
+            select $"Broker {scrub.Broker} was not fully checked: {scrub.IncompleteReason!.TrimEnd('.')}.",
         ];
         foreach (var line in damage.Concat(skipped))
             context.Out.WriteLine(line);
@@ -145,14 +145,14 @@ internal sealed class Scrub : OptionTool
             summary = "Damage remains.";
         else if (skipped.Count > 0)
             summary = "The check is incomplete.";
-        var fullyCheckedCount = scrubs.Count(scrub => scrub.Problem is null);
+        var fullyCheckedCount = scrubs.Count(scrub => scrub.IncompleteReason is null);
         context.Out.WriteLine(
             $"Checked {FormatSize(TotalProgress(scrubs).BytesRead)} on {fullyCheckedCount} broker(s). {summary}"
         );
         return damage.Count + skipped.Count == 0;
     }
 
-    private static ScrubProgress TotalProgress(List<BrokerScrub> scrubs) =>
+    private static ScrubProgress TotalProgress(List<BrokerScrubClient> scrubs) =>
         scrubs.Aggregate(ScrubProgress.None, (sum, scrub) => sum.Plus(scrub.Status?.Progress ?? ScrubProgress.None));
 
     private static string FormatSize(long bytes) =>

@@ -56,8 +56,8 @@ internal sealed class SecurityTool : CommandTool
         "For a node: its host names, *.DOMAIN wildcards and addresses, separated by commas."
     )
     {
-        Group = "holder",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "holder",
+        IsGroupRequired = true,
     };
     private static readonly CommandOption _client = new(
         "client",
@@ -65,8 +65,8 @@ internal sealed class SecurityTool : CommandTool
         "For a client: its name. Its principal is User:CN=NAME."
     )
     {
-        Group = "holder",
-        NeedsOneOfGroup = true,
+        ExclusiveGroup = "holder",
+        IsGroupRequired = true,
     };
     private static readonly CommandOption _days = new("days", '\0', "How long the certificate is valid.")
     {

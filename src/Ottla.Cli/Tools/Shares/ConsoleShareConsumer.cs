@@ -74,7 +74,7 @@ internal sealed class ConsoleShareConsumer : OptionTool
         )
         {
             CommitsRecords = true,
-            Decoding = _formatter.Decoding(options, settings, context),
+            Decoding = _formatter.CreateSchemaDecoder(options, settings, context),
         };
         try
         {
@@ -86,7 +86,7 @@ internal sealed class ConsoleShareConsumer : OptionTool
         catch (BrokerException failed)
         {
             context.Error.WriteLine("Error processing message, terminating consumer process:");
-            context.Error.WriteLine(Failures.Of(failed));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failed));
         }
 
         context.Flush();

@@ -108,7 +108,7 @@ internal sealed class ShareConsumerPerfTest : OptionTool
         }
         catch (BrokerException failed)
         {
-            context.Error.WriteLine(Failures.Of(failed));
+            context.Error.WriteLine(Failures.FormatWithExceptionName(failed));
             return 1;
         }
     }

@@ -14,7 +14,7 @@ internal static class MetadataTree
     private const sbyte ScramSha512 = 2;
 
     public static ShellFolder Of(MetadataImage image) =>
-        new(("image", ImageFolder(image)), ("local", new ShellFolder(("version", new ShellText(ProgramVersion.Text)))));
+        new(("image", ImageFolder(image)), ("local", new ShellFolder(("version", new ShellFile(ProgramVersion.Text)))));
 
     private static ShellFolder ImageFolder(MetadataImage image)
     {
@@ -22,24 +22,24 @@ internal static class MetadataTree
         var quotas = FolderOf(
             image.Quotas.ByEntity,
             quota => FolderName(quota.Key),
-            quota => FolderOf(quota.Value, q => q.Key, q => new ShellText(JavaNumber.Text(q.Value)))
+            quota => FolderOf(quota.Value, q => q.Key, q => new ShellFile(JavaNumber.Text(q.Value)))
         );
         var brokers = FolderOf(image.Cluster.Brokers.Values, b => $"{b.Id}", ToFile);
         var controllers = FolderOf(image.Cluster.Controllers.Values, c => $"{c.Id}", ToFile);
         var configs = FolderOf(
             image.Configs.ByResource,
             r => FolderName(r.Key),
-            r => FolderOf(r.Value, c => c.Key, c => new ShellText(c.Value))
+            r => FolderOf(r.Value, c => c.Key, c => new ShellFile(c.Value))
         );
         var tokens = FolderOf(
             image.Security.Tokens,
             t => t.Key,
-            t => new ShellText(
+            t => new ShellFile(
                 $"DelegationTokenData(owner={t.Value.Owner}, requester={t.Value.Requester}, renewers=[{string.Join(", ", t.Value.Renewers)}], "
                     + $"issueTimestamp={t.Value.IssueTimestamp}, maxTimestamp={t.Value.MaxTimestamp}, expirationTimestamp={t.Value.ExpirationTimestamp})"
             )
         );
-        var provenance = new ShellText(
+        var provenance = new ShellFile(
             $"MetadataProvenance(lastContainedOffset={image.Provenance.EndOffset.Value - 1}, lastContainedEpoch={image.Provenance.Epoch}, "
                 + $"lastContainedLogTimeMs={image.LastTimestampMs})"
         );
@@ -53,7 +53,7 @@ internal static class MetadataTree
             ("configs", configs),
             ("delegationToken", tokens),
             ("features", FeaturesFolder(image.Features)),
-            ("producerIds", new ShellFolder(("nextProducerId", new ShellText($"{image.ProducerIds.NextProducerId}")))),
+            ("producerIds", new ShellFolder(("nextProducerId", new ShellFile($"{image.ProducerIds.NextProducerId}")))),
             ("provenance", provenance),
             (
                 "scram",
@@ -75,17 +75,17 @@ internal static class MetadataTree
     private static IEnumerable<(string, ShellNode)> FeatureFiles(FeaturesImage features)
     {
         foreach (var level in features.Levels)
-            yield return ($"finalized_{level.Name}", new ShellText($"{level.Level}"));
+            yield return ($"finalized_{level.Name}", new ShellFile($"{level.Level}"));
 
         var metadataVersion = features.MetadataVersion is { } version ? $"Optional[{version}]" : "Optional.empty";
-        yield return ("metadataVersion", new ShellText(metadataVersion));
+        yield return ("metadataVersion", new ShellFile(metadataVersion));
     }
 
     private static ShellFolder ScramFolder(MetadataImage image, sbyte mechanism) =>
         FolderOf(
             image.Security.Scram.Where(user => user.Key.Mechanism == mechanism),
             user => user.Key.User,
-            user => new ShellText(
+            user => new ShellFile(
                 $"ScramCredentialData(salt=[hidden], storedKey=[hidden], serverKey=[hidden], iterations={user.Value.Iterations})"
             )
         );
@@ -100,31 +100,31 @@ internal static class MetadataTree
                 yield return ($"{index}", ToFile(partition));
         }
 
-        yield return ("id", new ShellText($"{topic.Id}"));
-        yield return ("name", new ShellText(topic.Name));
+        yield return ("id", new ShellFile($"{topic.Id}"));
+        yield return ("name", new ShellFile(topic.Name));
     }
 
-    private static ShellText ToFile(PartitionRegistration p) =>
+    private static ShellFile ToFile(PartitionRegistration p) =>
         new(
             $"PartitionRegistration(replicas={FormatList(p.Replicas)}, directories={FormatList(p.Directories)}, isr={FormatList(p.Isr)}, removingReplicas={FormatList(p.RemovingReplicas)}, "
                 + $"addingReplicas={FormatList(p.AddingReplicas)}, elr={FormatList(p.EligibleLeaderReplicas)}, lastKnownElr={FormatList(p.LastKnownElr)}, leader={p.Leader}, "
                 + $"leaderRecoveryState={(p.LeaderRecoveryState == 0 ? "RECOVERED" : "RECOVERING")}, leaderEpoch={p.LeaderEpoch}, partitionEpoch={p.PartitionEpoch})"
         );
 
-    private static ShellText ToFile(BrokerRegistration b) =>
+    private static ShellFile ToFile(BrokerRegistration b) =>
         new(
             $"BrokerRegistration(id={b.Id}, epoch={b.Epoch}, incarnationId={b.IncarnationId}, listeners={FormatListeners(b.Endpoints)}, supportedFeatures={FormatFeatures(b.Features)}, "
                 + $"rack={(b.Rack is { } rack ? $"Optional[{rack}]" : "Optional.empty")}, fenced={FormatBool(b.Fenced)}, inControlledShutdown={FormatBool(b.InControlledShutdown)}, "
                 + $"isMigratingZkBroker={FormatBool(b.IsMigratingZkBroker)}, directories={FormatList(b.Directories)})"
         );
 
-    private static ShellText ToFile(ControllerRegistration c) =>
+    private static ShellFile ToFile(ControllerRegistration c) =>
         new(
             $"ControllerRegistration(id={c.Id}, incarnationId={c.IncarnationId}, zkMigrationReady={FormatBool(c.ZkMigrationReady)}, listeners={FormatListeners(c.Endpoints)}, "
                 + $"supportedFeatures={FormatFeatures(c.Features)})"
         );
 
-    private static ShellText ToFile(AccessControlEntryRecord acl) =>
+    private static ShellFile ToFile(AccessControlEntryRecord acl) =>
         new(
             $"StandardAcl(resourceType={UpperName.Of((AclResourceType)acl.ResourceType)}, resourceName={acl.ResourceName}, "
                 + $"patternType={UpperName.Of((AclPatternType)acl.PatternType)}, principal={acl.Principal}, host={acl.Host}, "

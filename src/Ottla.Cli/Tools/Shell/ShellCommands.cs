@@ -74,14 +74,14 @@ internal sealed class ShellCommands(ShellFolder root, TextWriter output)
     }
 
     private void Cat(string path, ShellNode node) =>
-        output.WriteLine(node is ShellText file ? file.Text : $"cat: {path}: Is a directory");
+        output.WriteLine(node is ShellFile file ? file.Text : $"cat: {path}: Is a directory");
 
     private void List(string path, ShellNode node)
     {
         if (node is not ShellFolder folder)
             output.WriteLine(path);
         else
-            foreach (var (name, _) in folder.Sorted)
+            foreach (var (name, _) in folder.SortedChildren)
                 output.WriteLine(name);
     }
 
@@ -91,18 +91,18 @@ internal sealed class ShellCommands(ShellFolder root, TextWriter output)
             output.WriteLine(path);
         if (node is not ShellFolder folder)
             return;
-        foreach (var (name, child) in folder.Sorted)
+        foreach (var (name, child) in folder.SortedChildren)
             Find(path.Length == 0 ? name : $"{path.TrimEnd('/')}/{name}", child);
     }
 
     private void Tree(ShellNode node, int depth)
     {
         var indent = new string(' ', 2 * depth);
-        if (node is ShellText file)
+        if (node is ShellFile file)
             output.WriteLine(indent + file.Text);
         if (node is not ShellFolder folder)
             return;
-        foreach (var (name, child) in folder.Sorted)
+        foreach (var (name, child) in folder.SortedChildren)
         {
             output.WriteLine($"{indent}{name}:");
             Tree(child, depth + 1);

@@ -5,7 +5,7 @@ namespace Ottla.Cli.Tools.Shell;
 /// <summary>A file or directory in the tree that `metadata-shell` shows.</summary>
 internal abstract record ShellNode;
 
-internal sealed record ShellText(string Text) : ShellNode;
+internal sealed record ShellFile(string Text) : ShellNode;
 
 /// <param name="Children">
 /// Created on demand, because a user may look at only one of a hundred thousand partitions.
@@ -15,7 +15,7 @@ internal sealed record ShellFolder(Func<IEnumerable<(string Name, ShellNode Node
     public ShellFolder(params (string Name, ShellNode Node)[] children)
         : this(() => children) { }
 
-    public IEnumerable<(string Name, ShellNode Node)> Sorted =>
+    public IEnumerable<(string Name, ShellNode Node)> SortedChildren =>
         Children().OrderBy(child => child.Name, StringComparer.Ordinal);
 
     /// <summary>
@@ -40,7 +40,7 @@ internal sealed record ShellFolder(Func<IEnumerable<(string Name, ShellNode Node
     {
         if (parent is not ShellFolder folder)
             yield break;
-        foreach (var (name, child) in folder.Sorted)
+        foreach (var (name, child) in folder.SortedChildren)
         {
             if (FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false))
                 yield return (parentPath.Length == 0 ? name : $"{parentPath}/{name}", child);

@@ -66,7 +66,7 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
             if (blocking is null || isClusterDown || context.Time.GetElapsedTime(started) >= maxWait)
                 return Report(risks);
             if (blocking != lastPrintedRisk)
-                context.Notify($"ottla: waiting. {blocking.Text}");
+                context.WriteNotice($"ottla: waiting. {blocking.Text}");
             lastPrintedRisk = blocking;
             await Task.Delay(_pollInterval, context.Time, context.Cancelled);
         }
@@ -78,14 +78,14 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
 
     private async Task<List<StopRisk>> FindRisksInQueue(StopQueueClient queue)
     {
-        if (await queue.Renew() is not { } position)
+        if (await queue.JoinOrRenew() is not { } position)
             return [_noResponseRisk];
         if (position.IsFullShutdown)
             return [new(RiskKind.Unavoidable, "All nodes of its role are stopping, so the cluster will be down.")];
-        var risks = await FindRisks(_queuedCheckTimeout, [.. position.Ahead, .. position.Unreachable]);
-        if (position.Ahead.Count == 0)
+        var risks = await FindRisks(_queuedCheckTimeout, [.. position.NodesAhead, .. position.UnreachableNodes]);
+        if (position.NodesAhead.Count == 0)
             return risks;
-        var note = $" Ahead in the queue: node {string.Join(", ", position.Ahead)}.";
+        var note = $" Ahead in the queue: node {string.Join(", ", position.NodesAhead)}.";
         return risks.ConvertAll(risk => risk.Kind == RiskKind.Blocking ? risk with { Text = risk.Text + note } : risk);
     }
 

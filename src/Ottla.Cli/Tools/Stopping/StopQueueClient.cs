@@ -6,10 +6,10 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Stopping;
 
-/// <param name="Ahead">The nodes that stop before this one.</param>
-/// <param name="Unreachable">The nodes to which others cannot connect.</param>
+/// <param name="NodesAhead">The nodes that stop before this one.</param>
+/// <param name="UnreachableNodes">The nodes to which others cannot connect.</param>
 /// <param name="IsFullShutdown">All nodes of this node's role want to stop, so waiting would not help.</param>
-internal sealed record QueuePosition(List<int> Ahead, List<int> Unreachable, bool IsFullShutdown);
+internal sealed record QueuePosition(List<int> NodesAhead, List<int> UnreachableNodes, bool IsFullShutdown);
 
 /// <summary>
 /// Orders concurrent runs of `ottla cluster safe-to-stop --queue`, so that two nodes never rely on each other to stay.
@@ -38,7 +38,7 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
 
     /// <summary>Joins the queue or renews the ticket. Returns null if no broker is known yet.</summary>
     /// <exception cref="BrokerException">The login or the request was denied.</exception>
-    public async Task<QueuePosition?> Renew()
+    public async Task<QueuePosition?> JoinOrRenew()
     {
         if (await TryRequest(cancellation => admin.DescribeCluster(cancellation)) is { } cluster)
             _brokers = [.. cluster.Brokers.Values];
@@ -94,7 +94,7 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
     {
         // The safety check sends its admin requests over a different connection, so the ticket never waits behind a
         // request that needs the quorum.
-        var connection = await admin.Calls.Cluster.ConnectToNode(broker, Purpose.Data, cancellation);
+        var connection = await admin.Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Data, cancellation);
         var response = await StopTicket.Envelope.Send(connection, _ticket.Encode(), cancellation);
         return JsonSerializer.Deserialize(response.Span, StopQueueJson.Default.StopQueueState)!;
     }

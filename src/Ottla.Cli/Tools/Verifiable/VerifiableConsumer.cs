@@ -119,7 +119,7 @@ internal sealed class VerifiableConsumer : CommandTool
 
     protected override async Task<int> Run(ParsedCommand command, CliContext context)
     {
-        var events = new EventLines(context);
+        var events = new JsonEventWriter(context);
         await using (var consumer = Clients.CreateConsumer(BuildConsumerProperties(command, context), context))
         {
             events.Write("startup_complete");
@@ -140,7 +140,12 @@ internal sealed class VerifiableConsumer : CommandTool
         return 0;
     }
 
-    private static async Task Consume(ParsedCommand command, Consumer consumer, EventLines events, CliContext context)
+    private static async Task Consume(
+        ParsedCommand command,
+        Consumer consumer,
+        JsonEventWriter events,
+        CliContext context
+    )
     {
         var maxRecords = command.Int(_max);
         for (var consumedCount = 0; maxRecords < 0 || consumedCount < maxRecords; )
@@ -153,16 +158,16 @@ internal sealed class VerifiableConsumer : CommandTool
             ReportRecords(records, command.Has(_verbose), events);
 
             // Records that were not reported must not be committed. If the output has failed, none counts as reported.
-            var reportedCount = events.AreLost ? 0 : records.Count;
+            var reportedCount = events.HasOutputFailed ? 0 : records.Count;
             consumer.Rewind(polled.Skip(reportedCount));
-            if (events.AreLost)
+            if (events.HasOutputFailed)
                 return;
             if (!command.Has(_autoCommit))
                 await Commit(consumer, records, events, context);
         }
     }
 
-    private static void ReportRecords(IReadOnlyList<ConsumedRecord> records, bool isVerbose, EventLines events)
+    private static void ReportRecords(IReadOnlyList<ConsumedRecord> records, bool isVerbose, JsonEventWriter events)
     {
         if (isVerbose)
         {
@@ -201,7 +206,7 @@ internal sealed class VerifiableConsumer : CommandTool
     private static async Task Commit(
         Consumer consumer,
         IReadOnlyList<ConsumedRecord> records,
-        EventLines events,
+        JsonEventWriter events,
         CliContext context
     )
     {
@@ -260,7 +265,7 @@ internal sealed class VerifiableConsumer : CommandTool
         return settings;
     }
 
-    private sealed class RebalanceListener(EventLines events) : IRebalanceListener
+    private sealed class RebalanceListener(JsonEventWriter events) : IRebalanceListener
     {
         public ValueTask Assigned(IReadOnlyCollection<TopicPartition> partitions) =>
             ReportPartitions("partitions_assigned", partitions);

@@ -108,7 +108,7 @@ internal sealed class VerifiableProducer : CommandTool
         settings["acks"] = command.Text(_acks)!;
         // Each record is sent once. A failure is reported, and the reader of the events decides what to do.
         settings["retries"] = "0";
-        var events = new EventLines(context);
+        var events = new JsonEventWriter(context);
         var reporter = new DeliveryReporter(events);
         var startedAt = context.Time.GetTimestamp();
         await using (var producer = Clients.CreateProducer(settings, context))
@@ -179,7 +179,7 @@ internal sealed class VerifiableProducer : CommandTool
     }
 
     /// <summary>Prints an event for each record. It is called on network threads.</summary>
-    private sealed class DeliveryReporter(EventLines events) : IDeliveryObserver
+    private sealed class DeliveryReporter(JsonEventWriter events) : IDeliveryObserver
     {
         private long _acked;
 
@@ -203,7 +203,7 @@ internal sealed class VerifiableProducer : CommandTool
         public void Failed(ProducerRecord record, BrokerException why) => events.Write("producer_send_error", json =>
             {
                 WriteKeyAndValue(record, json);
-                var javaExceptionName = Failures.Of(why).Split(':')[0];
+                var javaExceptionName = Failures.FormatWithExceptionName(why).Split(':')[0];
                 json.WriteString("exception", $"class {javaExceptionName}");
                 json.WriteString("message", why.Message);
                 json.WriteString("topic", record.Topic);

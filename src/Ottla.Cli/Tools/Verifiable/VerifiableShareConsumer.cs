@@ -76,7 +76,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
         var settings = command.Text(_config) is { } file ? PropertyList.ReadFile(file, context) : [];
         settings["bootstrap.servers"] = command.Text(_bootstrapServer)!;
         settings["group.id"] = command.Text(_group)!;
-        var events = new EventLines(context);
+        var events = new JsonEventWriter(context);
         if (command.Text(_reset) is { } reset)
             await SetOffsetResetStrategy(settings, reset, events, context);
         await using (var consumer = Clients.CreateShareConsumer(settings, context))
@@ -100,7 +100,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
     private static async Task SetOffsetResetStrategy(
         Dictionary<string, string> settings,
         string reset,
-        EventLines events,
+        JsonEventWriter events,
         CliContext context
     )
     {
@@ -118,7 +118,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
     private static async Task Consume(
         ParsedCommand command,
         ShareConsumer consumer,
-        EventLines events,
+        JsonEventWriter events,
         CliContext context
     )
     {
@@ -139,10 +139,10 @@ internal sealed class VerifiableShareConsumer : CommandTool
             events.Write("records_consumed", json => WriteOffsetsByPartition(records, json));
 
             // Records that were not reported are released. If the output has failed, none counts as reported.
-            var reportedCount = events.AreLost ? 0 : records.Count;
+            var reportedCount = events.HasOutputFailed ? 0 : records.Count;
             foreach (var unreported in polled.Skip(reportedCount))
                 consumer.Acknowledge(unreported, AcknowledgeType.Release);
-            if (events.AreLost)
+            if (events.HasOutputFailed)
                 return;
             var results = await consumer.Commit(context.Cancelled);
             var firstError = results.Values.FirstOrDefault(error => error != ErrorCode.None);
@@ -156,7 +156,8 @@ internal sealed class VerifiableShareConsumer : CommandTool
         }
     }
 
-    private static void ReportRecord(ConsumedRecord record, EventLines events) => events.Write("record_data", json =>
+    private static void ReportRecord(ConsumedRecord record, JsonEventWriter events) =>
+        events.Write("record_data", json =>
         {
             json.WriteString("key", record.Key is { } key ? Encoding.UTF8.GetString(key.Span) : null);
             json.WriteString("value", record.Value is { } value ? Encoding.UTF8.GetString(value.Span) : null);

@@ -12,7 +12,8 @@ namespace Ottla.Client.Consuming.Groups;
 /// all partitions are revoked before the join, because the group's assignor is not known yet. After an error that ends
 /// the membership, the next join starts from scratch.
 /// </remarks>
-internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options, Coordinator coordinator) : IMembership
+internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options, CoordinatorLocator coordinator)
+    : IMembership
 {
     private const string ProtocolType = "consumer";
 
@@ -290,7 +291,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
         try
         {
             // A pending JoinGroup blocks its connection until all members have joined, so use another connection.
-            var purpose = _isJoining ? Purpose.Control : Purpose.Coordination;
+            var purpose = _isJoining ? ConnectionPurpose.Control : ConnectionPurpose.Coordination;
             var connection = await coordinator.Connect(purpose, cancellation).ConfigureAwait(false);
             var request = new LeaveGroupRequest { GroupId = _groupId };
             const int FirstVersionWithMembers = 3;

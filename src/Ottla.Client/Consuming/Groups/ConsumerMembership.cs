@@ -27,7 +27,7 @@ internal sealed class ConsumerMembership : IMembership
 
     private readonly Cluster _cluster;
     private readonly ConsumerOptions _options;
-    private readonly Coordinator _coordinator;
+    private readonly CoordinatorLocator _coordinator;
     private readonly string _groupId;
     private readonly string _memberId;
     private readonly PollTimer _pollTimer;
@@ -62,7 +62,7 @@ internal sealed class ConsumerMembership : IMembership
     private Dictionary<Uuid, List<int>> _targetAssignment = [];
     private BrokerException? _fatalError;
 
-    public ConsumerMembership(Cluster cluster, ConsumerOptions options, Coordinator coordinator)
+    public ConsumerMembership(Cluster cluster, ConsumerOptions options, CoordinatorLocator coordinator)
     {
         (_cluster, _options, _coordinator, _groupId) = (cluster, options, coordinator, options.GroupId!);
         lock (cluster.Platform.Random)

@@ -26,7 +26,7 @@ internal sealed class OffsetDetails
 }
 
 /// <summary>Commits and fetches a group's offsets. Retriable errors are thrown, and the caller retries.</summary>
-internal sealed class GroupOffsets(Coordinator coordinator, string groupId)
+internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupId)
 {
     private const int FirstVersionWithStableOffsets = 7;
     private const int FirstVersionWithGroups = 8;

@@ -11,7 +11,7 @@ namespace Ottla.Client.Consuming.Groups;
 /// <param name="handleError">Handles a failure and returns whether the loop continues.</param>
 internal sealed class HeartbeatLoop(
     Cluster cluster,
-    Coordinator coordinator,
+    CoordinatorLocator coordinator,
     Func<CancellationToken, Task<int>> sendHeartbeat,
     Func<BrokerException, bool> handleError
 ) : IDisposable

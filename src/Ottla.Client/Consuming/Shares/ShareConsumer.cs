@@ -58,7 +58,7 @@ public sealed class ShareConsumer : IAsyncDisposable
             throw new InvalidOperationException(
                 "With share.acknowledgement.mode=explicit, acknowledge every record before the next poll."
             );
-        FinishPoll(_lastPoll.Consumed);
+        FinishPoll(_lastPoll.CountForNextPoll);
         var records = new List<ConsumedRecord>();
         foreach (var fetched in await _fetcher.Poll(timeoutMs, recordsMax: null, cancellation).ConfigureAwait(false))
         {
@@ -90,9 +90,9 @@ public sealed class ShareConsumer : IAsyncDisposable
     public async Task<IReadOnlyDictionary<TopicPartition, ErrorCode>> Commit(CancellationToken cancellation = default)
     {
         cancellation.ThrowIfCancellationRequested();
-        QueueAcknowledgements(_lastPoll.Received);
+        QueueAcknowledgements(_lastPoll.CountForCommit);
         var results = new Dictionary<TopicPartition, ErrorCode>();
-        foreach (var session in _fetcher.ReadySessions)
+        foreach (var session in _fetcher.SessionsWithoutFetchInFlight)
         {
             var sessionResults = await session
                 .CommitAcknowledgements(closesSession: false, cancellation)
@@ -115,7 +115,7 @@ public sealed class ShareConsumer : IAsyncDisposable
         );
         if (_fetcher.IsClosed)
             return;
-        FinishPoll(_lastPoll.Processed);
+        FinishPoll(_lastPoll.CountForClose);
         await _fetcher.Close(timeout.Token).ConfigureAwait(false);
     }
 
@@ -139,7 +139,7 @@ public sealed class ShareConsumer : IAsyncDisposable
     private void QueueAcknowledgements(int readCount)
     {
         // Enumerating the list itself would mark its records as read by the application.
-        foreach (var (index, record) in _lastPoll.After(0).Index())
+        foreach (var (index, record) in _lastPoll.PeekFrom(0).Index())
         {
             var key = (new TopicPartition(record.Topic, record.Partition), record.Offset.Value);
             if (!_unqueuedAcknowledgements.TryGetValue(key, out var type))

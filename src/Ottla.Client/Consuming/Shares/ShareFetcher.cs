@@ -17,7 +17,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     private const int MissingTopicsRefreshIntervalMs = 1_000;
 
     private readonly ShareMembership _membership = new(cluster, options);
-    private readonly TopicWatch _topicChanges = new(cluster);
+    private readonly TopicChangeDetector _topicChanges = new(cluster);
     private readonly RetryNotifier _retryNotifier = new(cluster.Options.Waiting, cluster.Platform.Time);
     private readonly Dictionary<int, ShareSession> _sessions = [];
     private readonly CancellationTokenSource _closed = new();
@@ -32,7 +32,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     /// <summary>
     /// The sessions that can send acknowledgements now. A share session allows only one request at a time.
     /// </summary>
-    public IEnumerable<ShareSession> ReadySessions =>
+    public IEnumerable<ShareSession> SessionsWithoutFetchInFlight =>
         _sessions.Values.Where(session => session.PendingFetch.IsCompleted);
 
     /// <summary>Completes when the fetches that are in flight have ended.</summary>
@@ -90,12 +90,12 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     {
         var acquired = new List<ShareFetchedRecords>();
         // A session cannot start another fetch until the records of its completed fetch have been taken.
-        foreach (var session in ReadySessions.Where(session => !session.IsIdle))
+        foreach (var session in SessionsWithoutFetchInFlight.Where(session => !session.IsIdle))
         {
             try
             {
                 var sessionRecords = await session.TakeFetched().ConfigureAwait(false);
-                acquired.AddRange(sessionRecords.Where(fetched => fetched.IsHeld));
+                acquired.AddRange(sessionRecords.Where(fetched => fetched.IsStillAcquired));
                 TrackFirstFetch(session);
             }
             catch (BrokerException failed)
@@ -142,10 +142,10 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     {
         if (cluster.Options.Waiting is null || cluster.MetadataAge.TotalMilliseconds < MissingTopicsRefreshIntervalMs)
             return;
-        if (_topics.All(topic => _topicChanges.CurrentId(topic) is not null))
+        if (_topics.All(topic => _topicChanges.ObserveTopicId(topic) is not null))
             return;
         await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
-        _topicChanges.CheckExistence(_topics, []);
+        _topicChanges.WarnAboutMissing(_topics, []);
     }
 
     /// <summary>
@@ -160,12 +160,13 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             if (assignedByTopic.Count == 0)
                 return;
             var isRefreshDue =
-                _sessions.Values.Any(s => s.NeedsMetadata) && cluster.MetadataAge.TotalMilliseconds >= RetryBackoffMs;
+                _sessions.Values.Any(s => s.NeedsMetadataRefresh)
+                && cluster.MetadataAge.TotalMilliseconds >= RetryBackoffMs;
             if (isRefreshDue || cluster.IsMetadataStale)
             {
                 await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
                 foreach (var session in _sessions.Values)
-                    session.NeedsMetadata = false;
+                    session.NeedsMetadataRefresh = false;
             }
 
             var metadata = cluster.Metadata;
@@ -209,7 +210,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     /// <summary>Completes <see cref="FirstFetch"/> once every assigned partition has had a successful fetch.</summary>
     private void TrackFirstFetch(ShareSession session)
     {
-        var hadPartitionError = session.NeedsMetadata;
+        var hadPartitionError = session.NeedsMetadataRefresh;
         if (FirstFetch.IsCompleted || hadPartitionError)
             return;
 

@@ -15,7 +15,7 @@ internal sealed class ShareMembership : IDisposable
 
     private readonly Cluster _cluster;
     private readonly ShareConsumerOptions _options;
-    private readonly Coordinator _coordinator;
+    private readonly CoordinatorLocator _coordinator;
     private readonly HeartbeatLoop _heartbeats;
     private readonly Lock _lock = new();
     private int _memberEpoch = JoinEpoch;
@@ -27,7 +27,7 @@ internal sealed class ShareMembership : IDisposable
     public ShareMembership(Cluster cluster, ShareConsumerOptions options)
     {
         (_cluster, _options) = (cluster, options);
-        _coordinator = new Coordinator(cluster, options.GroupId);
+        _coordinator = new CoordinatorLocator(cluster, options.GroupId);
         // The platform's Random is shared and not thread-safe.
         lock (cluster.Platform.Random)
             MemberId = Uuid.Random(cluster.Platform.Random).ToString();

@@ -18,7 +18,7 @@ internal sealed record ShareFetchedRecords(
     private readonly int _restartsAtFetch = Session.RestartCount;
 
     /// <summary>Whether the records are still this member's. The end of a session releases them.</summary>
-    public bool IsHeld => Lock.IsHeld && _restartsAtFetch == Session.RestartCount;
+    public bool IsStillAcquired => Lock.IsHeld && _restartsAtFetch == Session.RestartCount;
 
     public void Acknowledge(long offset, AcknowledgeType type) =>
         Session.Acknowledge(TopicId, Partition.Partition, offset, offset, type);
@@ -71,7 +71,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     public IReadOnlySet<(Uuid Topic, int Partition)> Partitions => _sessionPartitions;
 
     /// <summary>A fetch failed in a way that a leader change explains.</summary>
-    public bool NeedsMetadata { get; set; }
+    public bool NeedsMetadataRefresh { get; set; }
 
     /// <summary>Takes the result of the last fetch so that the next one can start.</summary>
     /// <exception cref="BrokerException">The fetch failed.</exception>
@@ -123,7 +123,9 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         if (_sessionEpoch == InitialEpoch)
             return ErrorCode.ShareSessionNotFound;
         Invariant.That(PendingFetch.IsCompleted && !HasPendingAcknowledgements);
-        var connection = await cluster.ConnectToNode(brokerId, Purpose.Data, cancellation).ConfigureAwait(false);
+        var connection = await cluster
+            .ConnectToNode(brokerId, ConnectionPurpose.Data, cancellation)
+            .ConfigureAwait(false);
         if (connection.VersionOf(Apis.ShareRenew) < FirstVersionWithRenewal)
             return ErrorCode.UnsupportedVersion;
         foreach (var offset in offsets)
@@ -167,7 +169,9 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         };
         try
         {
-            var connection = await cluster.ConnectToNode(brokerId, Purpose.Data, cancellation).ConfigureAwait(false);
+            var connection = await cluster
+                .ConnectToNode(brokerId, ConnectionPurpose.Data, cancellation)
+                .ConfigureAwait(false);
             var api = isRenewal ? Apis.ShareRenew : Apis.ShareAcknowledge;
             var response = await connection.SendRequest(api, request, cancellation).ConfigureAwait(false);
             BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
@@ -220,7 +224,9 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         var (time, waitMs) = (cluster.Platform.Time, options.FetchMaxWaitMs);
         try
         {
-            var connection = await cluster.ConnectToNode(brokerId, Purpose.Data, cancellation).ConfigureAwait(false);
+            var connection = await cluster
+                .ConnectToNode(brokerId, ConnectionPurpose.Data, cancellation)
+                .ConfigureAwait(false);
             var api = options.LimitsRecords ? Apis.ShareFetchWithLimit : Apis.ShareFetch;
             var waitEnd = Deadline.In(time, waitMs).EndTimestamp;
             using var pooledResponse = await connection
@@ -339,7 +345,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                 $"{partition}: {partitionData.ErrorMessage ?? partitionData.ErrorCode.ProtocolName()}"
             );
         if (partitionData.ErrorCode != ErrorCode.None)
-            NeedsMetadata = true;
+            NeedsMetadataRefresh = true;
         if (partitionData.AcknowledgeErrorCode != ErrorCode.None)
         {
             // Waiting is the application's callback for warnings.
@@ -460,7 +466,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         _sessionEpoch = InitialEpoch;
         _sessionPartitions = [];
         RestartCount++;
-        NeedsMetadata = true;
+        NeedsMetadataRefresh = true;
         _pendingAcknowledgements.Clear();
     }
 }

@@ -27,10 +27,10 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
     private const short TransactionV2Level = 2;
 
     private readonly Lock _lock = new();
-    private readonly Coordinator _coordinator = new(cluster, transactionalId, CoordinatorKind.Transaction);
+    private readonly CoordinatorLocator _coordinator = new(cluster, transactionalId, CoordinatorKind.Transaction);
     private readonly HashSet<TopicPartition> _partitionsInTransaction = [];
     private readonly HashSet<TopicPartition> _pendingPartitions = [];
-    private ProducerIdentity _identity = ProducerIdentity.None;
+    private ProducerIdAndEpoch _identity = ProducerIdAndEpoch.None;
     private BrokerException? _failure;
     private bool _isOpen;
     private bool _hasOffsets;
@@ -38,7 +38,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
 
     public string TransactionalId => transactionalId;
 
-    public ProducerIdentity Identity
+    public ProducerIdAndEpoch Identity
     {
         get
         {
@@ -86,7 +86,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
             .ConfigureAwait(false);
         lock (_lock)
         {
-            _identity = new ProducerIdentity(new ProducerId(response.ProducerId), response.ProducerEpoch);
+            _identity = new ProducerIdAndEpoch(new ProducerId(response.ProducerId), response.ProducerEpoch);
             _failure = null;
         }
     }
@@ -325,7 +325,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
             if (response.ProducerId < 0)
                 return;
             lock (_lock)
-                _identity = new ProducerIdentity(new ProducerId(response.ProducerId), response.ProducerEpoch);
+                _identity = new ProducerIdAndEpoch(new ProducerId(response.ProducerId), response.ProducerEpoch);
         }
         catch (BrokerException error) when (!error.Code.IsRetriable())
         {

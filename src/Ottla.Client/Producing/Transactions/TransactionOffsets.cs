@@ -9,7 +9,7 @@ namespace Ottla.Client.Producing.Transactions;
 /// <summary>Commits a group's offsets as part of a transaction, with TxnOffsetCommit.</summary>
 internal sealed class TransactionOffsets(Cluster cluster, ProducerTransactions transactions, GroupMetadata group)
 {
-    private readonly Coordinator _coordinator = new(cluster, group.GroupId);
+    private readonly CoordinatorLocator _coordinator = new(cluster, group.GroupId);
 
     /// <returns>Always true, because <c>Cluster.Retry</c> requires a result.</returns>
     /// <exception cref="BrokerException">A partition's offset was refused.</exception>

@@ -30,7 +30,7 @@ internal sealed class AcquiredRecords(
     private AcquiredRecord? _current;
     private long _currentStartedAt;
 
-    public bool HoldsCurrentRecordLock => _current?.FetchResult.IsHeld == true;
+    public bool HoldsCurrentRecordLock => _current?.FetchResult.IsStillAcquired == true;
 
     private IEnumerable<AcquiredRecord> CurrentAndWaiting =>
         _current is { } current ? _waiting.Prepend(current) : _waiting;
@@ -46,14 +46,14 @@ internal sealed class AcquiredRecords(
         {
             var maxRecords = _acquireLimit.Next();
             var fetched = await fetcher
-                .Poll(ConsumerLifetime.PollMs, maxRecords, cancellationToken)
+                .Poll(ConsumerLifetime.PollTimeoutMs, maxRecords, cancellationToken)
                 .ConfigureAwait(false);
             EnqueueRecords(fetched);
         }
 
         while (_waiting.TryDequeue(out var next))
         {
-            if (!next.FetchResult.IsHeld)
+            if (!next.FetchResult.IsStillAcquired)
                 continue;
             (_current, _currentStartedAt) = (next, time.GetTimestamp());
             return next.Record;
@@ -62,7 +62,7 @@ internal sealed class AcquiredRecords(
         return null;
     }
 
-    public void FinishCurrent(AcknowledgeType type)
+    public void AcknowledgeCurrent(AcknowledgeType type)
     {
         if (_current is not { } current)
             return;
@@ -88,7 +88,9 @@ internal sealed class AcquiredRecords(
         // other members can process them. A release uses up a delivery attempt, so only records in their first delivery
         // are released.
         ReleaseWaitingWhere(static entry => entry.FetchResult.Lock.NeedsRenewal && entry.Record.DeliveryCount == 1);
-        await Task.WhenAll(fetcher.ReadySessions.Select(session => AcknowledgeAndRenew(session, cancellationToken)))
+        await Task.WhenAll(
+                fetcher.SessionsWithoutFetchInFlight.Select(session => AcknowledgeAndRenew(session, cancellationToken))
+            )
             .ConfigureAwait(false);
     }
 
@@ -190,7 +192,7 @@ internal sealed class AcquiredRecords(
             var entry = _waiting.Dequeue();
             if (!shouldRelease(entry))
                 _waiting.Enqueue(entry);
-            else if (entry.FetchResult.IsHeld)
+            else if (entry.FetchResult.IsStillAcquired)
                 entry.Acknowledge(AcknowledgeType.Release);
         }
     }

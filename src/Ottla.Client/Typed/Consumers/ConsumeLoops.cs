@@ -46,7 +46,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                     break;
 
                 // Custom deserializers may have to wait; the built-in ones are synchronous.
-                var decoded = decoder.NeedsPreparation
+                var decoded = decoder.HasCustomDeserializer
                     ? await DecodeWhileKeepingAlive(record, stop.Token).ConfigureAwait(false)
                     : decoder.Decode(record);
                 if (decoded is null)
@@ -54,11 +54,11 @@ internal sealed class ConsumeLoops<TKey, TValue>(
 
                 if (WasInvalidatedWhileDecoding(record))
                 {
-                    state.ReleaseCurrent();
+                    state.ClearCurrent();
                     continue;
                 }
                 yield return decoded;
-                state.Finish(record);
+                state.MarkFinished(record);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -91,14 +91,14 @@ internal sealed class ConsumeLoops<TKey, TValue>(
 
                 if (WasInvalidatedWhileDecoding(records))
                 {
-                    state.ReleaseCurrent();
+                    state.ClearCurrent();
                     continue;
                 }
-                if (KafkaTelemetry.Consumed.Enabled)
-                    Array.ForEach(batch, record => ProcessObservation.Count(record, groupId));
+                if (KafkaTelemetry.ConsumedCounter.Enabled)
+                    Array.ForEach(batch, record => ProcessTelemetry.Count(record, groupId));
                 yield return batch;
                 foreach (var record in records)
-                    state.Finish(record);
+                    state.MarkFinished(record);
             }
 
             cancellationToken.ThrowIfCancellationRequested();
@@ -141,17 +141,17 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                     if (record.Offset < endOffsets.GetValueOrDefault(partition))
                     {
                         yield return await decoder.DecodeAsync(record, cancellationToken).ConfigureAwait(false);
-                        state.Finish(record);
+                        state.MarkFinished(record);
                         continue;
                     }
 
                     // This record is beyond the end offset. Leave it unfinished, and pause its partition.
                     pausedAtEnd.Add(partition);
-                    state.ReleaseCurrent();
+                    state.ClearCurrent();
                     state.SetPaused([partition], isPaused: true);
                 }
 
-                var positions = await state.EnterAndGetPositions(cancellationToken).ConfigureAwait(false);
+                var positions = await state.CollectPositionsExclusively(cancellationToken).ConfigureAwait(false);
                 var hasReachedAllEnds = endOffsets.All(end =>
                     positions.GetValueOrDefault(end.Key, Offset.None) >= end.Value
                 );
@@ -235,9 +235,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
         CancellationToken handlerCancellation
     )
     {
-        var observation = KafkaTelemetry.ObservesProcessing
-            ? ProcessObservation.Begin(record, clientId, groupId)
-            : null;
+        var observation = KafkaTelemetry.HasProcessListeners ? ProcessTelemetry.Begin(record, clientId, groupId) : null;
         try
         {
             await handler(record, handlerCancellation).ConfigureAwait(false);
@@ -284,7 +282,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     /// application must not get the records then.
     /// </summary>
     private bool WasInvalidatedWhileDecoding(params ReadOnlySpan<ConsumedRecord> records) =>
-        decoder.NeedsPreparation && !state.MayDeliver(records);
+        decoder.HasCustomDeserializer && !state.MayDeliver(records);
 
     /// <summary>
     /// Makes the next queued record current. Returns null if there is none, a poll is due first, or the loop must end.
@@ -292,7 +290,8 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     private ConsumedRecord? NextWithoutPoll(CancellationTokenSource stop) =>
         stop.IsCancellationRequested || poller.IsPollDue ? null : state.BeginNextRecord();
 
-    private Task<bool> TryPollForRecord(CancellationToken stop) => poller.TryPoll(minBufferedRecords: 1, PollMs, stop);
+    private Task<bool> TryPollForRecord(CancellationToken stop) =>
+        poller.TryPoll(minBufferedRecords: 1, PollTimeoutMs, stop);
 
     /// <summary>Polls until there is a record. Returns null if the loop must end.</summary>
     private async Task<ConsumedRecord?> WaitForRecord(CancellationToken stop)
@@ -322,7 +321,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
             else
                 batchDeadline ??= Deadline.In(TimeProvider.System, maxWaitMs);
 
-            var timeoutMs = Math.Min(PollMs, batchDeadline?.LeftMs ?? PollMs);
+            var timeoutMs = Math.Min(PollTimeoutMs, batchDeadline?.LeftMs ?? PollTimeoutMs);
             if (!await poller.TryPoll(maxSize, timeoutMs, stop).ConfigureAwait(false))
                 return false;
             if (state.UnfinishedCount >= maxSize)

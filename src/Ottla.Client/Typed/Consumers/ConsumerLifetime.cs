@@ -17,7 +17,7 @@ internal sealed class ConsumerLifetime
     /// How long a poll waits for records. A poll has exclusive access to the consumer, so a call from another thread
     /// may also wait this long.
     /// </summary>
-    public const int PollMs = 200;
+    public const int PollTimeoutMs = 200;
 
     private readonly CancellationTokenSource _closing = new();
     private int _isLooping;
@@ -35,12 +35,12 @@ internal sealed class ConsumerLifetime
             throw new InvalidOperationException(
                 "The consumer is already being read. For parallel loops, create several consumers in the group."
             );
-        return Link(cancellationToken);
+        return LinkWithClosing(cancellationToken);
     }
 
     public void EndLoop() => Volatile.Write(ref _isLooping, 0);
 
-    public CancellationTokenSource Link(CancellationToken cancellationToken) =>
+    public CancellationTokenSource LinkWithClosing(CancellationToken cancellationToken) =>
         CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closing.Token);
 
     /// <summary>Cancels the running loop. Returns false if closing had already begun.</summary>

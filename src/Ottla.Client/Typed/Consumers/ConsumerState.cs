@@ -49,7 +49,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     /// Runs the application's handlers concurrently during <c>ProcessAsync</c>, and is null at other times. Records
     /// move from the queue to these handlers, so a partition's first unfinished offset is looked up there first.
     /// </summary>
-    public ParallelHandlers? Parallel { get; private set; }
+    public ParallelHandlers? ParallelHandlers { get; private set; }
 
     /// <summary>How many partitions have started over because their topic was created again.</summary>
     public int RecreatedPartitionCount { get; private set; }
@@ -128,7 +128,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         }
     }
 
-    public bool Contains(ConsumedRecord record)
+    public bool IsUnfinished(ConsumedRecord record)
     {
         lock (_lock)
             return _unfinished.Contains(record, ReferenceEqualityComparer.Instance);
@@ -138,7 +138,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     {
         lock (_lock)
         {
-            Parallel = handlers;
+            ParallelHandlers = handlers;
             handlers.SetPaused(_paused);
         }
     }
@@ -151,7 +151,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             if (IsOldestUnfinished(record))
-                Parallel!.Add(_unfinished.Dequeue(), run);
+                ParallelHandlers!.Add(_unfinished.Dequeue(), run);
         }
     }
 
@@ -162,11 +162,11 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             ApplyReadySeeks();
-            var unfinished = Parallel!.FirstUnfinishedOffsets();
+            var unfinished = ParallelHandlers!.FirstUnfinishedOffsets();
             DropRecordsOf([.. unfinished.Keys]);
             foreach (var partition in Consumer.Assignment.Where(unfinished.ContainsKey))
                 Consumer.Seek(partition, StartAt.At(unfinished[partition]));
-            Parallel = null;
+            ParallelHandlers = null;
         }
 
         ExitExclusive();
@@ -184,7 +184,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     /// Removes a processed record from the queue, so that it may be committed. It has no effect if the record was
     /// finished before, or dropped by a seek or a rebalance.
     /// </summary>
-    public void Finish(ConsumedRecord record)
+    public void MarkFinished(ConsumedRecord record)
     {
         lock (_lock)
         {
@@ -214,7 +214,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     /// Notes that the application no longer holds the current record or batch. A pause leaves held records in the
     /// queue, so the pauses are applied again to drop them now.
     /// </summary>
-    public void ReleaseCurrent() =>
+    public void ClearCurrent() =>
         RunOrDefer(() =>
         {
             (_current, _currentBatch) = (null, []);
@@ -238,7 +238,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         Dictionary<TopicPartition, Offset> positions;
         lock (_lock)
         {
-            positions = Parallel?.FirstUnfinishedOffsets() ?? [];
+            positions = ParallelHandlers?.FirstUnfinishedOffsets() ?? [];
             foreach (var record in _unfinished)
                 positions.TryAdd(PartitionOf(record), record.Offset);
         }
@@ -253,7 +253,9 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     }
 
     /// <summary>Calls <see cref="CollectPositions"/> with exclusive access.</summary>
-    public async Task<Dictionary<TopicPartition, Offset>> EnterAndGetPositions(CancellationToken cancellationToken)
+    public async Task<Dictionary<TopicPartition, Offset>> CollectPositionsExclusively(
+        CancellationToken cancellationToken
+    )
     {
         await EnterExclusive(cancellationToken).ConfigureAwait(false);
         var positions = CollectPositions();
@@ -311,7 +313,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
                 _paused.UnionWith(partitions);
             else
                 _paused.ExceptWith(partitions);
-            Parallel?.SetPaused(_paused);
+            ParallelHandlers?.SetPaused(_paused);
             RunOrDefer(ApplyPauses);
         }
     }
@@ -328,7 +330,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         var target = partition.ToProtocol();
         lock (_lock)
         {
-            if (Parallel is null)
+            if (ParallelHandlers is null)
             {
                 RunOrDefer(() => ApplySeek(target, start));
                 return;
@@ -336,7 +338,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
 
             // With parallel handlers, the seek is ready only after the partition's running handlers have finished.
             // If some are still running, a later ExitExclusive applies the seek.
-            Parallel.Seek(target, start);
+            ParallelHandlers.RequestSeek(target, start);
             RunOrDefer(ApplyReadySeeks);
         }
     }
@@ -389,9 +391,9 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     /// <summary>Applies the seeks that were waiting for parallel handlers which have finished by now.</summary>
     private void ApplyReadySeeks()
     {
-        if (Parallel is null)
+        if (ParallelHandlers is null)
             return;
-        foreach (var (partition, start) in Parallel.TakeDueSeeks())
+        foreach (var (partition, start) in ParallelHandlers.TakeReadySeeks())
             ApplySeek(partition, start);
     }
 
@@ -427,13 +429,13 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     private void DropRecordsOf(HashSet<TopicPartition> partitions)
     {
         RemoveUnfinishedWhere(record => partitions.Contains(PartitionOf(record)));
-        Parallel?.Drop(partitions);
+        ParallelHandlers?.Drop(partitions);
     }
 
     private void DropAll()
     {
         _unfinished.Clear();
-        Parallel?.Drop(Parallel.Partitions());
+        ParallelHandlers?.Drop(ParallelHandlers.Partitions());
     }
 
     private List<ConsumedRecord> RemoveUnfinishedWhere(Func<ConsumedRecord, bool> isRemoved)

@@ -16,22 +16,22 @@ namespace Ottla.Client;
 /// </remarks>
 internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state)
 {
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(ConsumerLifetime.PollMs);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(ConsumerLifetime.PollTimeoutMs);
 
     /// <summary>Whether the record should still be processed. False if a rebalance or a seek has dropped it.</summary>
     public bool Owns(ConsumedRecord record) =>
-        state.Parallel is { } handlers ? !handlers.IsCutOff(record) : state.Contains(record);
+        state.ParallelHandlers is { } handlers ? !handlers.ShouldAbandon(record) : state.IsUnfinished(record);
 
     /// <summary>
     /// Marks the oldest record of a batch as processed, so that it can be committed before the rest of the batch.
     /// </summary>
-    public void Finish(ConsumedRecord record) => state.Finish(record);
+    public void Finish(ConsumedRecord record) => state.MarkFinished(record);
 
     /// <summary>
     /// Leaves a record uncommitted although its parallel handler returns normally. A handler calls this when it gives
     /// up, because it no longer owns the record or the consumer is stopping.
     /// </summary>
-    public void Abandon(ConsumedRecord record) => state.Parallel?.Abandon(record);
+    public void Abandon(ConsumedRecord record) => state.ParallelHandlers?.Abandon(record);
 
     /// <summary>
     /// Waits on the consume loop until the task has completed, and polls meanwhile to stay in the group. It does not
@@ -46,12 +46,12 @@ internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state
     /// </summary>
     public Task WaitInHandler(Task task, Func<bool> isNeeded, CancellationToken stop)
     {
-        if (state.Parallel is not { } handlers)
+        if (state.ParallelHandlers is not { } handlers)
             return Wait(task, polls: true, isNeeded, stop);
 
         // A suspended handler does not count toward the concurrency limit, so another record can run meanwhile.
         var waiting = Wait(task, polls: false, isNeeded, stop);
-        return handlers.SuspendDuring(waiting);
+        return handlers.ReleaseSlotDuring(waiting);
     }
 
     private async Task Wait(Task task, bool polls, Func<bool> isNeeded, CancellationToken stop)

@@ -72,13 +72,16 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             UsesOwnArrays = typeof(TValue) == typeof(byte[]),
         };
         _state = new ConsumerState(() =>
-            new Consumer(context.Options, underlyingOptions, context.NewPlatform()) { Restarted = OnTopicRecreated }
+            new Consumer(context.Options, underlyingOptions, context.NewPlatform())
+            {
+                OnPartitionRecreated = OnTopicRecreated,
+            }
         );
         _loops = new ConsumeLoops<TKey, TValue>(this, _state, decoder, context.Options.ClientId, _groupId);
         _committer = new AutoCommitter(_state, consumerOptions, context.Log);
         // Even while records are queued, poll often enough for automatic commits and well within max.poll.interval.ms.
         var pollIntervalMs = Math.Min(
-            ConsumerLifetime.PollMs,
+            ConsumerLifetime.PollTimeoutMs,
             Math.Min(consumerOptions.AutoCommitIntervalMs, consumerOptions.MaxPollIntervalMs / 10)
         );
         _pollIntervalTicks = pollIntervalMs * TimeProvider.System.TimestampFrequency / 1000;
@@ -104,7 +107,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     public IAsyncEnumerable<KafkaRecord<TKey, TValue>> ConsumeAsync(CancellationToken cancellationToken = default)
     {
         ThrowIfNothingToRead();
-        return new ObservedRecords<TKey, TValue>(
+        return new TracedRecordStream<TKey, TValue>(
             _loops.ReadRecords(cancellationToken),
             _context.Options.ClientId,
             _groupId
@@ -112,7 +115,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         {
             // If the application groups the stream into chunks, the batch loop builds them. Otherwise an automatic
             // commit would cover the records of a chunk that is still filling.
-            InBatches =
+            ReadInBatches =
                 _options.AutoCommit && _groupId is not null
                     ? size => _loops.ReadBatches(size, int.MaxValue, cancellationToken)
                     : null,
@@ -202,7 +205,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     {
         ArgumentNullException.ThrowIfNull(record);
         ThrowIfParallel("commit without a record");
-        _state.Finish(record.Source);
+        _state.MarkFinished(record.Source);
         return CommitAsync(
             new Dictionary<KafkaPartition, long> { [record.TopicPartition] = record.Offset + 1 },
             cancellationToken
@@ -223,7 +226,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         CancellationToken cancellationToken = default
     )
     {
-        var positions = await _state.EnterAndGetPositions(cancellationToken).ConfigureAwait(false);
+        var positions = await _state.CollectPositionsExclusively(cancellationToken).ConfigureAwait(false);
         return positions.ToDictionary(position => KafkaPartition.From(position.Key), position => position.Value.Value);
     }
 
@@ -263,7 +266,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     /// </summary>
     public void ThrowIfParallel(string advice)
     {
-        if (_state.Parallel is not null)
+        if (_state.ParallelHandlers is not null)
             throw new InvalidOperationException(
                 $"Earlier records may still be running. During ProcessAsync, {advice}."
             );
@@ -310,7 +313,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         _state.Subscribe(isSubscribed, subscribe);
     }
 
-    private ObservedRecords<TKey, TValue> ReadToEnd(string? topic, CancellationToken cancellationToken)
+    private TracedRecordStream<TKey, TValue> ReadToEnd(string? topic, CancellationToken cancellationToken)
     {
         return new(_loops.ReadToEnd(AssignAndListEnds, cancellationToken), _context.Options.ClientId, _groupId);
 
@@ -375,7 +378,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             if (_isClosingUnderlyingConsumer || !_state.HasSubscriptionOrAssignment)
                 return;
             _exclusiveOperationToken = stop;
-            _state.Consumer.Backpressure = _state.Parallel;
+            _state.Consumer.Backpressure = _state.ParallelHandlers;
             await _committer.CommitIfDue(stop).ConfigureAwait(false);
             if (_state.UnfinishedCount >= minBufferedRecords)
                 await _state.Consumer.KeepAlive(stop).ConfigureAwait(false);
@@ -390,13 +393,13 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
 
     async Task IConsumerPoller.EndLoop()
     {
-        _state.ReleaseCurrent();
+        _state.ClearCurrent();
         _lifetime.EndLoop();
         if (_lifetime.IsClosing)
             return;
         // Commit the records that the loop has finished. A closing consumer commits them when it leaves instead.
-        using var cancellation = _lifetime.Link(CancellationToken.None);
-        using var shutdownTimer = _context.Shutdown.Measure();
+        using var cancellation = _lifetime.LinkWithClosing(CancellationToken.None);
+        using var shutdownTimer = _context.Shutdown.CountWaitTime();
         cancellation.CancelAfter(_context.LoopCommitTimeLeft);
         await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
         try
@@ -418,7 +421,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             ThrowIfClosing();
         using var cancellation = _isClosingUnderlyingConsumer
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _exclusiveOperationToken)
-            : _lifetime.Link(cancellationToken);
+            : _lifetime.LinkWithClosing(cancellationToken);
         await _state.EnterExclusive(cancellation.Token).ConfigureAwait(false);
         try
         {
@@ -439,8 +442,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         using var cancellation = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
         if (!await _lifetime.BeginClose().ConfigureAwait(false))
             return null;
-        _context.Closed(this);
-        using var shutdownTimer = _context.Shutdown.Measure();
+        _context.Unregister(this);
+        using var shutdownTimer = _context.Shutdown.CountWaitTime();
         await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
         return await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false);
     }
@@ -485,7 +488,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     /// </summary>
     private async Task DrainParallelHandlers(IReadOnlyCollection<TopicPartition> partitions, bool isLost)
     {
-        if (_state.Parallel is not { } handlers)
+        if (_state.ParallelHandlers is not { } handlers)
             return;
         // The group removes a member that delays a rebalance for its whole poll interval.
         var timeoutMax = TimeSpan.FromMilliseconds(_options.MaxPollIntervalMs / 2);

@@ -21,7 +21,7 @@ public static class KafkaRecordStreamExtensions
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
-        return (source as ObservedRecords<TKey, TValue>)?.InBatches?.Invoke(size)
+        return (source as TracedRecordStream<TKey, TValue>)?.ReadInBatches?.Invoke(size)
             ?? AsyncEnumerable.Chunk(source, size);
     }
 }

@@ -66,7 +66,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     {
         ObjectDisposedException.ThrowIf(_lifetime.IsClosing, this);
         var records = ReadRecords(ConsumerLifetime.ValidTopics(topics), cancellationToken);
-        return new ObservedRecords<TKey, TValue>(records, _context.Options.ClientId, _groupId);
+        return new TracedRecordStream<TKey, TValue>(records, _context.Options.ClientId, _groupId);
     }
 
     public void Accept(KafkaRecord<TKey, TValue> record) => SetAcknowledgement(record, AcknowledgeType.Accept);
@@ -83,8 +83,8 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         using var timeoutSource = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
         if (!await _lifetime.BeginClose().ConfigureAwait(false))
             return;
-        _context.Closed(this);
-        using var shutdownTimer = _context.Shutdown.Measure();
+        _context.Unregister(this);
+        using var shutdownTimer = _context.Shutdown.CountWaitTime();
         using var timeoutRegistration = timeoutSource.Token.Register(_closeTimedOut.Cancel);
         await _recordsGate.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         try
@@ -116,7 +116,10 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
     )
     {
         using var stop = _lifetime.BeginLoop(cancellationToken);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(ConsumerLifetime.PollMs), TimeProvider.System);
+        using var timer = new PeriodicTimer(
+            TimeSpan.FromMilliseconds(ConsumerLifetime.PollTimeoutMs),
+            TimeProvider.System
+        );
         var renewalLoop = AcknowledgeAndRenewPeriodically(timer);
         try
         {
@@ -128,7 +131,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
                 if (await DecodeWithRetries(record, stop.Token).ConfigureAwait(false) is not { } decoded)
                     continue;
                 // Only a custom deserializer can have waited, during which the lock may have expired.
-                if (_decoder.NeedsPreparation && !await ConfirmAcquisitionLock().ConfigureAwait(false))
+                if (_decoder.HasCustomDeserializer && !await ConfirmAcquisitionLock().ConfigureAwait(false))
                     continue;
                 yield return decoded;
                 // The application has requested the next record, which accepts this one by default.
@@ -229,7 +232,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
 
     private async Task EndLoop()
     {
-        using var shutdownTimer = _context.Shutdown.Measure();
+        using var shutdownTimer = _context.Shutdown.CountWaitTime();
         await _recordsGate.WaitAsync(CancellationToken.None).ConfigureAwait(false);
         try
         {
@@ -250,7 +253,7 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
 
     private void AcknowledgeCurrent()
     {
-        _records.FinishCurrent(_currentAcknowledgement ?? AcknowledgeType.Release);
+        _records.AcknowledgeCurrent(_currentAcknowledgement ?? AcknowledgeType.Release);
         (_current, _currentAcknowledgement) = (null, null);
     }
 }

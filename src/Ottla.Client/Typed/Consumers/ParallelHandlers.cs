@@ -11,7 +11,7 @@ namespace Ottla.Client;
 /// <remarks>
 /// <para>
 /// The consume loop adds each polled record as a job, and commits <see cref="FirstUnfinishedOffsets"/>.
-/// <see cref="KeyOrderedJobs"/> decides which job may start, so that records with the same key stay in order.
+/// <see cref="KeyOrderedScheduler"/> decides which job may start, so that records with the same key stay in order.
 /// </para>
 /// <para>
 /// If offsets 5 and 6 have key A and 7 has key B, then 7 overtakes 6, which still waits for 5. Until 6 has finished, no
@@ -22,7 +22,7 @@ namespace Ottla.Client;
 internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpressure
 {
     private readonly Lock _lock = new();
-    private readonly KeyOrderedJobs _scheduler = new(options);
+    private readonly KeyOrderedScheduler _scheduler = new(options);
 
     /// <summary>
     /// The partitions whose records the consumer withholds because <see cref="Accepts"/> returned false.
@@ -30,7 +30,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     private readonly HashSet<TopicPartition> _refusedPartitions = [];
 
     /// <summary>
-    /// The handlers that gave up their slot in <see cref="SuspendDuring"/> and now need one to continue.
+    /// The handlers that gave up their slot in <see cref="ReleaseSlotDuring"/> and now need one to continue.
     /// </summary>
     private readonly Queue<TaskCompletionSource> _slotWaiters = new();
     private TaskCompletionSource _backpressureRelieved = NewSignal();
@@ -73,10 +73,10 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
 
     /// <summary>
     /// Requests a seek. It must wait for the partition's running handlers and overtaken records, and is then returned
-    /// by <see cref="TakeDueSeeks"/>.
+    /// by <see cref="TakeReadySeeks"/>.
     /// </summary>
-    public void Seek(TopicPartition partition, StartAt target) =>
-        UpdateAndSchedule(() => _scheduler.Seek(partition, target));
+    public void RequestSeek(TopicPartition partition, StartAt target) =>
+        UpdateAndSchedule(() => _scheduler.RequestSeek(partition, target));
 
     /// <summary>
     /// Stops starting records in all partitions, except overtaken ones. It does not wait for running handlers.
@@ -87,7 +87,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     /// Lets another record use the calling handler's slot while the handler waits, as during a retry backoff. Completes
     /// when the wait has ended and the handler has a slot again.
     /// </summary>
-    public async Task SuspendDuring(Task waiting)
+    public async Task ReleaseSlotDuring(Task waiting)
     {
         UpdateAndSchedule(_scheduler.Suspend);
         await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -100,7 +100,7 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     /// Whether the handler of a running record should stop retrying and return. For example, a seek has moved back
     /// before the record, or <see cref="Drain"/> has timed out. In both cases the record will be delivered again.
     /// </summary>
-    public bool IsCutOff(ConsumedRecord record)
+    public bool ShouldAbandon(ConsumedRecord record)
     {
         lock (_lock)
         {
@@ -123,11 +123,11 @@ internal sealed class ParallelHandlers(KafkaParallelOptions options) : IBackpres
     /// Returns the requested seeks that no longer wait for a handler, and discards the queued records of their
     /// partitions. The caller must apply the seeks to the consumer.
     /// </summary>
-    public Dictionary<TopicPartition, StartAt> TakeDueSeeks()
+    public Dictionary<TopicPartition, StartAt> TakeReadySeeks()
     {
         lock (_lock)
         {
-            var seeks = _scheduler.DueSeeks();
+            var seeks = _scheduler.ReadySeeks();
             if (seeks.Count > 0)
                 Drop(seeks.Keys);
             return seeks;

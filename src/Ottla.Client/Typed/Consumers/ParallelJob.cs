@@ -3,7 +3,9 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client;
 
-/// <summary>A record that waits for a parallel handler or runs in one. <see cref="KeyOrderedJobs"/> owns it.</summary>
+/// <summary>
+/// A record that waits for a parallel handler or runs in one. <see cref="KeyOrderedScheduler"/> owns it.
+/// </summary>
 internal sealed class ParallelJob(ConsumedRecord record, long sequence, PartitionWindow window, Func<Task> run)
 {
     public ConsumedRecord Record => record;
@@ -12,7 +14,7 @@ internal sealed class ParallelJob(ConsumedRecord record, long sequence, Partitio
     /// The record's partition and key. Records that share both run one after another. Null for a record without a key,
     /// which waits for no other record.
     /// </summary>
-    public KeyLane? Lane => record.Key is { } key ? new KeyLane(window.Partition, key) : null;
+    public PartitionAndKey? OrderingKey => record.Key is { } key ? new PartitionAndKey(window.Partition, key) : null;
 
     /// <summary>The order of arrival among the records of all partitions.</summary>
     public long Sequence => sequence;
@@ -27,7 +29,7 @@ internal sealed class ParallelJob(ConsumedRecord record, long sequence, Partitio
     public LinkedListNode<ParallelJob>? Node { get; set; }
 
     /// <summary>The next record with the same partition and key, which waits for this record.</summary>
-    public ParallelJob? NextInLane { get; set; }
+    public ParallelJob? NextWithSameKey { get; set; }
 
     /// <summary>The record stays unfinished although its handler returns.</summary>
     public bool IsAbandoned { get; set; }
@@ -36,9 +38,9 @@ internal sealed class ParallelJob(ConsumedRecord record, long sequence, Partitio
 }
 
 /// <summary>Identifies the records that must run one after another.</summary>
-internal readonly record struct KeyLane(TopicPartition Partition, ReadOnlyMemory<byte> Key)
+internal readonly record struct PartitionAndKey(TopicPartition Partition, ReadOnlyMemory<byte> Key)
 {
-    public bool Equals(KeyLane other) => Partition == other.Partition && Key.Span.SequenceEqual(other.Key.Span);
+    public bool Equals(PartitionAndKey other) => Partition == other.Partition && Key.Span.SequenceEqual(other.Key.Span);
 
     public override int GetHashCode()
     {

@@ -47,7 +47,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     /// <summary>
     /// The records, by index, that are next for their keys but must wait for the window or for the end of a pause.
     /// </summary>
-    public PriorityQueue<ParallelJob, long> Blocked { get; } = new();
+    public PriorityQueue<ParallelJob, long> BlockedJobs { get; } = new();
 
     public bool AcceptsRecords => _cutoffIndex == NoCutoff && _unfinished.Count < windowSize;
 
@@ -63,7 +63,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     /// The target of the requested seek, once the consumer may apply it. Null if there is no seek, or while running or
     /// overtaken records delay it.
     /// </summary>
-    public StartAt? DueSeek
+    public StartAt? ReadySeek
     {
         get
         {
@@ -99,7 +99,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
         return isBeyondWindow;
     }
 
-    public void Start(ParallelJob job)
+    public void OnJobStarted(ParallelJob job)
     {
         Invariant.That(!IsCutOff(job) && !MustWait(job));
         _highestStartedIndex = Math.Max(_highestStartedIndex, job.Index);
@@ -110,7 +110,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     /// Notes that a handler has returned. If it failed or gave up, its record stays unfinished, and no later record
     /// starts.
     /// </summary>
-    public void End(ParallelJob job, bool isFinished)
+    public void OnJobEnded(ParallelJob job, bool isFinished)
     {
         Invariant.That(_runningCount > 0);
         _runningCount--;
@@ -131,11 +131,11 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     /// Registers a seek and stops starting the records after it. The seek is ready when the running and overtaken
     /// records have finished.
     /// </summary>
-    public void Seek(StartAt target)
+    public void RequestSeek(StartAt target)
     {
         // Concurrent handlers may each seek back to their own record, say to 11 and to 13. The earlier target wins, so
         // that both are delivered again.
-        if (_pendingSeek is { } pending && DueSeek is null)
+        if (_pendingSeek is { } pending && ReadySeek is null)
             target = EarlierTarget(pending.Target, target);
 
         // Wait for the records up to the last started one.

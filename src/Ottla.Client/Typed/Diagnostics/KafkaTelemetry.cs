@@ -28,14 +28,14 @@ public static class KafkaTelemetry
         HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
     };
 
-    internal static Counter<long> Sent { get; } =
+    internal static Counter<long> SentCounter { get; } =
         Meter.CreateCounter<long>(
             "messaging.client.sent.messages",
             "{message}",
             "Records that producers attempted to send."
         );
 
-    internal static Counter<long> Consumed { get; } =
+    internal static Counter<long> ConsumedCounter { get; } =
         Meter.CreateCounter<long>(
             "messaging.client.consumed.messages",
             "{message}",
@@ -60,9 +60,10 @@ public static class KafkaTelemetry
             Buckets
         );
 
-    internal static bool ObservesSends => Source.HasListeners() || Sent.Enabled || SendDuration.Enabled;
+    internal static bool HasSendListeners => Source.HasListeners() || SentCounter.Enabled || SendDuration.Enabled;
 
-    internal static bool ObservesProcessing => Source.HasListeners() || Consumed.Enabled || ProcessDuration.Enabled;
+    internal static bool HasProcessListeners =>
+        Source.HasListeners() || ConsumedCounter.Enabled || ProcessDuration.Enabled;
 
     /// <summary>The attributes that spans and metrics share.</summary>
     internal static TagList Tags(string operation, string topic) =>
@@ -78,7 +79,7 @@ public static class KafkaTelemetry
 
     /// <summary>Starts a span and makes it the current one. Null if it is not sampled.</summary>
     /// <param name="producer">The span that created the record; default if there is none.</param>
-    internal static Activity? Start(
+    internal static Activity? StartSpan(
         string name,
         ActivityKind kind,
         in TagList tags,
@@ -102,7 +103,7 @@ public static class KafkaTelemetry
         return activity;
     }
 
-    internal static void Inject(Activity activity, KafkaHeaders headers)
+    internal static void InjectTraceContext(Activity activity, KafkaHeaders headers)
     {
         if (activity.IdFormat != ActivityIdFormat.W3C)
             return;
@@ -110,7 +111,7 @@ public static class KafkaTelemetry
         headers[TraceState] = activity.TraceStateString;
     }
 
-    internal static ActivityContext Extract(KafkaHeaders headers) =>
+    internal static ActivityContext ExtractTraceContext(KafkaHeaders headers) =>
         ActivityContext.TryParse(headers[TraceParent], headers[TraceState], isRemote: true, out var context)
             ? context
             : default;

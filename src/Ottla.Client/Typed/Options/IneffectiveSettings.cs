@@ -74,7 +74,7 @@ internal static class IneffectiveSettings
         IDictionary<string, string> overrides
     )
     {
-        var settings = options.ToProperties(overrides).OverriddenBy(overrides);
+        var settings = options.ToProperties(overrides).ApplyOverrides(overrides);
         const string RemoveAdvice = "Remove it.";
         var setsOffsetReset = options.ChosenOffsetReset is not null || overrides.ContainsKey("auto.offset.reset");
         var setsIsolationLevel = options.ChosenIsolationLevel is not null || overrides.ContainsKey("isolation.level");

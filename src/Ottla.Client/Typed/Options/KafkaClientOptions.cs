@@ -83,16 +83,16 @@ public sealed class KafkaClientOptions
         OptionChecks.NotNull(Producer);
         OptionChecks.NotNull(Consumer);
         // This call only validates the timeout.
-        OptionProperties.Milliseconds(CloseTimeout, least: 0);
+        OptionProperties.ValidatedMilliseconds(CloseTimeout, least: 0);
         var properties = new OptionProperties
         {
             ["bootstrap.servers"] = BootstrapServers,
             ["client.id"] = ClientId,
-            ["request.timeout.ms"] = OptionProperties.Milliseconds(RequestTimeout, least: 1),
-            ["default.api.timeout.ms"] = OptionProperties.Milliseconds(ApiTimeout, least: 1),
+            ["request.timeout.ms"] = OptionProperties.ValidatedMilliseconds(RequestTimeout, least: 1),
+            ["default.api.timeout.ms"] = OptionProperties.ValidatedMilliseconds(ApiTimeout, least: 1),
         };
         Security.AddTo(properties, Properties);
-        var settings = properties.OverriddenBy(Properties);
+        var settings = properties.ApplyOverrides(Properties);
         if (Security.OAuthTokenProvider is null)
             return ClientOptions.From(settings);
 
@@ -100,7 +100,7 @@ public sealed class KafkaClientOptions
         // afterwards.
         var usesTls = settings.OneOfAnyCase("security.protocol", "", "SASL_SSL", "SASL_PLAINTEXT") == "SASL_SSL";
         var transport = new Dictionary<string, string> { ["security.protocol"] = usesTls ? "SSL" : "PLAINTEXT" };
-        var options = ClientOptions.From(properties.OverriddenBy(transport));
+        var options = ClientOptions.From(properties.ApplyOverrides(transport));
         return options with { Security = new(options.Security?.Tls, Security.CreateOAuthClient(RequestTimeout)) };
     }
 }

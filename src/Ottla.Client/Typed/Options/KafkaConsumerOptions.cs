@@ -109,7 +109,7 @@ public class KafkaConsumerOptions
     /// Changes the final options, after the client's properties were applied. A hosted consumer, which runs as a .NET
     /// background service, uses it to enforce the settings that it depends on.
     /// </summary>
-    internal Func<ConsumerOptions, ConsumerOptions>? Enforce { get; set; }
+    internal Func<ConsumerOptions, ConsumerOptions>? OverrideFinalOptions { get; set; }
 
     internal T CopyTo<T>(T other)
         where T : KafkaConsumerOptions
@@ -139,14 +139,14 @@ public class KafkaConsumerOptions
             "it must be less than SessionTimeout"
         );
         options.Validate();
-        return Enforce?.Invoke(options) ?? options;
+        return OverrideFinalOptions?.Invoke(options) ?? options;
     }
 
     internal ShareConsumerOptions ToShareOptions(string groupId, IDictionary<string, string> overrides) =>
         ShareConsumerOptions.From(ToSettings(new Dictionary<string, string>(overrides) { ["group.id"] = groupId }));
 
     private ClientSettings ToSettings(IDictionary<string, string> overrides) =>
-        ToProperties(overrides).OverriddenBy(overrides);
+        ToProperties(overrides).ApplyOverrides(overrides);
 
     /// <summary>
     /// Converts the options to Kafka's property names. The overrides only select the group protocol here. With the
@@ -157,23 +157,23 @@ public class KafkaConsumerOptions
         OptionChecks.NotEmpty(GroupInstanceId);
         var protocol = overrides.TryGetValue("group.protocol", out var given)
             ? given
-            : Choice(GroupProtocol, ["classic", "consumer"]);
+            : NameOfEnumValue(GroupProtocol, ["classic", "consumer"]);
         var isClassic = !string.Equals(protocol, "consumer", StringComparison.OrdinalIgnoreCase);
         return new OptionProperties
         {
-            ["auto.offset.reset"] = Choice(AutoOffsetReset, ["earliest", "latest", "none"]),
-            ["isolation.level"] = Choice(IsolationLevel, ["read_committed", "read_uncommitted"]),
+            ["auto.offset.reset"] = NameOfEnumValue(AutoOffsetReset, ["earliest", "latest", "none"]),
+            ["isolation.level"] = NameOfEnumValue(IsolationLevel, ["read_committed", "read_uncommitted"]),
             ["group.protocol"] = protocol,
             ["group.instance.id"] = GroupInstanceId,
             ["enable.auto.commit"] = AutoCommit ? "true" : "false",
-            ["auto.commit.interval.ms"] = Milliseconds(AutoCommitInterval, least: 0),
-            ["max.poll.interval.ms"] = Milliseconds(MaxPollInterval, least: 1),
-            ["session.timeout.ms"] = isClassic ? Milliseconds(SessionTimeout, least: 1) : null,
-            ["heartbeat.interval.ms"] = isClassic ? Milliseconds(HeartbeatInterval, least: 1) : null,
-            ["fetch.max.wait.ms"] = Milliseconds(FetchMaxWait, least: 0),
-            ["max.partition.fetch.bytes"] = Number(MaxPartitionFetchSize, least: 1),
+            ["auto.commit.interval.ms"] = ValidatedMilliseconds(AutoCommitInterval, least: 0),
+            ["max.poll.interval.ms"] = ValidatedMilliseconds(MaxPollInterval, least: 1),
+            ["session.timeout.ms"] = isClassic ? ValidatedMilliseconds(SessionTimeout, least: 1) : null,
+            ["heartbeat.interval.ms"] = isClassic ? ValidatedMilliseconds(HeartbeatInterval, least: 1) : null,
+            ["fetch.max.wait.ms"] = ValidatedMilliseconds(FetchMaxWait, least: 0),
+            ["max.partition.fetch.bytes"] = ValidatedNumber(MaxPartitionFetchSize, least: 1),
             ["share.acquire.mode"] = "record_limit",
-            ["max.poll.records"] = Number(MaxPollRecords, least: 1),
+            ["max.poll.records"] = ValidatedNumber(MaxPollRecords, least: 1),
         };
     }
 }

@@ -102,22 +102,22 @@ public class KafkaProducerOptions
         OptionChecks.NotEmpty(TransactionalId);
         return new OptionProperties
         {
-            ["acks"] = Choice(Acks, ["all", "1", "0"]),
-            ["compression.type"] = Choice(Compression, ["none", "gzip", "snappy", "lz4", "zstd"]),
-            ["linger.ms"] = Milliseconds(Linger, least: 0),
-            ["batch.size"] = Number(BatchSize, least: 0),
-            ["buffer.memory"] = Number(BufferSize, least: 1),
-            ["max.request.size"] = Number(MaxRequestSize, least: 1),
-            ["delivery.timeout.ms"] = Milliseconds(DeliveryTimeout, least: 1),
-            ["max.block.ms"] = Milliseconds(MaxBlockTime, least: 0),
+            ["acks"] = NameOfEnumValue(Acks, ["all", "1", "0"]),
+            ["compression.type"] = NameOfEnumValue(Compression, ["none", "gzip", "snappy", "lz4", "zstd"]),
+            ["linger.ms"] = ValidatedMilliseconds(Linger, least: 0),
+            ["batch.size"] = ValidatedNumber(BatchSize, least: 0),
+            ["buffer.memory"] = ValidatedNumber(BufferSize, least: 1),
+            ["max.request.size"] = ValidatedNumber(MaxRequestSize, least: 1),
+            ["delivery.timeout.ms"] = ValidatedMilliseconds(DeliveryTimeout, least: 1),
+            ["max.block.ms"] = ValidatedMilliseconds(MaxBlockTime, least: 0),
             ["transactional.id"] = TransactionalId,
-            ["transaction.timeout.ms"] = Milliseconds(TransactionTimeout, least: 1),
+            ["transaction.timeout.ms"] = ValidatedMilliseconds(TransactionTimeout, least: 1),
         };
     }
 
     internal ProducerOptions ToProducerOptions(IDictionary<string, string> overrides)
     {
-        var options = ProducerOptions.From(ToProperties().OverriddenBy(overrides));
+        var options = ProducerOptions.From(ToProperties().ApplyOverrides(overrides));
         OptionChecks.Require(
             options.LingerMs < options.DeliveryTimeoutMs,
             nameof(Linger),

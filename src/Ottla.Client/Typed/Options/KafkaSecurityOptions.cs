@@ -112,7 +112,7 @@ public sealed class KafkaSecurityOptions
     {
         overrides.TryGetValue("security.protocol", out var overriddenProtocol);
         var protocol = overriddenProtocol
-            ?? OptionProperties.Choice(Protocol, ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]);
+            ?? OptionProperties.NameOfEnumValue(Protocol, ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"]);
         if (!protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase))
             properties["security.protocol"] = protocol;
 
@@ -224,7 +224,7 @@ public sealed class KafkaSecurityOptions
 
     private void AddSasl(OptionProperties properties, IDictionary<string, string> overrides)
     {
-        properties["sasl.mechanism"] = OptionProperties.Choice(
+        properties["sasl.mechanism"] = OptionProperties.NameOfEnumValue(
             SaslMechanism,
             ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"]
         );

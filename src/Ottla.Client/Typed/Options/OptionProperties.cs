@@ -28,7 +28,7 @@ internal sealed class OptionProperties
         }
     }
 
-    public static string Milliseconds(
+    public static string ValidatedMilliseconds(
         TimeSpan value,
         int least,
         [CallerArgumentExpression(nameof(value))] string name = ""
@@ -43,14 +43,18 @@ internal sealed class OptionProperties
         return Math.Ceiling(value.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
     }
 
-    public static string Number(int value, int least, [CallerArgumentExpression(nameof(value))] string name = "")
+    public static string ValidatedNumber(
+        int value,
+        int least,
+        [CallerArgumentExpression(nameof(value))] string name = ""
+    )
     {
         OptionChecks.AtLeast(value, least, name);
         return value.ToString(CultureInfo.InvariantCulture);
     }
 
     /// <summary>The entry of <paramref name="choices"/> whose index is the enum's value.</summary>
-    public static string Choice<T>(
+    public static string NameOfEnumValue<T>(
         T value,
         string[] choices,
         [CallerArgumentExpression(nameof(value))] string name = ""
@@ -62,7 +66,7 @@ internal sealed class OptionProperties
     }
 
     /// <summary>Writes the overrides into this instance, and returns a parser over the result.</summary>
-    public ClientSettings OverriddenBy(IDictionary<string, string> overrides)
+    public ClientSettings ApplyOverrides(IDictionary<string, string> overrides)
     {
         foreach (var (name, value) in overrides)
             this[name] = value;

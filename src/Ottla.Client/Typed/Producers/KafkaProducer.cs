@@ -103,7 +103,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
             await _producer.InitTransactions(cancellationToken).ConfigureAwait(false);
         _areTransactionsInitialized = true;
         // The previous transaction's commit or abort may still be unfinished, for example after a cancelled wait.
-        if (_transaction is { IsEnding: true })
+        if (_transaction is { HasStartedCommitOrAbort: true })
             await _transaction.AwaitCommitOrAbort(cancellationToken).ConfigureAwait(false);
         _producer.BeginTransaction();
         return _transaction = new KafkaTransaction(_producer, _sendsInPreparation, _unawaitedFailures, _context, () =>
@@ -119,12 +119,12 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         using var timeoutSource = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
         if (Interlocked.Exchange(ref _isClosed, 1) != 0)
             return;
-        using var shutdownTimer = _context.Shutdown.Measure(_closesAtShutdown);
+        using var shutdownTimer = _context.Shutdown.CountWaitTime(_closesAtShutdown);
         await _sendsInPreparation
             .AllAppended.WaitAsync(timeoutSource.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _producer.Close(timeoutSource.Token).ConfigureAwait(false);
-        _context.Closed(this);
+        _context.Unregister(this);
         if (_unawaitedFailures.Take() is { } failure)
             throw failure;
     }
@@ -147,14 +147,14 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         ArgumentException.ThrowIfNullOrEmpty(message.Topic);
         ObjectDisposedException.ThrowIf(IsClosed, this);
         // An ended transaction stays in this field until the next one begins.
-        if (_transaction is { IsEnding: true })
+        if (_transaction is { HasStartedCommitOrAbort: true })
             throw new InvalidOperationException(
                 "A transactional producer can only send inside a transaction: call BeginTransactionAsync."
             );
         var previousSend = _sendsInPreparation.LastPendingSend(message.Topic);
         // A current span needs the slow path even without listeners, because its trace context goes into the headers.
         var canSkipPreparation =
-            previousSend is null && !_needsPreparation && !KafkaTelemetry.ObservesSends && Activity.Current is null;
+            previousSend is null && !_needsPreparation && !KafkaTelemetry.HasSendListeners && Activity.Current is null;
         if (canSkipPreparation)
             return SerializeAndEnqueue(
                 message,
@@ -183,11 +183,11 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         var topic = message.Topic;
         // Copy the headers, because tracing and serializers may add to them.
         var headers = new KafkaHeaders(message.Headers?.ToProtocol() ?? []);
-        var telemetry = KafkaTelemetry.ObservesSends
-            ? new SendObservation(topic, _context.Options.ClientId, message.IsTombstone)
+        var telemetry = KafkaTelemetry.HasSendListeners
+            ? new SendTelemetry(topic, _context.Options.ClientId, message.IsTombstone)
             : null;
         if ((telemetry?.Span ?? Activity.Current) is { } span)
-            KafkaTelemetry.Inject(span, headers);
+            KafkaTelemetry.InjectTraceContext(span, headers);
         try
         {
             if (previousSend is not null)
@@ -221,7 +221,7 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         int? partition,
         KafkaHeaders? headers,
         TaskCompletionSource<KafkaDelivery>? result,
-        SendObservation? telemetry,
+        SendTelemetry? telemetry,
         CancellationToken cancellationToken
     )
     {

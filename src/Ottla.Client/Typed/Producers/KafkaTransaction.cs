@@ -29,7 +29,7 @@ internal sealed class KafkaTransaction(
     private bool _isDisposed;
 
     /// <summary>Whether a commit or an abort was started, so that no more records can join.</summary>
-    public bool IsEnding => MayHaveCommitted || _abortTask is not null;
+    public bool HasStartedCommitOrAbort => MayHaveCommitted || _abortTask is not null;
 
     /// <summary>
     /// Whether a commit was sent and has not been refused. A commit that timed out counts, because it may have
@@ -45,7 +45,7 @@ internal sealed class KafkaTransaction(
     {
         ArgumentNullException.ThrowIfNull(group);
         ThrowIfEnded();
-        if (IsEnding)
+        if (HasStartedCommitOrAbort)
             throw new InvalidOperationException("The transaction is already being committed or aborted.");
         return producer.SendOffsets(KafkaPartition.ToProtocol(offsets), group, cancellationToken);
     }
@@ -87,7 +87,7 @@ internal sealed class KafkaTransaction(
             return;
         _isDisposed = true;
         using var timeoutSource = ClientContext.CreateTimeoutSource(context.CloseTimeLeft, CancellationToken.None);
-        using var shutdownTimer = context.Shutdown.Measure();
+        using var shutdownTimer = context.Shutdown.CountWaitTime();
         try
         {
             await AwaitCommitOrAbort(timeoutSource.Token).ConfigureAwait(false);

@@ -9,7 +9,7 @@ namespace Ottla.Client;
 internal sealed class PendingSend(
     SendBuffer.Chunk chunk,
     TaskCompletionSource<KafkaDelivery>? result,
-    SendObservation? observation
+    SendTelemetry? observation
 ) : IDeliveryObserver
 {
     public void Delivered(ProducerRecord record, in Delivery delivery)

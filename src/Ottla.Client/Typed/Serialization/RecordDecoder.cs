@@ -15,19 +15,20 @@ internal sealed class RecordDecoder<TKey, TValue>
         _keyDeserializer = options.KeyDeserializer ?? KafkaSerializers.For<TKey>(nameof(options.KeyDeserializer));
         _valueDeserializer = options.ValueDeserializer
             ?? KafkaSerializers.For<TValue>(nameof(options.ValueDeserializer));
-        NeedsPreparation = _keyDeserializer is not BuiltInSerde<TKey> || _valueDeserializer is not BuiltInSerde<TValue>;
+        HasCustomDeserializer =
+            _keyDeserializer is not BuiltInSerde<TKey> || _valueDeserializer is not BuiltInSerde<TValue>;
     }
 
     /// <summary>
     /// A custom deserializer may have to prepare asynchronously, for example by fetching a schema. The caller must then
     /// use <see cref="DecodeAsync"/> instead of <see cref="Decode"/>.
     /// </summary>
-    public bool NeedsPreparation { get; }
+    public bool HasCustomDeserializer { get; }
 
     public ValueTask<KafkaRecord<TKey, TValue>> DecodeAsync(
         ConsumedRecord record,
         CancellationToken cancellationToken
-    ) => NeedsPreparation ? PrepareAndDecode(record, cancellationToken) : new(Decode(record));
+    ) => HasCustomDeserializer ? PrepareAndDecode(record, cancellationToken) : new(Decode(record));
 
     private async ValueTask<KafkaRecord<TKey, TValue>> PrepareAndDecode(
         ConsumedRecord record,

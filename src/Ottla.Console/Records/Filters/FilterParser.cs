@@ -102,8 +102,8 @@ internal sealed class FilterParser(string text)
         // A path without an operator is ambiguous: `value.rain` probably tests a JSON field, but `value.serializer` is
         // probably text to search for. So match a record that contains the text, or in which the field is neither null
         // nor false.
-        var isNull = new Comparison(field.Name, field.Path, "=", "null", isQuoted: false);
-        var isFalse = new Comparison(field.Name, field.Path, "=", "false", isQuoted: false);
+        var isNull = new FieldComparison(field.Name, field.Path, "=", "null", isQuoted: false);
+        var isFalse = new FieldComparison(field.Name, field.Path, "=", "false", isQuoted: false);
         return record => containsText(record) || !(isNull.Matches(record) || isFalse.Matches(record));
     }
 
@@ -156,7 +156,7 @@ internal sealed class FilterParser(string text)
         }
 
         var bytes = Encoding.UTF8.GetBytes(ParseLiteral(isOperand: false).Text);
-        return record => Comparison.Contains(record.Key, bytes) || Comparison.Contains(record.Value, bytes);
+        return record => FieldComparison.Contains(record.Key, bytes) || FieldComparison.Contains(record.Value, bytes);
     }
 
     private Predicate<ConsumedRecord> ParseComparison(Field field, string op)
@@ -181,7 +181,7 @@ internal sealed class FilterParser(string text)
         if (isNumeric && !isSubstringTest)
             operand = ToNumericOperand(field, operand, start);
 
-        return new Comparison(field.Name, field.Path, op, operand, isQuoted && !isNumeric).Matches;
+        return new FieldComparison(field.Name, field.Path, op, operand, isQuoted && !isNumeric).Matches;
     }
 
     /// <summary>An operand such as `20,5` would silently be ordered as text instead of as a number.</summary>
@@ -214,7 +214,7 @@ internal sealed class FilterParser(string text)
         if (field.Name != "timestamp")
             throw Error(start, $"{field.Name} must be compared with a number");
 
-        var time = Comparison.ParseTime(operand)
+        var time = FieldComparison.ParseTime(operand)
             ?? throw Error(start, "expected milliseconds since 1970 or an ISO 8601 time, such as 2026-01-31T12:00:00Z");
         return time.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
     }

@@ -42,8 +42,8 @@ internal sealed class AssignmentSpec(IEnumerable<MemberSpec> members, Dictionary
 }
 
 /// <param name="Topics">The names of the subscribed topics, sorted and distinct.</param>
-/// <param name="Current">The member's previous target assignment, which a sticky assignor tries to keep.</param>
-internal sealed record MemberSpec(string Id, string? InstanceId, string[] Topics, PartitionSet Current)
+/// <param name="PreviousTarget">The member's previous target assignment, which a sticky assignor tries to keep.</param>
+internal sealed record MemberSpec(string Id, string? InstanceId, string[] Topics, PartitionSet PreviousTarget)
 {
     public bool IsSubscribedTo(string topic) => Array.BinarySearch(Topics, topic, StringComparer.Ordinal) >= 0;
 }

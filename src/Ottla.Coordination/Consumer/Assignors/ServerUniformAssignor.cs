@@ -61,7 +61,7 @@ internal sealed class ServerUniformAssignor : IServerAssignor
         List<TopicIdPartition> RetainCurrent(MemberSpec member)
         {
             var memberPartitions = new List<TopicIdPartition>(minPerMember + 1);
-            foreach (var partition in member.Current)
+            foreach (var partition in member.PreviousTarget)
             {
                 var isFull =
                     memberPartitions.Count > minPerMember
@@ -102,7 +102,7 @@ internal sealed class ServerUniformAssignor : IServerAssignor
         // Each member keeps its partitions of the topics that it still subscribes to.
         foreach (var member in spec.Members)
         {
-            foreach (var partition in member.Current)
+            foreach (var partition in member.PreviousTarget)
             {
                 var isStillSubscribed =
                     topicNamesById.TryGetValue(partition.Topic, out var name) && member.IsSubscribedTo(name);

@@ -62,7 +62,7 @@ internal static class CharClasses
     /// </summary>
     public static CharSet? Perl(char name, bool ignoreCase) =>
         _perl.TryGetValue(char.ToLowerInvariant(name), out var set)
-            ? NegateIf(ignoreCase ? set.Folded() : set, char.IsAsciiLetterUpper(name))
+            ? NegateIf(ignoreCase ? set.CaseFolded() : set, char.IsAsciiLetterUpper(name))
             : null;
 
     /// <summary>Returns a class such as <c>alpha</c> or its negation <c>^alpha</c>, or null if it is unknown.</summary>
@@ -73,7 +73,7 @@ internal static class CharClasses
         if (!_posix.TryGetValue(className.ToString(), out var set))
             return null;
 
-        return NegateIf(ignoreCase ? set.Folded() : set, isNegated);
+        return NegateIf(ignoreCase ? set.CaseFolded() : set, isNegated);
     }
 
     /// <summary>

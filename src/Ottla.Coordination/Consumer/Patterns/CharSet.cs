@@ -5,7 +5,7 @@ namespace Ottla.Broker.Coordination.Consumer.Patterns;
 /// </summary>
 /// <remarks>
 /// Topic names are ASCII, so other characters are dropped, with two exceptions. The long s (U+017F) and the Kelvin sign
-/// (U+212A) match `s` and `k` when a pattern ignores case, so the set remembers them for <see cref="Folded"/>.
+/// (U+212A) match `s` and `k` when a pattern ignores case, so the set remembers them for <see cref="CaseFolded"/>.
 /// </remarks>
 internal readonly record struct CharSet
 {
@@ -55,12 +55,12 @@ internal readonly record struct CharSet
 
     public static CharSet operator ~(CharSet set) => new(~set._ascii, !set._longS, !set._kelvin);
 
-    public bool Has(char c) => c < AsciiCount && (_ascii & (UInt128.One << c)) != UInt128.Zero;
+    public bool Contains(char c) => c < AsciiCount && (_ascii & (UInt128.One << c)) != UInt128.Zero;
 
     /// <summary>
     /// Returns the set for matching that ignores case: it has each of this set's letters in all cases.
     /// </summary>
-    public CharSet Folded()
+    public CharSet CaseFolded()
     {
         var folded = _ascii;
         for (var c = 'a'; c <= 'z'; c++)
@@ -73,6 +73,6 @@ internal readonly record struct CharSet
         }
         // The long s and the Kelvin sign are in the result exactly if `s` and `k` are.
         var set = new CharSet(folded, _longS, _kelvin);
-        return new(folded, set.Has('s'), set.Has('k'));
+        return new(folded, set.Contains('s'), set.Contains('k'));
     }
 }

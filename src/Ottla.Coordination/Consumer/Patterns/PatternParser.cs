@@ -120,7 +120,7 @@ internal sealed class PatternParser(string text)
     private OneOf Literal(int codePoint)
     {
         var set = CharSet.Of(codePoint);
-        return new OneOf(_ignoreCase ? set.Folded() : set);
+        return new OneOf(_ignoreCase ? set.CaseFolded() : set);
     }
 
     private int ReadCodePoint()
@@ -300,7 +300,7 @@ internal sealed class PatternParser(string text)
                 throw new PatternException("invalid character class range");
         }
         var set = CharSet.Range(first, last);
-        return _ignoreCase ? set.Folded() : set;
+        return _ignoreCase ? set.CaseFolded() : set;
     }
 
     private int ReadClassChar()

@@ -162,7 +162,7 @@ internal sealed class TopicPattern
                 case PatternProgram.StepKind.Match:
                     isMatch = true;
                     break;
-                case PatternProgram.StepKind.Char when c < EndOfInput && step.Set.Has((char)c):
+                case PatternProgram.StepKind.Char when c < EndOfInput && step.Set.Contains((char)c):
                     nextSteps.Add(stepIndex + 1);
                     break;
                 case PatternProgram.StepKind.Assertion when MatchesAnchor(step.Assertion, from.PreviousChar, c):

@@ -197,7 +197,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     }
 
     /// <summary>Returns the next request for each broker that has none in flight.</summary>
-    public List<Batch> TakeReady()
+    public List<Batch> TakeReadyBatches()
     {
         List<Batch> ready = [];
         foreach (var (node, brokerQueue) in _brokerQueues.OrderBy(static entry => entry.Key.Value))
@@ -307,7 +307,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     }
 
     /// <summary>Builds the WriteTxnMarkers request for a batch.</summary>
-    public static WriteTxnMarkersRequest RequestOf(Batch batch) =>
+    public static WriteTxnMarkersRequest BuildRequest(Batch batch) =>
         new()
         {
             Markers =

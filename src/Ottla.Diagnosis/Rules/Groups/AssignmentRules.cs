@@ -41,7 +41,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
     }
 
     private bool HasBeenStableFor(int ms) =>
-        group.State == "Stable" && group.Members.Count > 0 && group.Events.All(change => change.AgoMs >= ms);
+        group.State == "Stable" && group.Members.Count > 0 && group.MembershipEvents.All(change => change.AgoMs >= ms);
 
     private IEnumerable<TopicPartition> PartitionsOf(string topic) =>
         (cluster.Metadata.Topic(topic)?.Partitions ?? []).Select(partition => new TopicPartition(
@@ -176,7 +176,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
     private IEnumerable<TopicPartition> UncommittedPartitions()
     {
         var hasNoOffsets = cluster.Offsets.Groups.GetValueOrDefault(group.Id)?.Committed.Count == 0;
-        if (!hasNoOffsets || group.IsOfConsoleConsumer || !HasBeenStableFor(ProgressRules.StuckMsMin))
+        if (!hasNoOffsets || group.IsConsoleConsumerGroup || !HasBeenStableFor(ProgressRules.StuckMsMin))
             return [];
         return group
             .Members.SelectMany(member => member.Assignment)

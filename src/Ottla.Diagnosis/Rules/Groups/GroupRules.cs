@@ -28,7 +28,9 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         // Report the groups as healthy only if all could be read.
         var wereAllRead =
             cluster.Brokers.Values.All(broker => broker.IsReachable)
-            && !cluster.Omissions.Any(skipped => skipped.IsFailure || skipped.What == Omission.GroupProgress);
+            && !cluster.SkippedChecks.Any(skipped =>
+                skipped.IsFailure || skipped.CheckName == SkippedCheck.GroupProgress
+            );
         if (findings.Count == 0 && wereAllRead)
             findings.Add(
                 Finding.Ok(
@@ -50,7 +52,7 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         // A group that keeps rebalancing also lags. It gets one finding about the rebalances, which mentions the offset
         // at which it is stuck.
         if (outOfRange.Count == 0 && _rebalances.Find() is { } rebalancing)
-            return [_progress.AddStandstill(rebalancing)];
+            return [_progress.AddStuckOffset(rebalancing)];
 
         // An out-of-range offset already explains the lag in its topic.
         var explainedTopics = outOfRange

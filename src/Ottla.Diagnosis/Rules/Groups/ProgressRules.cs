@@ -64,7 +64,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         || (cluster.Options.LagMax is null && lags.Sum(lag => lag.Lag) > DiagnosisOptions.DefaultLagMax);
 
     private bool HasBacklogOfUnknownAge =>
-        RelevantLags.Any(lag => lag.Lag >= BacklogMin) && lags.TrueForAll(lag => lag.WaitingMs is null);
+        RelevantLags.Any(lag => lag.Lag >= BacklogMin) && lags.TrueForAll(lag => lag.NextRecordAgeMs is null);
 
     private bool IsRequestedByUser => group.Id == cluster.Options.Group;
 
@@ -73,7 +73,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         get
         {
-            if (group.IsOfConsoleConsumer && !IsRequestedByUser)
+            if (group.IsConsoleConsumerGroup && !IsRequestedByUser)
                 return [];
             var knowsOwners = group.Members.Any(member => member.Assignment.Count > 0);
             return knowsOwners ? lags.Where(lag => lag.Owner is not null) : lags;
@@ -83,17 +83,17 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// <summary>For how long a record has waited without the offset changing; 0 if nothing is known to wait.</summary>
     private static long StuckForMs(PartitionLag lag)
     {
-        var readable = lag.Range.LastStable - lag.Position.Offset;
+        var readable = lag.LogOffsets.LastStable - lag.Position.Offset;
 
         // If the next record was not fetched, judge by the lag. If it was, a null offset means that only markers and
         // aborted records remain.
-        var isRecordWaiting = lag.Next is null ? readable >= UnverifiedLagMin : lag.Next.Offset is not null;
-        var hasOffsetMoved = lag.Consumed is not null && lag.Consumed != 0;
+        var isRecordWaiting = lag.NextRecord is null ? readable >= UnverifiedLagMin : lag.NextRecord.Offset is not null;
+        var hasOffsetMoved = lag.ConsumedBetweenSamples is not null && lag.ConsumedBetweenSamples != 0;
         if (!isRecordWaiting || hasOffsetMoved)
             return 0;
 
         // The wait began when the record arrived or when the offset last moved, whichever was later.
-        long?[] upperBounds = [lag.WaitingMs, lag.Progress?.UnchangedMs];
+        long?[] upperBounds = [lag.NextRecordAgeMs, lag.CommitHistory?.UnchangedMs];
         return upperBounds.Min() ?? 0;
     }
 
@@ -102,14 +102,15 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         if (!HasWaitedTooLong(lag))
             return false;
 
-        var lagsAtSameOffsetInBothSamples = lag.Consumed == 0 && lag.EarlierRange?.End > lag.Committed;
+        var lagsAtSameOffsetInBothSamples =
+            lag.ConsumedBetweenSamples == 0 && lag.EarlierLogOffsets?.End > lag.Committed;
         if (lagsAtSameOffsetInBothSamples)
             return true;
 
         // A slow cluster may have left no time for a second sample. The coordinator's history then suffices, unless the
         // diagnosis runs repeatedly and can wait for its next sample.
-        var lacksSecondSample = lag.Consumed is null;
-        return lacksSecondSample && lag.Progress is not null && !cluster.Options.IsRepeated;
+        var lacksSecondSample = lag.ConsumedBetweenSamples is null;
+        return lacksSecondSample && lag.CommitHistory is not null && !cluster.Options.IsRepeated;
     }
 
     /// <summary>
@@ -121,7 +122,9 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         foreach (var topicLags in RelevantLags.Where(IsBelowLogStart).GroupBy(lag => lag.Partition.Topic))
             yield return BelowLogStartFinding([.. topicLags]);
-        var beyondEnd = RelevantLags.Where(lag => lag.Consumed == 0 && lag.Committed > lag.Range.End);
+        var beyondEnd = RelevantLags.Where(lag =>
+            lag.ConsumedBetweenSamples == 0 && lag.Committed > lag.LogOffsets.End
+        );
         foreach (var topicLags in beyondEnd.GroupBy(lag => lag.Partition.Topic))
             yield return BeyondEndFinding([.. topicLags]);
     }
@@ -139,7 +142,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
             .OrderByDescending(StuckForMs)
             .ToList();
         // A consumer that assigns its partitions itself is not a member, but it still commits.
-        var isRunning = group.HasMembers || stuck.Exists(lag => lag.Progress?.CommittedAgoMs < LateMsMin);
+        var isRunning = group.HasMembers || stuck.Exists(lag => lag.CommitHistory?.CommittedAgoMs < LateMsMin);
         var stuckFinding = isRunning ? CheckStuck(stuck) : CheckAbandoned(stuck);
         if (stuckFinding is not null)
         {
@@ -159,7 +162,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     }
 
     /// <summary>Adds the offset that the group has not passed during its rebalances, if there is one.</summary>
-    public Finding AddStandstill(Finding rebalancing)
+    public Finding AddStuckOffset(Finding rebalancing)
     {
         const int stuckMsWorthMentioning = 15_000;
         if (RelevantLags.MaxBy(StuckForMs) is not { } lag || StuckForMs(lag) < stuckMsWorthMentioning)
@@ -178,13 +181,14 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     }
 
     private static bool HasWaitedTooLong(PartitionLag lag) =>
-        StuckForMs(lag) >= Math.Clamp(2L * (lag.Progress?.IntervalMs ?? 0), StuckMsMin, StuckMsMax);
+        StuckForMs(lag) >= Math.Clamp(2L * (lag.CommitHistory?.IntervalMs ?? 0), StuckMsMin, StuckMsMax);
 
-    private static bool IsLate(PartitionLag lag) => lag.WaitingMs >= LateMsMin + (2L * (lag.Progress?.IntervalMs ?? 0));
+    private static bool IsLate(PartitionLag lag) =>
+        lag.NextRecordAgeMs >= LateMsMin + (2L * (lag.CommitHistory?.IntervalMs ?? 0));
 
     private static bool IsSuspect(PartitionLag lag)
     {
-        var isOutOfRange = lag.Committed < lag.Range.Start || lag.Committed > lag.Range.End;
+        var isOutOfRange = lag.Committed < lag.LogOffsets.Start || lag.Committed > lag.LogOffsets.End;
 
         return isOutOfRange || IsLate(lag) || HasWaitedTooLong(lag);
     }
@@ -195,9 +199,9 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private bool IsBelowLogStart(PartitionLag lag)
     {
         // A transactional topic ends with a marker, which a consumer need not commit before it expires.
-        var isBelowStart = lag.Committed + 1 < lag.EarlierRange?.Start;
+        var isBelowStart = lag.Committed + 1 < lag.EarlierLogOffsets?.Start;
         // A running consumer that commits rarely may have read the deleted records.
-        var mayHaveReadThem = group.HasMembers && lag.Progress?.UnchangedMs < StuckMsMin;
+        var mayHaveReadThem = group.HasMembers && lag.CommitHistory?.UnchangedMs < StuckMsMin;
         return isBelowStart && (!mayHaveReadThem || WasFetchedOutOfRange(lag.Partition));
     }
 
@@ -207,7 +211,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         return causes.Any(cause => cause.Error == ErrorCode.OffsetOutOfRange && cause.Resource == partition.Topic);
     }
 
-    private static long NextOffset(PartitionLag lag) => lag.Next?.Offset ?? lag.Position.Offset;
+    private static long NextOffset(PartitionLag lag) => lag.NextRecord?.Offset ?? lag.Position.Offset;
 
     private static Subject RecordOf(PartitionLag lag) => Subject.Record(lag.Partition, NextOffset(lag));
 
@@ -233,7 +237,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         var first = overtaken[0];
         var configs = cluster.ConfigsOf(first.Partition.Topic);
-        var missed = overtaken.Sum(lag => lag.Range.Start - lag.Committed);
+        var missed = overtaken.Sum(lag => lag.LogOffsets.Start - lag.Committed);
         return OutOfRangeFinding(
             "group-overtaken",
             $"has missed {Count(missed, "record")} of {first.Partition.Topic}, "
@@ -243,9 +247,9 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         {
             Cause =
                 $"It has committed offset {first.Committed} of {first.Partition}, "
-                + $"but the log now starts at {first.Range.Start}. "
-                + $"Records are deleted by retention ({configs.Setting("retention.ms")}, "
-                + $"{configs.Setting("retention.bytes")}) or by delete-records.",
+                + $"but the log now starts at {first.LogOffsets.Start}. "
+                + $"Records are deleted by retention ({configs.NameAndValue("retention.ms")}, "
+                + $"{configs.NameAndValue("retention.bytes")}) or by delete-records.",
             Remedy =
                 "Raise the retention above the group's longest pause. "
                 + "Then stop its consumers, and move it to the oldest record.",
@@ -257,7 +261,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         var first = ahead[0];
         return OutOfRangeFinding(
             "group-beyond-end",
-            $"has committed offset {first.Committed} of {first.Partition}, beyond the log end offset {first.Range.End}",
+            $"has committed offset {first.Committed} of {first.Partition}, beyond the log end offset {first.LogOffsets.End}",
             ahead
         ) with
         {
@@ -287,8 +291,8 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
             return null;
 
         var consumer = first.Owner is { } owner ? $"Its consumer {owner.Name}" : "Its consumer";
-        var evidence = first.Progress is null
-            ? $"committed nothing new there during the {Duration(first.SampledMs ?? 0)} that were watched"
+        var evidence = first.CommitHistory is null
+            ? $"committed nothing new there during the {Duration(first.SampleIntervalMs ?? 0)} that were watched"
             : "commits nothing new there";
         var offByOne = stuck.TrueForAll(lag => lag.Lag == 1)
             ? " A lag of 1 also remains if it commits the last processed offset instead of the next one."
@@ -310,7 +314,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private Finding? CheckAbandoned(List<PartitionLag> stuck)
     {
         var backlog = stuck.Sum(lag => lag.Lag);
-        var matters = IsRequestedByUser || backlog >= BacklogMin || stuck.Exists(lag => lag.Produced > 0);
+        var matters = IsRequestedByUser || backlog >= BacklogMin || stuck.Exists(lag => lag.ProducedBetweenSamples > 0);
         if (stuck is not [var first, ..] || !matters)
             return null;
 
@@ -324,7 +328,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
             Effect =
                 $"Nothing has been processed for {Duration(StuckForMs(first))}, "
                 + "and retention will delete the records unread.",
-            Cause = group.Events is [.., var last]
+            Cause = group.MembershipEvents is [.., var last]
                 ? $"Its last member, {ClientAt(last.ClientId, last.Host)}, left {Duration(last.AgoMs)} ago: "
                     + $"{last.Reason}."
                 : null,
@@ -336,7 +340,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private Finding? CheckSlow(List<PartitionLag> topicLags)
     {
         var slow = topicLags.FindAll(FallsBehind);
-        var waitingMs = slow.Max(lag => lag.WaitingMs);
+        var waitingMs = slow.Max(lag => lag.NextRecordAgeMs);
         if (slow.Count == 0 || (waitingMs is not null && !slow.Exists(IsLate)))
             return null;
 
@@ -370,25 +374,25 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private static bool FallsBehind(PartitionLag lag)
     {
         var (produced, consumed) = (ProducedPerSecond(lag), ConsumedPerSecond(lag));
-        var readable = lag.Range.LastStable - lag.Position.Offset;
+        var readable = lag.LogOffsets.LastStable - lag.Position.Offset;
         // The backlog must have built up over some time. Otherwise a short burst would count.
         var backlogMs = 1000 * readable / produced;
         return consumed > 0
             && consumed < SlowRateFraction * produced
-            && backlogMs >= LateMsMin + (lag.Progress?.IntervalMs ?? 0);
+            && backlogMs >= LateMsMin + (lag.CommitHistory?.IntervalMs ?? 0);
     }
 
     private static double ProducedPerSecond(PartitionLag lag) =>
-        1000.0 * lag.Produced / (lag.Range.AtMs - lag.EarlierRange?.AtMs) ?? 0;
+        1000.0 * lag.ProducedBetweenSamples / (lag.LogOffsets.AtMs - lag.EarlierLogOffsets?.AtMs) ?? 0;
 
     /// <summary>
     /// For a group that commits less often than the samples are apart, this is the rate of its last commit.
     /// </summary>
     private static double ConsumedPerSecond(PartitionLag lag)
     {
-        if (lag.Progress is { } progress)
+        if (lag.CommitHistory is { } progress)
         {
-            var commitsRarely = progress.IntervalMs > lag.SampledMs;
+            var commitsRarely = progress.IntervalMs > lag.SampleIntervalMs;
             var isStillCommitting = progress.UnchangedMs < 2L * progress.IntervalMs;
 
             // Step is the number of offsets by which the last commit advanced.
@@ -396,7 +400,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
                 return 1000.0 * progress.Step / progress.IntervalMs;
         }
 
-        return (1000.0 * lag.Consumed / lag.SampledMs) ?? 0;
+        return (1000.0 * lag.ConsumedBetweenSamples / lag.SampleIntervalMs) ?? 0;
     }
 
     private Finding? CheckLargeLag(List<PartitionLag> topicLags)
@@ -405,9 +409,9 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         if (total <= (cluster.Options.LagMax ?? DiagnosisOptions.DefaultLagMax))
             return null;
 
-        var isUnmeasured = topicLags.TrueForAll(lag => lag.Consumed is null);
+        var isUnmeasured = topicLags.TrueForAll(lag => lag.ConsumedBetweenSamples is null);
         var isShrinking = topicLags.Sum(ConsumedPerSecond) > topicLags.Sum(ProducedPerSecond);
-        var isRecent = topicLags.Exists(lag => lag.WaitingMs is not null) && !topicLags.Exists(IsLate);
+        var isRecent = topicLags.Exists(lag => lag.NextRecordAgeMs is not null) && !topicLags.Exists(IsLate);
         var isHarmless = isShrinking || (group.HasMembers && (isRecent || isUnmeasured));
 
         // If the user has set a lag limit, any lag above it is reported.
@@ -420,7 +424,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
             topicLags
         ) with
         {
-            Effect = topicLags.Max(lag => lag.WaitingMs) is { } waitingMs
+            Effect = topicLags.Max(lag => lag.NextRecordAgeMs) is { } waitingMs
                 ? $"The oldest has waited for {Duration(waitingMs)}."
                 : "They are processed late.",
             Cause = group.HasMembers ? null : "It has no members.",

@@ -48,7 +48,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     /// Whether the group's state must be read again a few seconds later. Without the coordinator's history, only that
     /// shows whether a rebalance lasts.
     /// </summary>
-    public bool NeedSecondSample => group.Events.Count == 0 && IsRebalancingIn(cluster.Offsets);
+    public bool NeedSecondSample => group.MembershipEvents.Count == 0 && IsRebalancingIn(cluster.Offsets);
 
     public Finding? Find() => CheckDepartures() ?? CheckRejoinLoop() ?? CheckLongRebalance();
 
@@ -78,7 +78,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     {
         List<MemberEvent> departures = [];
         HashSet<string> joinedSinceLast = [];
-        foreach (var change in group.Events)
+        foreach (var change in group.MembershipEvents)
         {
             if (change.Change == MembershipChange.Joined)
                 joinedSinceLast.Add(change.MemberId);
@@ -156,7 +156,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     private Finding? CheckRejoinLoop()
     {
         var rejoins = group
-            .Events.Reverse()
+            .MembershipEvents.Reverse()
             .TakeWhile(change => change.Change == MembershipChange.Rejoined)
             .Reverse()
             .ToList();
@@ -224,7 +224,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         // The coordinator reports the duration only for classic groups. For others, use the age of the last membership
         // event.
         var durationMs = group.Activity?.RebalancingMs;
-        if (durationMs is null && group.Events is [.., var last])
+        if (durationMs is null && group.MembershipEvents is [.., var last])
             durationMs = last.AgoMs;
 
         // Without any history, the group must also have been rebalancing when its state was read a few seconds earlier.

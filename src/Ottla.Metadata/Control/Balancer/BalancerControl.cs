@@ -28,8 +28,8 @@ namespace Ottla.Metadata.Control.Balancer;
 /// </para>
 /// <para>
 /// Owned by the metadata loop and driven by <see cref="PeriodicControl"/>. The plan is kept only in memory: after a
-/// failover, the next controller finds <see cref="BalancerState.IsMoving"/>, waits for the running batch, and plans the
-/// rest.
+/// failover, the next controller finds <see cref="BalancerState.IsRebalancing"/>, waits for the running batch, and
+/// plans the rest.
 /// </para>
 /// </remarks>
 internal sealed class BalancerControl(
@@ -83,7 +83,7 @@ internal sealed class BalancerControl(
     /// When <see cref="Tick"/> is due, which is immediately after a change of the brokers or the configs. Reading it
     /// also reloads the settings if the configs have changed.
     /// </summary>
-    public long NextMs
+    public long NextTickMs
     {
         get
         {
@@ -132,7 +132,7 @@ internal sealed class BalancerControl(
             .. view
                 .DrainedBrokers.Where(id => state.Image.Cluster.Broker(new BrokerId(id)) is null)
                 .Select(id =>
-                    BalancerState.RecordOf(ConfigResource.DefaultBroker, StateConfigs.Drain.NameOf(id), null)
+                    BalancerState.ConfigRecordOf(ConfigResource.DefaultBroker, StateConfigs.Drain.NameOf(id), null)
                 ),
         ];
 
@@ -141,14 +141,14 @@ internal sealed class BalancerControl(
         _targetBrokers = null;
         _remainingMoves = null;
         _lastBatch = null;
-        if (!view.StoredState.IsMoving)
+        if (!view.StoredState.IsRebalancing)
             yield break;
         var cancellations = CancelReassignments(view.RunningBalancerMoves().Select(move => move.Partition));
         yield return cancellations;
         // An empty batch removes all of the balancer's throttles.
         yield return UpdateThrottles(view, [], log);
-        yield return BalancerState.Stopped.RecordsFor(state.Image);
-        Invariant.That(!BalancerState.Of(state.Image).IsMoving);
+        yield return BalancerState.Stopped.RecordsToStore(state.Image);
+        Invariant.That(!BalancerState.Of(state.Image).IsRebalancing);
         log(
             $"The balancer is disabled. It cancelled {cancellations.Count} moves and removed its throttles. Completed moves were kept."
         );
@@ -169,8 +169,8 @@ internal sealed class BalancerControl(
         }
 
         var hasNothingToMove =
-            !view.StoredState.IsMoving
-            && (view.EligibleBrokers.SequenceEqual(view.LastBalancedBrokers) || state.Image.Topics.Count == 0);
+            !view.StoredState.IsRebalancing
+            && (view.EligibleBrokers.SequenceEqual(view.BrokersOfLastRebalance) || state.Image.Topics.Count == 0);
         if (hasNothingToMove)
         {
             yield return StoreState(view, isMoving: false);
@@ -195,7 +195,7 @@ internal sealed class BalancerControl(
     )
     {
         // Without a rebalance in progress, these are an operator's reassignments. Wait for them.
-        if (!view.StoredState.IsMoving)
+        if (!view.StoredState.IsRebalancing)
             yield break;
 
         if (_appliedBytesPerSecond != _settings.BytesPerSecond)
@@ -226,7 +226,7 @@ internal sealed class BalancerControl(
         }
 
         // Nothing moves now, so remove the throttles of the previous batch or the previous controller.
-        var mayHaveThrottles = view.StoredState.IsMoving && (_lastBatch is null || _lastBatch.Count > 0);
+        var mayHaveThrottles = view.StoredState.IsRebalancing && (_lastBatch is null || _lastBatch.Count > 0);
         if (mayHaveThrottles)
             yield return UpdateThrottles(view, batch: [], log);
         _lastBatch = batch;
@@ -287,7 +287,7 @@ internal sealed class BalancerControl(
         var factors = InternalTopicTarget
             .Of(state.Settings.Static)
             .ToDictionary(target => target.Topic, target => target.ReplicationFactor);
-        var layout = view.Layout() with { MinReplicationFactors = factors };
+        var layout = view.BuildClusterLayout() with { MinReplicationFactors = factors };
         var plan = BalancePlanner.Plan(layout);
         _lastWarning = null;
         WarnOnce(layout.MissingRackWarning(), log);
@@ -340,7 +340,7 @@ internal sealed class BalancerControl(
         state.Image.Topics.Find(partition)?.Replicas.SequenceEqual(replicas) ?? false;
 
     private List<VersionedRecord> StoreState(BalancerView view, bool isMoving) =>
-        new BalancerState(view.EligibleBrokers, isMoving).RecordsFor(state.Image);
+        new BalancerState(view.EligibleBrokers, isMoving).RecordsToStore(state.Image);
 
     /// <summary>
     /// Returns the config records that throttle exactly this batch of moves, and remembers the rate as applied.
@@ -351,7 +351,7 @@ internal sealed class BalancerControl(
         var changes = _throttles.Update(view.Throttles(), batch, _appliedBytesPerSecond, ReplicasOf);
         WarnOnce(_throttles.OverrideWarning, log);
         return changes.ConvertAll(change =>
-            BalancerState.RecordOf(ResourceOf(change.Config), change.Config.Name, change.Value)
+            BalancerState.ConfigRecordOf(ResourceOf(change.Config), change.Config.Name, change.Value)
         );
 
         IEnumerable<(int, int)> ReplicasOf(string name)

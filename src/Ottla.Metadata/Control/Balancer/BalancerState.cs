@@ -18,8 +18,8 @@ namespace Ottla.Metadata.Control.Balancer;
 /// The brokers that the cluster was last balanced for, or is being balanced for, in ascending order. Null if none are
 /// recorded.
 /// </param>
-/// <param name="IsMoving">Whether a rebalance is in progress.</param>
-internal sealed record BalancerState(int[]? Brokers, bool IsMoving)
+/// <param name="IsRebalancing">Whether a rebalance is in progress.</param>
+internal sealed record BalancerState(int[]? Brokers, bool IsRebalancing)
 {
     private const string BrokersName = BalancerSettings.StatePrefix + "brokers";
     private const string MovingName = BalancerSettings.MovingName;
@@ -28,7 +28,7 @@ internal sealed record BalancerState(int[]? Brokers, bool IsMoving)
     /// The state after the balancer was disabled during a rebalance. The empty broker list differs from the cluster's
     /// brokers, so a new rebalance starts when the balancer is enabled again.
     /// </summary>
-    public static BalancerState Stopped => new([], IsMoving: false);
+    public static BalancerState Stopped => new([], IsRebalancing: false);
 
     public static BalancerState Of(MetadataImage image)
     {
@@ -37,22 +37,22 @@ internal sealed record BalancerState(int[]? Brokers, bool IsMoving)
     }
 
     /// <summary>The records that replace the stored state with this one; none if they are the same.</summary>
-    public List<VersionedRecord> RecordsFor(MetadataImage image)
+    public List<VersionedRecord> RecordsToStore(MetadataImage image)
     {
         (string Name, string? Value)[] configs =
         [
             (BrokersName, Brokers is null ? null : string.Join(',', Brokers)),
-            (MovingName, IsMoving ? "true" : null),
+            (MovingName, IsRebalancing ? "true" : null),
         ];
         return
         [
             .. configs
                 .Where(config => image.Configs.Value(ConfigResource.DefaultBroker, config.Name) != config.Value)
-                .Select(config => RecordOf(ConfigResource.DefaultBroker, config.Name, config.Value)),
+                .Select(config => ConfigRecordOf(ConfigResource.DefaultBroker, config.Name, config.Value)),
         ];
     }
 
-    public static VersionedRecord RecordOf(ConfigResource resource, string name, string? value) =>
+    public static VersionedRecord ConfigRecordOf(ConfigResource resource, string name, string? value) =>
         new(
             new ConfigRecord
             {

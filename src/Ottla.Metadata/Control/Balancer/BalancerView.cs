@@ -20,7 +20,7 @@ internal sealed class BalancerView(MetadataImage image)
     /// The brokers of the last or the running rebalance. If the balancer has stored no state yet, these are the brokers
     /// that have replicas.
     /// </summary>
-    public int[] LastBalancedBrokers => StoredState.Brokers ?? BrokersWithReplicas;
+    public int[] BrokersOfLastRebalance => StoredState.Brokers ?? BrokersWithReplicas;
 
     /// <summary>
     /// The brokers that should have replicas. A fenced broker stays one of them, so a restart does not change this set.
@@ -49,7 +49,7 @@ internal sealed class BalancerView(MetadataImage image)
     private int[] BrokersWithReplicas =>
         field ??= [.. Partitions().SelectMany(found => found.Registration.Replicas).Distinct().Order()];
 
-    private bool IsInUse(int broker) => LastBalancedBrokers.Contains(broker) || BrokersWithReplicas.Contains(broker);
+    private bool IsInUse(int broker) => BrokersOfLastRebalance.Contains(broker) || BrokersWithReplicas.Contains(broker);
 
     public IEnumerable<(TopicPartition Partition, PartitionRegistration Registration)> Partitions()
     {
@@ -68,7 +68,7 @@ internal sealed class BalancerView(MetadataImage image)
     /// a cordoned or unregistered broker, is marked to be drained. The metadata has no partition sizes, so bytes and
     /// log directories are left out.
     /// </summary>
-    public ClusterLayout Layout()
+    public ClusterLayout BuildClusterLayout()
     {
         var brokers = TargetBrokers.Union(BrokersWithReplicas).Order().Select(LayoutOf);
         var partitions = Partitions()
@@ -119,7 +119,7 @@ internal sealed class BalancerView(MetadataImage image)
             }
         }
 
-        var allBrokers = LastBalancedBrokers
+        var allBrokers = BrokersOfLastRebalance
             .Union(BrokersWithReplicas)
             .Union(image.Cluster.Brokers.Values.Select(broker => broker.Id.Value));
         foreach (var id in allBrokers)

@@ -17,5 +17,5 @@ internal sealed record PendingVoterChange(long Id, QuorumRequest Request, long D
     public bool HasResponded { get; init; }
 
     /// <summary>The new voter set, or null while the new voter's ApiVersions response is pending.</summary>
-    public VoterSet? Voters { get; init; }
+    public VoterSet? NewVoters { get; init; }
 }

@@ -19,17 +19,18 @@ internal static unsafe partial class GssCalls
     private const string Library = KerberosLibrary.Gss;
 
     /// <summary>1.2.840.113554.1.2.2</summary>
-    public static ReadOnlySpan<byte> KerberosMechanism => [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x02];
+    public static ReadOnlySpan<byte> KerberosMechanismOid => [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x02];
 
     /// <summary>1.2.840.113554.1.2.2.1: `primary/instance@REALM`.</summary>
-    public static ReadOnlySpan<byte> PrincipalName => [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x02, 0x01];
+    public static ReadOnlySpan<byte> PrincipalNameTypeOid =>
+        [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x02, 0x01];
 
     /// <summary>1.2.840.113554.1.2.1.4: `service@host`.</summary>
-    public static ReadOnlySpan<byte> ServiceName => [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x01, 0x04];
+    public static ReadOnlySpan<byte> ServiceNameTypeOid => [0x2A, 0x86, 0x48, 0x86, 0xF7, 0x12, 0x01, 0x02, 0x01, 0x04];
 
     /// <summary>Returns the major status unless it is an error.</summary>
     /// <exception cref="KerberosException">It is an error.</exception>
-    public static uint Check(uint major, uint minor)
+    public static uint ThrowIfError(uint major, uint minor)
     {
         if ((major & ErrorBits) == 0)
             return major;
@@ -40,7 +41,7 @@ internal static unsafe partial class GssCalls
     }
 
     /// <summary>Copies a buffer that the library allocated, and frees it.</summary>
-    public static byte[] Take(ref Buffer buffer)
+    public static byte[] CopyAndFree(ref Buffer buffer)
     {
         var bytes = new ReadOnlySpan<byte>(buffer.Value, checked((int)buffer.Length)).ToArray();
         _ = ReleaseBuffer(out _, ref buffer);
@@ -56,7 +57,7 @@ internal static unsafe partial class GssCalls
                 oid = type
         )
         {
-            Check(
+            ThrowIfError(
                 ImportName(out var minor, new Buffer(text.Length, value), new Oid(type.Length, oid), out var imported),
                 minor
             );
@@ -68,7 +69,7 @@ internal static unsafe partial class GssCalls
     {
         var more = 0u;
         return DisplayStatus(out _, status, kind, 0, ref more, out var text) == 0
-            ? Encoding.UTF8.GetString(Take(ref text))
+            ? Encoding.UTF8.GetString(CopyAndFree(ref text))
             : "";
     }
 

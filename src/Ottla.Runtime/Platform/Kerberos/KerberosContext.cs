@@ -64,7 +64,7 @@ public sealed unsafe class KerberosContext : IDisposable
         };
         return new(AcquireCredential(identity.Principal, GssCalls.InitiateUsage, credentialStore))
         {
-            _targetName = GssCalls.Import($"{service}@{host}", GssCalls.ServiceName),
+            _targetName = GssCalls.Import($"{service}@{host}", GssCalls.ServiceNameTypeOid),
         };
     }
 
@@ -73,7 +73,7 @@ public sealed unsafe class KerberosContext : IDisposable
     {
         fixed (
             byte* value = token,
-                mechanism = GssCalls.KerberosMechanism
+                mechanism = GssCalls.KerberosMechanismOid
         )
         {
             var input = new GssCalls.Buffer(token.Length, value);
@@ -102,7 +102,7 @@ public sealed unsafe class KerberosContext : IDisposable
                     _credential,
                     ref _context,
                     _targetName,
-                    new GssCalls.Oid(GssCalls.KerberosMechanism.Length, mechanism),
+                    new GssCalls.Oid(GssCalls.KerberosMechanismOid.Length, mechanism),
                     GssCalls.InitiatorFlags,
                     lifetime: 0,
                     bindings: 0,
@@ -113,9 +113,9 @@ public sealed unsafe class KerberosContext : IDisposable
                     actualLifetime: 0
                 );
             // Free the library's buffers before checking the status, which may throw.
-            var reply = GssCalls.Take(ref output);
+            var reply = GssCalls.CopyAndFree(ref output);
             var name = peer == 0 ? null : ReadAndReleaseName(peer);
-            GssCalls.Check(majorStatus, minorStatus);
+            GssCalls.ThrowIfError(majorStatus, minorStatus);
 
             IsEstablished = (majorStatus & GssCalls.ContinueNeeded) == 0;
             if (IsEstablished)
@@ -138,8 +138,8 @@ public sealed unsafe class KerberosContext : IDisposable
                 isEncrypted: 0,
                 out var output
             );
-            GssCalls.Check(majorStatus, minorStatus);
-            return GssCalls.Take(ref output);
+            GssCalls.ThrowIfError(majorStatus, minorStatus);
+            return GssCalls.CopyAndFree(ref output);
         }
     }
 
@@ -156,8 +156,8 @@ public sealed unsafe class KerberosContext : IDisposable
                 isEncrypted: 0,
                 protection: 0
             );
-            GssCalls.Check(majorStatus, minorStatus);
-            return GssCalls.Take(ref output);
+            GssCalls.ThrowIfError(majorStatus, minorStatus);
+            return GssCalls.CopyAndFree(ref output);
         }
     }
 
@@ -172,14 +172,14 @@ public sealed unsafe class KerberosContext : IDisposable
     /// <param name="credentialStore">Keys and values, alternating.</param>
     private static nint AcquireCredential(string? principal, int usage, string[] credentialStore)
     {
-        var name = principal is null ? 0 : GssCalls.Import(principal, GssCalls.PrincipalName);
+        var name = principal is null ? 0 : GssCalls.Import(principal, GssCalls.PrincipalNameTypeOid);
         var nativeStrings = Array.ConvertAll(credentialStore, Marshal.StringToCoTaskMemUTF8);
         try
         {
             fixed (nint* elements = nativeStrings)
-            fixed (byte* mechanism = GssCalls.KerberosMechanism)
+            fixed (byte* mechanism = GssCalls.KerberosMechanismOid)
             {
-                var oid = new GssCalls.Oid(GssCalls.KerberosMechanism.Length, mechanism);
+                var oid = new GssCalls.Oid(GssCalls.KerberosMechanismOid.Length, mechanism);
                 var pairCount = credentialStore.Length / 2;
                 var majorStatus = GssCalls.AcquireCredential(
                     out var minorStatus,
@@ -192,7 +192,7 @@ public sealed unsafe class KerberosContext : IDisposable
                     actualMechanisms: 0,
                     actualLifetime: 0
                 );
-                GssCalls.Check(majorStatus, minorStatus);
+                GssCalls.ThrowIfError(majorStatus, minorStatus);
                 return credential;
             }
         }
@@ -209,8 +209,8 @@ public sealed unsafe class KerberosContext : IDisposable
     {
         var majorStatus = GssCalls.DisplayName(out var minorStatus, name, out var text, 0);
         _ = GssCalls.ReleaseName(out _, ref name);
-        GssCalls.Check(majorStatus, minorStatus);
-        return Encoding.UTF8.GetString(GssCalls.Take(ref text));
+        GssCalls.ThrowIfError(majorStatus, minorStatus);
+        return Encoding.UTF8.GetString(GssCalls.CopyAndFree(ref text));
     }
 
     private void Release()

@@ -22,12 +22,12 @@ internal static class PolledConnector
     )
     {
         var address = to.Serialize();
-        var socket = PollCalls.NewSocket(to.AddressFamily == AddressFamily.InterNetworkV6);
+        var socket = LinuxSocketCalls.NewSocket(to.AddressFamily == AddressFamily.InterNetworkV6);
         PolledStream? stream = null;
         try
         {
-            PollCalls.Configure(socket, options);
-            var error = PollCalls.TryConnect(socket, address.Buffer.Span[..address.Size]);
+            LinuxSocketCalls.Configure(socket, options);
+            var error = LinuxSocketCalls.TryConnect(socket, address.Buffer.Span[..address.Size]);
             if (error != 0 && error != InProgress)
                 throw Failed(to, error);
             stream = new PolledStream(socket, poller, to.Address.ToString(), to.Port);
@@ -42,7 +42,7 @@ internal static class PolledConnector
                 throw Failed(to, error);
             // TCP self-connect: if nothing listens on an ephemeral port, the system can pick it as this socket's local
             // port.
-            if (PollCalls.IsConnectedToItself(socket, address.Buffer.Span[..address.Size]))
+            if (LinuxSocketCalls.IsConnectedToItself(socket, address.Buffer.Span[..address.Size]))
                 throw Failed(to, Refused);
             return stream;
         }

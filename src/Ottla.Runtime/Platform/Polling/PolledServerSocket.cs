@@ -65,7 +65,7 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
     {
         _closed = true;
         _poller.Remove(_registrationId);
-        PollCalls.Shutdown(_socket.SafeHandle);
+        LinuxSocketCalls.Shutdown(_socket.SafeHandle);
         _socket.Dispose();
         _readiness.Signal();
     }
@@ -83,11 +83,11 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
             int accepted;
             try
             {
-                accepted = PollCalls.Accept(
+                accepted = LinuxSocketCalls.Accept(
                     _socket.SafeHandle,
                     address,
                     ref addressLength,
-                    PollCalls.NonBlockingCloseOnExec
+                    LinuxSocketCalls.NonBlockingCloseOnExec
                 );
             }
             catch (ObjectDisposedException)
@@ -105,12 +105,12 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
             var error = Marshal.GetLastPInvokeError();
             isOutOfResources =
                 error
-                    is PollCalls.TooManyFiles
-                        or PollCalls.TooManyFilesInSystem
-                        or PollCalls.NoBuffers
-                        or PollCalls.NoMemory;
+                    is LinuxSocketCalls.TooManyFiles
+                        or LinuxSocketCalls.TooManyFilesInSystem
+                        or LinuxSocketCalls.NoBuffers
+                        or LinuxSocketCalls.NoMemory;
             // After any other error, the peer has aborted before the accept, so try the next connection.
-            if (isOutOfResources || error == PollCalls.WouldBlock)
+            if (isOutOfResources || error == LinuxSocketCalls.WouldBlock)
                 return null;
         }
 

@@ -106,7 +106,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     {
         await _writable.Wait().ConfigureAwait(false);
         ThrowIfClosed();
-        return PollCalls.GetSocketError(_socket);
+        return LinuxSocketCalls.GetSocketError(_socket);
     }
 
     public ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false)
@@ -127,12 +127,13 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
 
     public void OnEvents(uint events, Turn turn)
     {
-        const uint EndOfInputEvents = PollCalls.EpollPeerClosed | PollCalls.EpollHangUp | PollCalls.EpollError;
+        const uint EndOfInputEvents =
+            LinuxSocketCalls.EpollPeerClosed | LinuxSocketCalls.EpollHangUp | LinuxSocketCalls.EpollError;
         _turnOfLastEvent = turn;
         if ((events & EndOfInputEvents) != 0)
         {
             _hasPeerFinishedSending = true;
-            _isFullyDisconnected |= (events & (PollCalls.EpollHangUp | PollCalls.EpollError)) != 0;
+            _isFullyDisconnected |= (events & (LinuxSocketCalls.EpollHangUp | LinuxSocketCalls.EpollError)) != 0;
             // Write the flags before reading the sources. The token getters do the reverse, so one side always cancels.
             Interlocked.MemoryBarrier();
             if (_isFullyDisconnected)
@@ -140,9 +141,9 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
             _peerClosedSource?.Cancel();
         }
 
-        if ((events & (PollCalls.EpollIn | EndOfInputEvents)) != 0)
+        if ((events & (LinuxSocketCalls.EpollIn | EndOfInputEvents)) != 0)
             _readable.Signal();
-        if ((events & (PollCalls.EpollOut | PollCalls.EpollHangUp | PollCalls.EpollError)) != 0)
+        if ((events & (LinuxSocketCalls.EpollOut | LinuxSocketCalls.EpollHangUp | LinuxSocketCalls.EpollError)) != 0)
             _writable.Signal();
     }
 
@@ -152,7 +153,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     public void Close()
     {
         _isClosedLocally = true;
-        PollCalls.Shutdown(_socket);
+        LinuxSocketCalls.Shutdown(_socket);
     }
 
     public void Dispose()
@@ -253,7 +254,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         _isCorked = isCorked;
         try
         {
-            PollCalls.SetCork(_socket, isCorked);
+            LinuxSocketCalls.SetCork(_socket, isCorked);
         }
         catch (ObjectDisposedException)
         {
@@ -269,7 +270,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
             ThrowIfClosed();
             try
             {
-                var count = (int)PollCalls.Receive(_socket, buffer, buffer.Length, 0);
+                var count = (int)LinuxSocketCalls.Receive(_socket, buffer, buffer.Length, 0);
                 if (count > 0)
                 {
                     _bytesReceived += count;
@@ -287,9 +288,9 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
             }
 
             var error = Marshal.GetLastPInvokeError();
-            if (error == PollCalls.WouldBlock)
+            if (error == LinuxSocketCalls.WouldBlock)
                 return NoDataYet;
-            if (error != PollCalls.Interrupted)
+            if (error != LinuxSocketCalls.Interrupted)
                 throw ConnectionLost(error);
         }
     }
@@ -309,11 +310,11 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
             try
             {
                 var count = (int)
-                    PollCalls.Send(
+                    LinuxSocketCalls.Send(
                         _socket,
                         bytes[sent..],
                         bytes.Length - sent,
-                        more ? PollCalls.MsgNoSignal | PollCalls.MsgMore : PollCalls.MsgNoSignal
+                        more ? LinuxSocketCalls.MsgNoSignal | LinuxSocketCalls.MsgMore : LinuxSocketCalls.MsgNoSignal
                     );
                 if (count >= 0)
                 {
@@ -328,9 +329,9 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
             }
 
             var error = Marshal.GetLastPInvokeError();
-            if (error == PollCalls.WouldBlock)
+            if (error == LinuxSocketCalls.WouldBlock)
                 break;
-            if (error != PollCalls.Interrupted)
+            if (error != LinuxSocketCalls.Interrupted)
                 throw ConnectionLost(error);
         }
 

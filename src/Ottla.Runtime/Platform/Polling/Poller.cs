@@ -39,8 +39,8 @@ internal sealed class Poller : IDisposable
     /// <summary>The epoll ID of the eventfd that wakes the threads at shutdown. Socket IDs start at 1.</summary>
     private const long WakeUpId = 0;
 
-    private readonly Descriptor _epoll = PollCalls.NewEpoll();
-    private readonly Descriptor _wakeUp = PollCalls.NewEventFd();
+    private readonly Descriptor _epoll = LinuxSocketCalls.NewEpoll();
+    private readonly Descriptor _wakeUp = LinuxSocketCalls.NewEventFd();
     private readonly ConcurrentDictionary<long, PolledSocket> _sockets = new();
     private readonly WorkerThreads _pollingThreadPool = new("poller", Environment.ProcessorCount + BlockedThreadsMax);
     private readonly WorkerThreads _slowHandlerPool = new(
@@ -60,7 +60,7 @@ internal sealed class Poller : IDisposable
     {
         _helpersMax = helpersMax;
         _watchdog = new(StartHelper, TakeOverFromBlockedThread);
-        PollCalls.Watch(_epoll, _wakeUp, WakeUpId, PollCalls.EpollIn);
+        LinuxSocketCalls.AddToEpollSet(_epoll, _wakeUp, WakeUpId, LinuxSocketCalls.EpollIn);
         _pollingThreadPool.Post(() =>
         {
             _watchdog.Start();
@@ -69,7 +69,7 @@ internal sealed class Poller : IDisposable
     }
 
     /// <summary>The processor time of the primary thread.</summary>
-    public TimeSpan LeaderCpuTime => _watchdog.LeaderCpuTime;
+    public TimeSpan PrimaryCpuTime => _watchdog.PrimaryCpuTime;
 
     /// <summary>
     /// Registers a socket for edge-triggered events, and returns the ID to pass to <see cref="Remove"/>.
@@ -81,11 +81,14 @@ internal sealed class Poller : IDisposable
         try
         {
             ObjectDisposedException.ThrowIf(_stopping, this);
-            PollCalls.Watch(
+            LinuxSocketCalls.AddToEpollSet(
                 _epoll,
                 descriptor,
                 id,
-                PollCalls.EpollIn | PollCalls.EpollOut | PollCalls.EpollPeerClosed | PollCalls.EdgeTriggered
+                LinuxSocketCalls.EpollIn
+                    | LinuxSocketCalls.EpollOut
+                    | LinuxSocketCalls.EpollPeerClosed
+                    | LinuxSocketCalls.EdgeTriggered
             );
             return id;
         }
@@ -113,7 +116,7 @@ internal sealed class Poller : IDisposable
                 return;
             _stopping = true;
             // The eventfd is level-triggered and never read, so this wakes every polling thread.
-            PollCalls.Write(_wakeUp, 1, sizeof(long));
+            LinuxSocketCalls.Write(_wakeUp, 1, sizeof(long));
         }
 
         _watchdog.Dispose();
@@ -138,30 +141,30 @@ internal sealed class Poller : IDisposable
     /// <param name="helperDurationMs">
     /// How long a thread that is not the primary polls. With 0, it only delivers the blocked thread's events.
     /// </param>
-    private void Poll(bool isPrimary, PollRound? blockedThread, int helperDurationMs = 0)
+    private void Poll(bool isPrimary, PollingThread? blockedThread, int helperDurationMs = 0)
     {
         lock (_gate)
             _pollingThreadCount++;
-        var thread = new PollRound(_epoll, _sockets);
+        var thread = new PollingThread(_epoll, _sockets);
         _watchdog.Add(thread, isPrimary);
         if (blockedThread is not null)
-            thread.Finish(blockedThread, _watchdog);
+            thread.TakeOverFrom(blockedThread, _watchdog);
         var startedAt = Stopwatch.GetTimestamp();
         while (!_stopping)
         {
             var keepsPolling = isPrimary
-                ? _watchdog.IsLeader(thread)
+                ? _watchdog.IsPrimary(thread)
                 : Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds < helperDurationMs;
             if (!keepsPolling)
                 break;
-            var eventCount = thread.Wait(isPrimary ? Timeout.Infinite : PollerWatchdog.PeriodMs);
-            thread.Serve(eventCount, _watchdog);
+            var eventCount = thread.WaitForEvents(isPrimary ? Timeout.Infinite : PollerWatchdog.PeriodMs);
+            thread.DeliverEvents(eventCount, _watchdog);
         }
 
         _watchdog.Remove(thread);
         OnThreadExit();
         // A thread that is still the primary leaves the loop only when the poller stops.
-        if (_watchdog.TryClearLeader(thread))
+        if (_watchdog.TryClearPrimary(thread))
             _primaryStopped.SetResult();
     }
 
@@ -202,14 +205,14 @@ internal sealed class Poller : IDisposable
     /// Starts a thread that delivers the remaining events of a blocked thread. If no thread is free, the watchdog's
     /// next check retries.
     /// </summary>
-    private void TakeOverFromBlockedThread(PollRound thread)
+    private void TakeOverFromBlockedThread(PollingThread thread)
     {
         // A blocked primary must always be replaced. A blocked helper matters only if it still has work to deliver.
-        if (!_watchdog.IsLeader(thread) && !thread.HasWork)
+        if (!_watchdog.IsPrimary(thread) && !thread.HasWork)
             return;
         _pollingThreadPool.TryPost(() =>
         {
-            var replacesPrimary = _watchdog.TryClearLeader(thread);
+            var replacesPrimary = _watchdog.TryClearPrimary(thread);
             Poll(isPrimary: replacesPrimary, blockedThread: thread);
         });
     }

@@ -13,7 +13,7 @@ namespace Ottla.Runtime.Platform.Polling;
 /// time.
 /// </param>
 /// <param name="onBlocked">Called for each thread that stayed in one handler for a whole period.</param>
-internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBlocked) : IDisposable
+internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> onBlocked) : IDisposable
 {
     /// <summary>
     /// The interval between checks. A request that is stuck behind a blocked handler waits one to two periods before
@@ -28,8 +28,8 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
     private readonly Lock _gate = new();
 
     /// <summary>The monitored threads. The array is copied on write, so that checks need no lock.</summary>
-    private volatile PollRound[] _threads = [];
-    private PollRound? _primary;
+    private volatile PollingThread[] _threads = [];
+    private PollingThread? _primary;
     private int _primaryCpuClock;
 
     /// <summary>
@@ -43,40 +43,40 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
     /// <summary>
     /// The total CPU time that threads have used while they were the primary. Any thread may read it.
     /// </summary>
-    public TimeSpan LeaderCpuTime => TimeSpan.FromMicroseconds(PrimaryCpuNanoseconds / 1000);
+    public TimeSpan PrimaryCpuTime => TimeSpan.FromMicroseconds(PrimaryCpuNanoseconds / 1000);
 
     private long PrimaryCpuNanoseconds
     {
         get
         {
             lock (_gate)
-                return _cpuOffsetNanoseconds + PollCalls.CpuNanoseconds(_primaryCpuClock);
+                return _cpuOffsetNanoseconds + LinuxSocketCalls.CpuNanoseconds(_primaryCpuClock);
         }
     }
 
     public void Start() => new Thread(Run) { IsBackground = true, Name = "poller-watch" }.Start();
 
     /// <summary>Starts monitoring a polling thread. That thread itself must call this.</summary>
-    public void Add(PollRound thread, bool isPrimary)
+    public void Add(PollingThread thread, bool isPrimary)
     {
         lock (_gate)
         {
             _threads = [.. _threads, thread];
             if (!isPrimary)
                 return;
-            (_primary, _primaryCpuClock) = (thread, PollCalls.CpuClockOfThisThread());
-            _cpuOffsetNanoseconds -= PollCalls.CpuNanoseconds(_primaryCpuClock);
+            (_primary, _primaryCpuClock) = (thread, LinuxSocketCalls.CpuClockOfThisThread());
+            _cpuOffsetNanoseconds -= LinuxSocketCalls.CpuNanoseconds(_primaryCpuClock);
         }
     }
 
-    public void Remove(PollRound thread)
+    public void Remove(PollingThread thread)
     {
         lock (_gate)
             _threads = Array.FindAll(_threads, other => other != thread);
     }
 
     /// <summary>Clears the primary if it is this thread, and returns whether it was.</summary>
-    public bool TryClearLeader(PollRound thread)
+    public bool TryClearPrimary(PollingThread thread)
     {
         lock (_gate)
         {
@@ -89,7 +89,7 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
         }
     }
 
-    public bool IsLeader(PollRound thread) => Volatile.Read(ref _primary) == thread;
+    public bool IsPrimary(PollingThread thread) => Volatile.Read(ref _primary) == thread;
 
     /// <summary>Wakes the watchdog if it is sleeping.</summary>
     public void OnTurnStarted()
@@ -133,9 +133,9 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
         _cpuAtLastCheck = cpu;
         foreach (var thread in _threads)
         {
-            var before = thread.LastObserved;
-            thread.LastObserved = (thread.Turns, thread.Steps);
-            var now = thread.LastObserved;
+            var before = thread.CountsAtLastCheck;
+            thread.CountsAtLastCheck = (thread.TurnBoundaryCount, thread.ProgressCount);
+            var now = thread.CountsAtLastCheck;
 
             // The counter is incremented at the start and at the end of each turn, so it is odd during a turn.
             var isInTurn = int.IsOddInteger(now.TurnBoundaries);
@@ -144,7 +144,7 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
             isActive |= isInTurn || hasProgressed;
             if (isInTurn && !hasProgressed)
                 onBlocked(thread);
-            else if (isInSameTurn && IsLeader(thread))
+            else if (isInSameTurn && IsPrimary(thread))
                 isOverloaded = true;
         }
 
@@ -156,7 +156,9 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollRound> onBl
         Interlocked.MemoryBarrier();
 
         // A turn that began meanwhile saw the flag still set, and so did not wake this thread.
-        var hasNewTurn = Array.Exists(_threads, thread => thread.Turns != thread.LastObserved.TurnBoundaries);
+        var hasNewTurn = Array.Exists(_threads, thread =>
+            thread.TurnBoundaryCount != thread.CountsAtLastCheck.TurnBoundaries
+        );
         if (hasNewTurn)
             _isAwake = true;
         return hasNewTurn;

@@ -26,9 +26,9 @@ internal static partial class SendFileCall
                 if (sent == 0)
                     throw BufferedFileSender.FileTruncatedError();
                 var error = Marshal.GetLastPInvokeError();
-                if (error == PollCalls.WouldBlock)
+                if (error == LinuxSocketCalls.WouldBlock)
                     return 0;
-                if (error == PollCalls.Interrupted)
+                if (error == LinuxSocketCalls.Interrupted)
                     continue;
                 if (IsNetworkError(error))
                     throw new ConnectionLostException($"The connection broke: {Marshal.GetPInvokeErrorMessage(error)}");

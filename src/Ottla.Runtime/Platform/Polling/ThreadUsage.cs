@@ -22,7 +22,7 @@ internal readonly partial record struct ThreadUsage(TimeSpan CpuTime, long Waits
     {
         Span<long> usage = stackalloc long[UsageFields];
         _ = GetUsage(ThisThread, usage);
-        var cpuTime = TimeSpan.FromMicroseconds(PollCalls.CpuNanoseconds(ThreadCpuClock) / 1000);
+        var cpuTime = TimeSpan.FromMicroseconds(LinuxSocketCalls.CpuNanoseconds(ThreadCpuClock) / 1000);
         return new(cpuTime, usage[VoluntarySwitchesField], usage[InvoluntarySwitchesField]);
     }
 

@@ -172,7 +172,7 @@ public sealed class ControllerChannelTests
     [Fact]
     public void An_outage_is_logged_at_growing_intervals_and_once_more_when_it_ends()
     {
-        var outage = new ControllerOutage("heartbeats", [new("one", 9093)]);
+        var outage = new ControllerOutageTracker("heartbeats", [new("one", 9093)]);
         var reportedAt = new List<long>();
         for (var now = 0; now < 200_000; now += 100)
         {

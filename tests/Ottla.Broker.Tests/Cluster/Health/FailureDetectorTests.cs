@@ -151,7 +151,7 @@ public sealed class FailureDetectorTests
         _fixture.Run(30);
         _fixture.Directories[2] = [first, second with { IsFull = false }];
         _fixture.Run(8);
-        Assert.True(_fixture.HealthStates.Demotions.Of(2)!.Covers(second.Id));
+        Assert.True(_fixture.HealthStates.Demotions.Of(2)!.AppliesToDirectory(second.Id));
         _fixture.Run(4);
         Assert.Equal([first.Id], _fixture.HealthStates.Demotions.Of(2)!.Directories);
     }

@@ -31,7 +31,7 @@ public sealed class BrokerLifecycleTests
         Register(epoch: 100);
         Assert.True(SentHeartbeat().WantFence);
         Respond(fenced: true);
-        Step(new LifecycleInput.Applied(new Offset(101)));
+        Step(new LifecycleInput.MetadataApplied(new Offset(101)));
         Assert.Empty(_outputs);
         Step(new LifecycleInput.Ready());
         var heartbeat = SentHeartbeat();
@@ -48,9 +48,9 @@ public sealed class BrokerLifecycleTests
         Step(new LifecycleInput.Ready());
         Assert.True(SentHeartbeat().WantFence);
         Respond(fenced: true);
-        Step(new LifecycleInput.Applied(new Offset(100)));
+        Step(new LifecycleInput.MetadataApplied(new Offset(100)));
         Assert.Empty(_outputs);
-        Step(new LifecycleInput.Applied(new Offset(101)));
+        Step(new LifecycleInput.MetadataApplied(new Offset(101)));
         Assert.False(SentHeartbeat().WantFence);
     }
 
@@ -58,9 +58,9 @@ public sealed class BrokerLifecycleTests
     public void A_broker_unfenced_by_its_local_controller_sends_its_first_heartbeat_after_one_interval()
     {
         Step(new LifecycleInput.ControllerChanged());
-        Step(new LifecycleInput.Joined(new BrokerEpoch(5)));
+        Step(new LifecycleInput.RegisteredLocally(new BrokerEpoch(5)));
         Assert.Equal(new LifecycleOutput.EpochAssigned(new BrokerEpoch(5)), Assert.Single(_outputs));
-        Step(new LifecycleInput.Applied(new Offset(6)));
+        Step(new LifecycleInput.MetadataApplied(new Offset(6)));
         Assert.Empty(_outputs);
         Advance(2_000);
         Assert.False(SentHeartbeat().WantFence);
@@ -136,7 +136,7 @@ public sealed class BrokerLifecycleTests
         Step(new LifecycleInput.HeartbeatResponded(error, true, false));
         Assert.Contains(new LifecycleOutput.FencingChanged(true), _outputs);
         Assert.Equal(100, Assert.Single(_outputs.OfType<LifecycleOutput.Register>()).Request.PreviousBrokerEpoch);
-        Step(new LifecycleInput.Registered(ErrorCode.None, new BrokerEpoch(200)));
+        Step(new LifecycleInput.RegistrationResponded(ErrorCode.None, new BrokerEpoch(200)));
         Assert.Equal((200, true), (SentHeartbeat().BrokerEpoch, SentHeartbeat().WantFence));
     }
 
@@ -147,15 +147,15 @@ public sealed class BrokerLifecycleTests
         var notices = new List<string>();
         while (_now < 20_000)
         {
-            Step(new LifecycleInput.Registered(ErrorCode.DuplicateBrokerRegistration, BrokerEpoch.None));
-            notices.AddRange(_outputs.OfType<LifecycleOutput.Notice>().Select(n => n.Text));
+            Step(new LifecycleInput.RegistrationResponded(ErrorCode.DuplicateBrokerRegistration, BrokerEpoch.None));
+            notices.AddRange(_outputs.OfType<LifecycleOutput.LogWarning>().Select(n => n.Text));
             Assert.Empty(_outputs.OfType<LifecycleOutput.FatalError>());
             Advance((int)(_broker.Deadline - _now));
         }
 
         Assert.Contains("node.id=2", Assert.Single(notices));
-        Step(new LifecycleInput.Registered(ErrorCode.None, new BrokerEpoch(5)));
-        Assert.Contains(_outputs.OfType<LifecycleOutput.Notice>(), n => n.Text.Contains("is registered"));
+        Step(new LifecycleInput.RegistrationResponded(ErrorCode.None, new BrokerEpoch(5)));
+        Assert.Contains(_outputs.OfType<LifecycleOutput.LogWarning>(), n => n.Text.Contains("is registered"));
     }
 
     [Theory]
@@ -165,7 +165,7 @@ public sealed class BrokerLifecycleTests
     public void A_fatal_registration_error_stops_the_broker_with_a_reason(ErrorCode error, string word)
     {
         Step(new LifecycleInput.Started());
-        Step(new LifecycleInput.Registered(error, BrokerEpoch.None));
+        Step(new LifecycleInput.RegistrationResponded(error, BrokerEpoch.None));
         Assert.Contains(word, Assert.IsType<LifecycleOutput.FatalError>(Assert.Single(_outputs)).Reason);
         Assert.Equal(long.MaxValue, _broker.Deadline);
     }
@@ -246,9 +246,9 @@ public sealed class BrokerLifecycleTests
     public void Applying_another_brokers_shutdown_triggers_an_immediate_heartbeat()
     {
         StartUnfenced();
-        Step(new LifecycleInput.Applied(new Offset(150)));
+        Step(new LifecycleInput.MetadataApplied(new Offset(150)));
         Assert.Empty(_outputs);
-        Step(new LifecycleInput.Applied(new Offset(160), IsAwaited: true));
+        Step(new LifecycleInput.MetadataApplied(new Offset(160), IsAwaited: true));
         Assert.Equal(159, SentHeartbeat().CurrentMetadataOffset);
     }
 
@@ -260,7 +260,7 @@ public sealed class BrokerLifecycleTests
         var broker = New(s => s with { IsControlledShutdownEnabled = !isMember });
         broker.Step(new LifecycleInput.Started(), 0);
         if (isMember)
-            broker.Step(new LifecycleInput.Registered(ErrorCode.None, new BrokerEpoch(1)), 0);
+            broker.Step(new LifecycleInput.RegistrationResponded(ErrorCode.None, new BrokerEpoch(1)), 0);
         Assert.IsType<LifecycleOutput.ShutdownAllowed>(
             Assert.Single(broker.Step(new LifecycleInput.StopRequested(), 0))
         );
@@ -316,7 +316,7 @@ public sealed class BrokerLifecycleTests
     private void Register(long epoch)
     {
         Step(new LifecycleInput.Started());
-        Step(new LifecycleInput.Registered(ErrorCode.None, new BrokerEpoch(epoch)));
+        Step(new LifecycleInput.RegistrationResponded(ErrorCode.None, new BrokerEpoch(epoch)));
     }
 
     private void Respond(bool fenced) => Step(new LifecycleInput.HeartbeatResponded(ErrorCode.None, fenced, false));
@@ -329,7 +329,7 @@ public sealed class BrokerLifecycleTests
     private void StartUnfenced()
     {
         Register(epoch: 100);
-        Step(new LifecycleInput.Applied(new Offset(101)));
+        Step(new LifecycleInput.MetadataApplied(new Offset(101)));
         Step(new LifecycleInput.Ready());
         Respond(fenced: true);
         Respond(fenced: false);

@@ -25,11 +25,11 @@ public sealed class ReachabilityTests
     public async Task A_node_waits_until_its_last_peer_can_connect()
     {
         var running = Start();
-        Assert.StartsWith("Node(s) 2 cannot connect to node 1", _wait.Reason);
+        Assert.StartsWith("Node(s) 2 cannot connect to node 1", _wait.WaitReason);
         _resultOfNode2 = Reachability.NoFailure;
         _time.Advance(1_000);
         await running.WaitAsync(TestWait.Timeout);
-        Assert.Null(_wait.Reason);
+        Assert.Null(_wait.WaitReason);
     }
 
     [Fact]
@@ -38,10 +38,10 @@ public sealed class ReachabilityTests
         var running = Start();
         _time.Advance(59_000);
         await TestWait.Until(() => _time.PendingTimers == 1);
-        Assert.NotNull(_wait.Reason);
+        Assert.NotNull(_wait.WaitReason);
         _time.Advance(2_000);
         await running.WaitAsync(TestWait.Timeout);
-        Assert.Null(_wait.Reason);
+        Assert.Null(_wait.WaitReason);
     }
 
     [Fact]
@@ -49,10 +49,10 @@ public sealed class ReachabilityTests
     {
         _resultOfNode2 = Reachability.NoResponse;
         _ = Start();
-        Assert.Null(_wait.Reason);
+        Assert.Null(_wait.WaitReason);
         _resultOfNode2 = Reachability.Failure;
         _time.Advance(1_000);
-        await TestWait.Until(() => _wait.Reason is not null);
+        await TestWait.Until(() => _wait.WaitReason is not null);
     }
 
     [Fact, Long]

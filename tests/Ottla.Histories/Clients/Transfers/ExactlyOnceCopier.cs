@@ -79,7 +79,7 @@ internal sealed class ExactlyOnceCopier(
     )
     {
         await transactions.Begin().ConfigureAwait(false);
-        var group = new GroupOffsets(new Coordinator(cluster, Name), Name);
+        var group = new GroupOffsets(new CoordinatorLocator(cluster, Name), Name);
         var next = await StableOffset(cluster, group).ConfigureAwait(false);
         if (next.Value < Next)
             environment.ReportViolation(

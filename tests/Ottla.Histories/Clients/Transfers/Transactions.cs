@@ -33,9 +33,9 @@ internal sealed class Transactions(
     private readonly Api<TxnOffsetCommitRequest, TxnOffsetCommitResponse> _commit = new((short)(isOld ? 4 : 5));
     private readonly Api<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse> _addPartitions = new(3);
     private readonly Api<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> _addOffsets = new(4);
-    private readonly Coordinator _coordinator = new(cluster, id, CoordinatorKind.Transaction);
-    private readonly Coordinator _group = new(cluster, id);
-    private ProducerIdentity _identity = ProducerIdentity.None;
+    private readonly CoordinatorLocator _coordinator = new(cluster, id, CoordinatorKind.Transaction);
+    private readonly CoordinatorLocator _group = new(cluster, id);
+    private ProducerIdAndEpoch _identity = ProducerIdAndEpoch.None;
     private int _sequence;
 
     public async Task Begin()
@@ -73,7 +73,9 @@ internal sealed class Transactions(
                 var metadata = await cluster.Refresh([target.Topic], autoCreate: false, token).ConfigureAwait(false);
                 if (metadata.Partition(target) is not { HasLeader: true } known)
                     throw new BrokerException(ErrorCode.LeaderNotAvailable);
-                var connection = await cluster.ConnectToNode(known.Leader, Purpose.Data, token).ConfigureAwait(false);
+                var connection = await cluster
+                    .ConnectToNode(known.Leader, ConnectionPurpose.Data, token)
+                    .ConfigureAwait(false);
                 var request = new ProduceRequest
                 {
                     TransactionalId = id,
@@ -89,7 +91,9 @@ internal sealed class Transactions(
                     }
                 );
                 var response = await connection.SendRequest(_produce, request, token).ConfigureAwait(false);
-                var outcome = ProduceCall.ParseOutcomes(response, metadata, connection.VersionOf(_produce))[target];
+                var outcome = EncodedProduceRequest.ParseOutcomes(response, metadata, connection.VersionOf(_produce))[
+                    target
+                ];
                 if (outcome.Error != ErrorCode.DuplicateSequenceNumber)
                     BrokerException.ThrowIf(outcome.Error, outcome.Message);
                 return true;
@@ -194,7 +198,7 @@ internal sealed class Transactions(
     private Task<T> Try<T>(string what, Func<CancellationToken, Task<T>> attempt) =>
         cluster.Retry(what, cluster.Options.ApiTimeoutMs, attempt, default);
 
-    private static void HandleError(Coordinator coordinator, ErrorCode error)
+    private static void HandleError(CoordinatorLocator coordinator, ErrorCode error)
     {
         coordinator.InvalidateOnError(error);
         BrokerException.ThrowIf(error);

@@ -185,7 +185,7 @@ internal static class CodeFaults
             typeof(MemberFaults),
             nameof(MemberFaults.AssumeDead)
         ),
-        [Plant.OneWitnessDemotes] = Patch.After<ClusterReports>(
+        [Plant.OneWitnessDemotes] = Patch.After<ClusterHealthReports>(
             "IsMajority",
             typeof(MemberFaults),
             nameof(MemberFaults.AnyWitness)
@@ -281,12 +281,12 @@ internal static class CodeFaults
             typeof(ReplicationFaults),
             nameof(ReplicationFaults.No)
         ),
-        [Plant.RemovalIgnoresReplicas] = Patch.Before<RemovalRules>(
+        [Plant.RemovalIgnoresReplicas] = Patch.Before<TombstoneRemovalRules>(
             "TryRemove",
             typeof(CompactionFaults),
             nameof(CompactionFaults.Remove)
         ),
-        [Plant.CopyContinuesPastRemovals] = Patch.After<RemovalGuard>(
+        [Plant.CopyContinuesPastRemovals] = Patch.After<TombstoneRemovalGuard>(
             "DecideAsFollower",
             typeof(CompactionFaults),
             nameof(CompactionFaults.Append)
@@ -298,7 +298,7 @@ internal static class CodeFaults
         ) with
         {
             And = Patch.After(
-                typeof(MissingLogs),
+                typeof(MissingLogDetector),
                 "HasLostEnds",
                 typeof(ReplicationFaults),
                 nameof(ReplicationFaults.No)
@@ -314,12 +314,16 @@ internal static class CodeFaults
             typeof(LogFaults),
             nameof(LogFaults.FromFirstFound)
         ),
-        [Plant.WaitingLeaderStays] = Patch.Before<Withdrawals>(
+        [Plant.WaitingLeaderStays] = Patch.Before<LeadershipWithdrawals>(
             "Request",
             typeof(ReplicationFaults),
             nameof(ReplicationFaults.Skip)
         ),
-        [Plant.LossNeverSettled] = Patch.Before<LossCheck>("Decide", typeof(LogFaults), nameof(LogFaults.KeepWaiting)),
+        [Plant.LossNeverSettled] = Patch.Before<RecordLossVerifier>(
+            "Decide",
+            typeof(LogFaults),
+            nameof(LogFaults.KeepWaiting)
+        ),
         [Plant.ShareLockEndsEarly] = Patch.Before<InFlightRecords>(
             "LockRange",
             typeof(ShareFaults),

@@ -11,5 +11,5 @@ internal static class CompactionFaults
         return false;
     }
 
-    public static void Append(ref CopyDecision __result) => __result = CopyDecision.Append;
+    public static void Append(ref FollowerAppendDecision __result) => __result = FollowerAppendDecision.Append;
 }

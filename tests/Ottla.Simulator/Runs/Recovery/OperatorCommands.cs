@@ -6,7 +6,7 @@ using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Simulator.Nodes;
 using ConfigResource = Ottla.Client.Admin.ConfigResource;
-using Purpose = Ottla.Client.Clusters.Purpose;
+using ConnectionPurpose = Ottla.Client.Clusters.ConnectionPurpose;
 
 namespace Ottla.Simulator.Runs.Recovery;
 
@@ -101,7 +101,7 @@ internal sealed class OperatorCommands(Cluster cluster)
     public Task AcceptLoss(string topic) =>
         WithAdmin(async admin =>
         {
-            var request = new ScrubRequest(Starts: true, new HashSet<string> { topic }) { AcceptsLoss = true };
+            var request = new ScrubRequest(StartsPass: true, new HashSet<string> { topic }) { AcceptsLoss = true };
             var envelope = new ServiceEnvelope(ScrubRequest.Service);
             foreach (
                 var broker in (
@@ -110,7 +110,7 @@ internal sealed class OperatorCommands(Cluster cluster)
             )
             {
                 var connection = await admin
-                    .Calls.Cluster.ConnectToNode(broker, Purpose.Data, CancellationToken.None)
+                    .Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Data, CancellationToken.None)
                     .ConfigureAwait(false);
                 await envelope.Send(connection, request.Format(), CancellationToken.None).ConfigureAwait(false);
             }

@@ -1,0 +1,207 @@
+using System.Text.RegularExpressions;
+using Ottla.Backup.Format;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Backup.Storage;
+
+/// <param name="Kept">The number of backups that remain.</param>
+/// <param name="Deleted">The IDs of the deleted backups.</param>
+/// <param name="Files">The number of deleted data and index files.</param>
+internal sealed record PruneResult(
+    int Kept,
+    IReadOnlyList<string> Deleted,
+    IReadOnlyList<PrunedRange> Ranges,
+    int Files,
+    long Bytes,
+    IReadOnlyList<Note> Notes
+);
+
+/// <summary>The offsets that the deleted files of a partition span. Other files can have the same records.</summary>
+internal sealed record PrunedRange(TopicPartition Partition, long Start, long End, long Bytes);
+
+/// <summary>Deletes old backups, and then the data files that nothing refers to.</summary>
+/// <remarks>
+/// <para>
+/// A manifest lists the data files of a finished backup, and a checkpoint those of an unfinished one. Backups share
+/// data files, so pruning uses mark and sweep: it marks the manifests and checkpoints that stay, and deletes the files
+/// that none of them lists. A series is the backups of one cluster and topic selection.
+/// </para>
+/// <para>
+/// Pruning takes no lock. A running backup keeps a lease object in the store, and pruning stops if it finds one, either
+/// at its start or before it deletes data files. A backup that starts after the second check is safe: it can reuse only
+/// files that are marked, and its new files are not in the listing that pruning took earlier. An interruption leaves
+/// only unreferenced files.
+/// </para>
+/// </remarks>
+internal sealed partial class BackupPruner(BackupStore store, CancellationToken cancellation)
+{
+    private const int DeletionsAtOnce = 16;
+    private const string NothingDeleted = "Nothing was deleted.";
+
+    /// <summary>The keys of the data and index files that a marked manifest or checkpoint lists.</summary>
+    private readonly HashSet<string> _markedFileKeys = [];
+    private readonly HashSet<RunObject> _markedManifests = [];
+
+    public async Task<PruneResult> Run(KeepPolicy policy, bool isDryRun = false)
+    {
+        if (!isDryRun)
+            await ThrowIfBackupIsRunning(NothingDeleted);
+        var retention = new BackupRetention(policy, store.Time.GetUtcNow());
+        HashSet<StoredFile> filesOfDeletedBackups = [];
+        var manifests = await store.FindManifests(id: null, cancellation);
+        var listing = await DataListing.Read(store, cancellation);
+        var kept = new List<(Series Series, string Id)>();
+        foreach (var stored in manifests)
+        {
+            var manifest = await ReadManifestOrThrow(stored, NothingDeleted);
+            if (!retention.DecideToKeep(manifest))
+            {
+                filesOfDeletedBackups.UnionWith(manifest.Files);
+                continue;
+            }
+
+            BackupException.ThrowIfAny(
+                listing.FindFileProblems(manifest),
+                $"Backup {stored.Id} is incomplete, so it cannot replace older ones. "
+                    + $"To discard it, delete {stored.Key}. {NothingDeleted}"
+            );
+            kept.Add((manifest.Series, stored.Id));
+            MarkAsKept(stored, manifest);
+        }
+
+        await MarkFirstBackupsAfterTopicDeletions(manifests, retention, kept);
+
+        var checkpoints = await store.ListRunObjects(BackupStore.CheckpointsFolder, cancellation);
+        await MarkResumableCheckpoints(checkpoints, kept);
+
+        List<string> deletedBackupIds = [.. manifests.Except(_markedManifests).Select(stored => stored.Id)];
+        if (!isDryRun)
+        {
+            await Delete(manifests.Concat(checkpoints).Except(_markedManifests).Select(stored => stored.Key));
+            await MarkNewRuns();
+        }
+
+        var unused = listing
+            .Sizes.Where(file => !_markedFileKeys.Contains(file.Key) && DataKeyPattern().IsMatch(file.Key))
+            .ToList();
+        if (!isDryRun)
+            await Delete(unused.Select(file => file.Key));
+        var prunedFiles = filesOfDeletedBackups.Where(file => !_markedFileKeys.Contains(file.Key));
+        var ranges = prunedFiles.GroupBy(file => file.Partition, file => file.File).Select(RangeOf);
+        return new(
+            kept.Count,
+            deletedBackupIds,
+            [.. ranges],
+            unused.Count,
+            unused.Sum(file => file.Value),
+            retention.Notes
+        );
+    }
+
+    /// <summary>
+    /// The last backup of a deleted topic is kept for some days, counted from the start of the next backup. That next
+    /// backup must stay too, because nothing else records the time.
+    /// </summary>
+    private async Task MarkFirstBackupsAfterTopicDeletions(
+        List<RunObject> manifests,
+        BackupRetention retention,
+        List<(Series Series, string Id)> keptBackups
+    )
+    {
+        var unmarked = manifests.FindAll(stored =>
+            retention.FirstBackupIdsAfterTopicDeletions.Contains(stored.Id) && !_markedManifests.Contains(stored)
+        );
+        foreach (var stored in unmarked)
+        {
+            var manifest = await ReadManifestOrThrow(stored, NothingDeleted);
+            keptBackups.Add((manifest.Series, stored.Id));
+            MarkAsKept(stored, manifest);
+        }
+    }
+
+    /// <summary>
+    /// A checkpoint lets an interrupted backup resume, so it stays until a backup of its series replaces it.
+    /// </summary>
+    private async Task MarkResumableCheckpoints(
+        List<RunObject> checkpoints,
+        List<(Series Series, string Id)> keptBackups
+    )
+    {
+        foreach (var stored in checkpoints)
+        {
+            var checkpoint = await ReadManifestOrThrow(stored, NothingDeleted);
+
+            // Backup IDs sort by time.
+            var isSuperseded = keptBackups.Exists(backup =>
+                backup.Series == checkpoint.Series && string.CompareOrdinal(backup.Id, stored.Id) >= 0
+            );
+            if (!isSuperseded)
+                MarkAsKept(stored, checkpoint);
+        }
+    }
+
+    private static PrunedRange RangeOf(IGrouping<TopicPartition, DataFile> files) =>
+        new(files.Key, files.Min(file => file.Start), files.Max(file => file.End), files.Sum(file => (long)file.Bytes));
+
+    /// <summary>
+    /// Matches the names of data and index files. Other files are not Ottla's, and are never deleted.
+    /// </summary>
+    [GeneratedRegex(
+        @"^data/([A-Za-z0-9_-]{22}/[0-9]{20}\.[0-9]+\.[0-9a-f]{12}\.log|index/[0-9TZa-f-]{25}\.[ab]\.gz)(\.partial)?$"
+    )]
+    private static partial Regex DataKeyPattern();
+
+    /// <summary>
+    /// Checks again that no backup is running, and marks the manifests and checkpoints that were stored since this
+    /// pruning began, so that their files are kept.
+    /// </summary>
+    private async Task MarkNewRuns()
+    {
+        const string outcome = "The old backups were deleted, but not their data files.";
+        await ThrowIfBackupIsRunning(outcome);
+        foreach (var folder in (string[])[BackupStore.CheckpointsFolder, BackupStore.ManifestsFolder])
+        {
+            foreach (var stored in await store.ListRunObjects(folder, cancellation))
+            {
+                // A backup overwrites its checkpoint, so a marked one is read again.
+                if (folder == BackupStore.CheckpointsFolder || !_markedManifests.Contains(stored))
+                    MarkAsKept(stored, await ReadManifestOrThrow(stored, outcome));
+            }
+        }
+    }
+
+    private void MarkAsKept(RunObject stored, Manifest manifest)
+    {
+        _markedManifests.Add(stored);
+        _markedFileKeys.UnionWith(manifest.Index.SelectMany(part => part.Keys));
+        _markedFileKeys.UnionWith(manifest.Files.Select(file => file.Key));
+    }
+
+    private async Task<Manifest> ReadManifestOrThrow(RunObject stored, string outcome)
+    {
+        try
+        {
+            return await store.ReadManifest(stored, cancellation);
+        }
+        catch (BackupException unreadable)
+        {
+            throw new BackupException(
+                $"{unreadable.Message} Pruning needs to know which data files it uses. {outcome}"
+            );
+        }
+    }
+
+    /// <summary>Revokes the expired leases, and throws if a live one remains.</summary>
+    private async Task ThrowIfBackupIsRunning(string outcome)
+    {
+        if (await RunLease.RevokeExpired(store, cancellation) is not { } runningBackupMessage)
+            return;
+        throw new BackupException($"{runningBackupMessage} {outcome} Prune again later.");
+    }
+
+    private async Task Delete(IEnumerable<string> keys)
+    {
+        foreach (var chunk in keys.Chunk(DeletionsAtOnce))
+            await Task.WhenAll(chunk.Select(key => store.Delete(key, cancellation)));
+    }
+}

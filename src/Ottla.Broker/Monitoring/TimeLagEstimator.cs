@@ -1,0 +1,203 @@
+using Ottla.Broker.Coordination;
+using Ottla.Broker.Shares.State;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Monitoring;
+
+/// <summary>
+/// Estimates consumer lag as a time: how long the oldest record that a group has not consumed has been waiting. One
+/// caller at a time.
+/// </summary>
+/// <remarks>
+/// <para>
+/// The estimate normally comes from the partition's history, which is its end offsets as sampled by earlier scrapes.
+/// For example, if the end offset was 100 at 12:00 and 200 at 12:01, the record at offset 150 was appended within that
+/// minute.
+/// </para>
+/// <para>In two cases, the record is looked up in the log, once per committed offset:</para>
+/// <list type="bullet">
+/// <item>The committed offset is unchanged since the last scrape. It may be followed only by transaction markers, and
+/// then no record is waiting.</item>
+/// <item>The committed offset is older than the history, such as after a restart. Only then is the record's timestamp
+/// used, because a producer can set it to any time.</item>
+/// </list>
+/// </remarks>
+internal sealed class TimeLagEstimator
+{
+    /// <summary>The limit on lookups per scrape, because a lookup at another broker fetches a whole batch.</summary>
+    private const int LookupsMax = 200;
+
+    /// <summary>
+    /// The limit on markers to skip. Each transactional producer of a partition can leave one at its end.
+    /// </summary>
+    private const int SkippedMarkersMax = 32;
+
+    private readonly EndOffsetCollector _endOffsets;
+    private readonly PartitionLookups _lookups;
+    private readonly TimeProvider _time;
+
+    /// <summary>
+    /// The lookup results: the first record at or after each committed offset. A scrape waits for new results only
+    /// briefly, and otherwise uses the previous ones.
+    /// </summary>
+    private readonly TimeLimitedCollector<Dictionary<Position, FirstRecord>> _firstRecords;
+
+    /// <summary>One entry per committed offset that is below its partition's end offset.</summary>
+    private Dictionary<Position, LagState> _laggingOffsets = [];
+    private long _refreshCount;
+
+    public TimeLagEstimator(EndOffsetCollector ends, PartitionLookups lookups, TimeProvider time)
+    {
+        (_endOffsets, _lookups, _time) = (ends, lookups, time);
+        _firstRecords = new([], StartLookups, time) { Timeout = TimeSpan.FromMilliseconds(500) };
+    }
+
+    /// <summary>
+    /// Updates the set of lagging offsets, and runs the lookups that are due. The caller must refresh the end offsets
+    /// first.
+    /// </summary>
+    public async ValueTask Refresh(IReadOnlyList<CommittedOffset> offsets, CancellationToken cancellation)
+    {
+        _refreshCount++;
+        var previous = _laggingOffsets;
+        var lagging = offsets.Select(Position.Of).Where(IsBelowKnownEndOffset).Distinct();
+        _laggingOffsets = lagging.ToDictionary(
+            position => position,
+            position => previous.GetValueOrDefault(position) ?? new() { RefreshNumber = _refreshCount }
+        );
+        await _firstRecords.Refresh(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Returns how long the first record at or after the committed offset has been waiting. Null while the partition's
+    /// end offset is unknown.
+    /// </summary>
+    public long? AgeMsOf(CommittedOffset committed)
+    {
+        var position = Position.Of(committed);
+        if (_endOffsets.FindHistory(position.Partition) is not { } history)
+            return null;
+        // Without a lookup result, estimate the age from the history alone.
+        if (
+            !_laggingOffsets.TryGetValue(position, out var lag)
+            || !_firstRecords.Value.TryGetValue(position, out var first)
+        )
+            return history.AgeOfMs(position.Offset);
+
+        // Only markers follow the committed offset, so no record is waiting.
+        if (first.Offset >= history.LatestOffset)
+            return 0;
+
+        // Estimate the append time only once. The history drops samples as it grows, so a later estimate would be less
+        // accurate.
+        if (lag.AppendedAtMs is null)
+        {
+            var appendedAtMs = history.LastSampleMs - history.AgeOfMs(first.Offset);
+            var isOlderThanHistory = first.Offset < history.FirstOffset;
+            if (isOlderThanHistory && first.TimestampMs is { } timestampMs)
+                appendedAtMs = Math.Min(appendedAtMs, timestampMs);
+            lag.AppendedAtMs = appendedAtMs;
+        }
+
+        return Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds() - lag.AppendedAtMs.Value);
+    }
+
+    /// <summary>
+    /// Starts to find the first unconsumed record for each committed offset that needs a lookup. The returned
+    /// dictionary also keeps the earlier results for offsets that are still lagging.
+    /// </summary>
+    private Task<Dictionary<Position, FirstRecord>> StartLookups()
+    {
+        var found = _firstRecords.Value.Where(known => _laggingOffsets.ContainsKey(known.Key)).ToDictionary();
+        var candidates =
+            from lag in _laggingOffsets
+            let history = _endOffsets.FindHistory(lag.Key.Partition)!
+            where !found.ContainsKey(lag.Key) && NeedsLookup(lag.Key, lag.Value, history)
+            orderby lag.Value.RefreshNumber
+            select (Position: lag.Key, End: history.LatestOffset);
+        var due = candidates.Take(LookupsMax).ToList();
+        foreach (var (position, _) in due)
+            _laggingOffsets[position].RefreshNumber = _refreshCount;
+        return due.Count == 0 ? Task.FromResult(found) : LookUp(due, found);
+    }
+
+    private bool IsBelowKnownEndOffset(Position position) =>
+        _endOffsets.FindHistory(position.Partition) is { } history && position.Offset < history.LatestOffset;
+
+    private bool NeedsLookup(Position position, LagState lag, EndOffsetHistory history)
+    {
+        if (_endOffsets.MissedLastRefresh(position.Partition))
+            return false;
+
+        var isUnchangedSinceLastScrape = lag.RefreshNumber < _refreshCount;
+        var isOlderThanHistory = position.Offset < history.FirstOffset;
+        return isUnchangedSinceLastScrape || isOlderThanHistory;
+    }
+
+    private async Task<Dictionary<Position, FirstRecord>> LookUp(
+        List<(Position Position, long End)> due,
+        Dictionary<Position, FirstRecord> found
+    )
+    {
+        var partitions = due.Select(static lookup => lookup.Position.Partition);
+        var logStartOffsets = await _lookups.ListOffsets(partitions, PartitionLookups.Earliest).ConfigureAwait(false);
+        foreach (var (position, end) in due)
+        {
+            if (!logStartOffsets.TryGetValue(position.Partition, out var logStartOffset))
+                continue;
+            // Continue on the thread pool, because a hung disk must block neither the scrape nor a thread that polls
+            // sockets.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+
+            // Retention may have deleted the record at the committed offset.
+            var first = await FindFirstRecordAfterMarkers(
+                    position.Partition,
+                    Math.Max(logStartOffset, position.Offset),
+                    end
+                )
+                .ConfigureAwait(false);
+            if (first is not null)
+                found.Add(position, first);
+        }
+
+        return found;
+    }
+
+    /// <summary>
+    /// Skips transaction markers, and returns the first record from the offset on. If there are only markers, the
+    /// result has the end offset. Null if a batch cannot be read.
+    /// </summary>
+    private async Task<FirstRecord?> FindFirstRecordAfterMarkers(TopicPartition partition, long offset, long end)
+    {
+        for (var markers = 0; offset < end; markers++, offset++)
+        {
+            var found = await _lookups.BatchAt(partition, offset).ConfigureAwait(false);
+            if (found is not { } batch)
+                return null;
+            if (!batch.IsMarker || markers == SkippedMarkersMax)
+                return new(offset, batch.TimestampMs);
+        }
+
+        return new FirstRecord(end, TimestampMs: null);
+    }
+
+    private readonly record struct Position(TopicPartition Partition, long Offset)
+    {
+        public static Position Of(CommittedOffset committed) =>
+            new(new(committed.Topic, committed.Partition), committed.Offset);
+    }
+
+    private sealed record FirstRecord(long Offset, long? TimestampMs);
+
+    private sealed class LagState
+    {
+        /// <summary>
+        /// The number of the refresh in which this committed offset first appeared or was last looked up. Lookups start
+        /// with the lowest number, so that every offset gets its turn.
+        /// </summary>
+        public long RefreshNumber { get; set; }
+
+        /// <summary>When the waiting record was appended, in Unix time. Null until it has been estimated.</summary>
+        public long? AppendedAtMs { get; set; }
+    }
+}

@@ -1,0 +1,36 @@
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Broker.Net;
+
+/// <summary>
+/// Lets another thread send an error response for a request whose handler is stuck, for example in a write to a hung
+/// disk. It ensures that either that thread or the handler responds, but never both. Any thread.
+/// </summary>
+/// <remarks>
+/// An early response can begin only in the window between <see cref="Allow"/> and
+/// <see cref="ForbidAndGetStartedResponse"/>. The connection opens that window only while it does not use its response
+/// buffer, so the other thread then has the buffer to itself.
+/// </remarks>
+internal sealed class EarlyResponseGate
+{
+    /// <summary>
+    /// Holds the request while the window is open, the task of the early response once that has begun, and otherwise
+    /// null.
+    /// </summary>
+    private object? _state;
+
+    public void Allow(IMessage request) => Volatile.Write(ref _state, request);
+
+    /// <summary>
+    /// Closes the window. Returns the early response if one has begun; the connection must then wait for it and end.
+    /// </summary>
+    public Task? ForbidAndGetStartedResponse() => Interlocked.Exchange(ref _state, null) as Task;
+
+    /// <summary>Starts <paramref name="respond"/> if the window is open for this request.</summary>
+    public void Begin(IMessage request, Func<Task> respond)
+    {
+        var started = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (Interlocked.CompareExchange(ref _state, started.Task.Unwrap(), request) == request)
+            started.SetResult(respond());
+    }
+}

@@ -1,0 +1,32 @@
+using Ottla.Log;
+
+namespace Ottla.Broker.Replication.Following;
+
+/// <summary>A flush that must end before its partition is fetched again.</summary>
+internal readonly record struct PendingFlush(FollowerCommand Command, Task Flushed);
+
+/// <summary>
+/// The state of one execution of a follower's fetch loop. If that execution blocks in a disk write, a new run takes
+/// over the other partitions.
+/// </summary>
+internal sealed class FetchLoopRun
+{
+    /// <summary>
+    /// The number of batches passed to a log at once. Small batches share a write, and the limit bounds the buffer, at
+    /// about 150 bytes per entry.
+    /// </summary>
+    public const int BatchesPerAppendMax = 256;
+
+    public PendingBatch[] BatchBuffer { get; } = new PendingBatch[BatchesPerAppendMax];
+
+    /// <summary>The appends and truncations from the current fetch response that have not begun yet.</summary>
+    public Queue<FollowerCommand> Commands { get; } = [];
+
+    /// <summary>The command that is being applied, if any.</summary>
+    public FollowerCommand? CurrentCommand { get; set; }
+
+    public List<PendingFlush>? PendingFlushes { get; set; }
+
+    /// <summary>Whether another run has taken over, so that this run must end after its current command.</summary>
+    public bool IsReplaced { get; set; }
+}

@@ -1,0 +1,334 @@
+using Ottla.Log;
+using Ottla.Protocol.Messages;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Replication.Following;
+
+/// <summary>What a <see cref="FetchResponseApplier"/> needs from its fetcher.</summary>
+internal interface IFetchLoop
+{
+    /// <summary>Null if the partition is no longer followed. The caller must hold the state machine's lock.</summary>
+    Partition? Find(FollowKey key);
+
+    /// <summary>Applies a command, and returns its partition if that is still followed.</summary>
+    Partition? Apply(in FollowerCommand command, PendingBatch[] batchBuffer);
+
+    /// <summary>Starts a run of the loop, which first waits for the flushes of the previous response.</summary>
+    Task Run(List<PendingFlush>? flushing);
+
+    /// <summary>A partition can be fetched again. The caller must hold the state machine's lock.</summary>
+    void Wake();
+}
+
+/// <summary>
+/// Passes the records of a fetch response to their logs, so that a slow log does not delay the other partitions.
+/// </summary>
+/// <remarks>
+/// Each partition of a response becomes a command, such as an append or a truncation. Normally the fetch loop applies
+/// the commands itself. If a log is known to be slow, its records are copied and appended
+/// on a thread of its log directory. The partition is suspended meanwhile, which means that fetches leave it out.
+/// A run is one execution of the fetch loop. If a run needs more than 100 ms for a response, a watchdog timer starts a
+/// new run for the other partitions. The old run ends when its blocked append returns.
+/// </remarks>
+internal sealed class FetchResponseApplier : IAsyncDisposable
+{
+    /// <summary>Beyond this many copied bytes, the records of a slow log are dropped and fetched again later.</summary>
+    private const int CopiedBytesMax = 32 << 20;
+
+    private static readonly TimeSpan _stallLimit = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// How long the next fetch waits for flushes. It is shorter than the time after which the leader would consider
+    /// this broker's replicas in other log directories slow too.
+    /// </summary>
+    private static readonly TimeSpan _flushLimit = TimeSpan.FromMilliseconds(1_500);
+
+    private readonly IFetchLoop _fetcher;
+    private readonly FollowerStateMachine _stateMachine;
+    private readonly FetcherContext _context;
+    private readonly int _leaderId;
+    private readonly CancellationToken _stopping;
+    private readonly ITimer _watchdog;
+
+    // These three are guarded by the state machine's lock.
+    private readonly List<Task> _tasks = [];
+    private FetchLoopRun? _applyingRun;
+    private long _copiedBytes;
+
+    public FetchResponseApplier(
+        IFetchLoop loop,
+        FollowerStateMachine stateMachine,
+        int leader,
+        FetcherContext context,
+        CancellationToken stopping
+    )
+    {
+        (_fetcher, _stateMachine, _leaderId, _context, _stopping) = (loop, stateMachine, leader, context, stopping);
+        _watchdog = context.Platform.Time.CreateTimer(
+            _ => ReplaceStalledRun(),
+            null,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
+    }
+
+    /// <summary>The total size of the records that this fetcher has received.</summary>
+    public long FetchedBytes { get; private set; }
+
+    public void Start()
+    {
+        lock (_stateMachine)
+            TrackUntilDisposal(_fetcher.Run(flushing: null));
+    }
+
+    /// <summary>Waits for all runs and appends. The fetcher must be stopping.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        // A task can start further tasks, so repeat until none is left.
+        while (GetUnfinishedTasks() is { Count: > 0 } running)
+            await Task.WhenAll(running).ConfigureAwait(false);
+        _watchdog.Dispose();
+    }
+
+    /// <summary>
+    /// Applies a response, and completes when it is flushed as `flush.messages` requires, because the leader treats
+    /// everything below the next fetch offset as safe on this replica.
+    /// </summary>
+    public async Task ApplyAll(FetchResponse response, FetchLoopRun run)
+    {
+        lock (_stateMachine)
+        {
+            _stateMachine.HandleFetchResponse(response, _context.NowMs, run.Commands);
+            foreach (var command in run.Commands)
+                FetchedBytes += command.Records.Length;
+
+            if (run.Commands.Count == 0)
+                return;
+            _applyingRun = run;
+            run.PendingFlushes = null;
+        }
+
+        _watchdog.Change(_stallLimit, Timeout.InfiniteTimeSpan);
+        while (OffloadSlowAndTakeNextCommand(run, out var mayBlock) is { } command)
+        {
+            // A small response is handled on the network thread. Move to the thread pool before an append that may
+            // block.
+            var isOnNetworkThread = Turn.Current is not null;
+            if (mayBlock && isOnNetworkThread)
+                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            var flushed = _fetcher.Apply(command, run.BatchBuffer)?.Follower.FlushIfDue();
+            if (TryCompleteCommand(run, command, flushed))
+                continue;
+
+            // The append stalled, so the watchdog has suspended this partition and started another run.
+            await ResumeFetchingAfterFlush(flushed, command).ConfigureAwait(false);
+            return;
+        }
+
+        if (run.IsReplaced)
+            return;
+        _watchdog.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        if (run.PendingFlushes is not null)
+            await AwaitFlushes(run.PendingFlushes).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Waits for the flushes, up to a time limit. A partition whose flush takes longer is left out of fetches until the
+    /// flush ends, so that the others continue.
+    /// </summary>
+    public async Task AwaitFlushes(List<PendingFlush> flushes)
+    {
+        var all = Task.WhenAll(flushes.Select(flush => flush.Flushed));
+        try
+        {
+            await AwaitAndLeaveFlushThread(all.WaitAsync(_flushLimit, _context.Platform.Time)).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            SuspendUnflushed(flushes);
+        }
+    }
+
+    /// <summary>
+    /// Marks the run's current command as applied, and keeps its flush to be awaited after the last command. Returns
+    /// false if the watchdog has replaced the run meanwhile.
+    /// </summary>
+    private bool TryCompleteCommand(FetchLoopRun run, in FollowerCommand command, Task? flushed)
+    {
+        lock (_stateMachine)
+        {
+            if (run.IsReplaced)
+                return false;
+
+            run.CurrentCommand = null;
+            if (flushed is not null)
+            {
+                // The records are cleared, because they belong to the response, which the pending flush can outlive.
+                run.PendingFlushes ??= [];
+                run.PendingFlushes.Add(new PendingFlush(command with { Records = default }, flushed));
+            }
+
+            return true;
+        }
+    }
+
+    private static async Task AwaitAndLeaveFlushThread(Task flushed)
+    {
+        await flushed.ConfigureAwait(false);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+    }
+
+    private void SuspendUnflushed(List<PendingFlush> flushes)
+    {
+        lock (_stateMachine)
+        {
+            foreach (var (command, flushed) in flushes.Where(flush => !flush.Flushed.IsCompleted))
+            {
+                _stateMachine.Suspend(command);
+                TrackUntilDisposal(ResumeFetchingAfterFlush(flushed, command));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns the next command that the fetch loop can apply itself, and starts any earlier commands that may block on
+    /// other threads. Returns null if none is left, which includes a run that was replaced.
+    /// </summary>
+    /// <param name="mayBlock">Whether the returned command may wait for the disk or for the log's writer lock.</param>
+    private FollowerCommand? OffloadSlowAndTakeNextCommand(FetchLoopRun run, out bool mayBlock)
+    {
+        mayBlock = false;
+        lock (_stateMachine)
+        {
+            while (run.Commands.TryDequeue(out var command))
+            {
+                var partition = _fetcher.Find(command.Key);
+                var isKnownToBeSlow =
+                    command.Action == FollowerAction.StartAfterRemote || partition?.WriteMonitor.IsSlow == true;
+                if (!isKnownToBeSlow)
+                {
+                    mayBlock = partition?.Follower.MayBlock(command) == true;
+                    run.CurrentCommand = command;
+                    return command;
+                }
+
+                RunOutsideFetchLoop(command);
+            }
+
+            if (_applyingRun == run)
+                _applyingRun = null;
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Called by the watchdog. Suspends the partition whose append is blocked, moves the response's remaining commands
+    /// to other threads, and starts a new run.
+    /// </summary>
+    private void ReplaceStalledRun()
+    {
+        lock (_stateMachine)
+        {
+            if (_applyingRun is not { } blockedRun || _stopping.IsCancellationRequested)
+                return;
+            _applyingRun = null;
+            blockedRun.IsReplaced = true;
+            if (blockedRun.CurrentCommand is { } current)
+                _stateMachine.Suspend(current);
+            while (blockedRun.Commands.TryDequeue(out var command))
+                RunOutsideFetchLoop(command);
+            TrackUntilDisposal(_fetcher.Run(blockedRun.PendingFlushes));
+        }
+    }
+
+    /// <summary>
+    /// Runs a command outside the fetch loop, and suspends its partition meanwhile. The caller must hold the state
+    /// machine's lock.
+    /// </summary>
+    private void RunOutsideFetchLoop(FollowerCommand command)
+    {
+        if (_fetcher.Find(command.Key) is not { } partition)
+            return;
+        _stateMachine.Suspend(command);
+        if (_copiedBytes >= CopiedBytesMax)
+        {
+            // Too many copied records are waiting. Drop the command; the partition fetches the same records again after
+            // a backoff.
+            _stateMachine.Resume(command, _context.NowMs + _context.Limits.BackoffMs);
+            return;
+        }
+
+        _copiedBytes += command.Records.Length;
+        // The records are copied, because the response is disposed before the disk thread has appended them.
+        TrackUntilDisposal(
+            command.Action == FollowerAction.StartAfterRemote
+                ? StartAfterRemote(partition, command)
+                : ApplyOnDiskThread(partition, command with { Records = command.Records.ToArray() })
+        );
+    }
+
+    /// <summary>
+    /// Restarts the local log after the records that the leader has moved to remote storage. That storage can be slow
+    /// or down for a long time, so the other partitions are fetched meanwhile.
+    /// </summary>
+    private async Task StartAfterRemote(Partition partition, FollowerCommand command)
+    {
+        // Leaves the caller's lock.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var prefix = await partition.Remote!.LoadPrefix(new(_leaderId), command.Epoch, _stopping).ConfigureAwait(false);
+        if (prefix is not null)
+        {
+            await ApplyOnDiskThread(partition, command with { RemotePrefix = prefix }).ConfigureAwait(false);
+            return;
+        }
+
+        lock (_stateMachine)
+        {
+            _stateMachine.Resume(command, _context.NowMs + _context.Limits.BackoffMs);
+            _fetcher.Wake();
+        }
+    }
+
+    private async Task ApplyOnDiskThread(Partition partition, FollowerCommand command)
+    {
+        // Leaves the caller's lock.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var applied = new TaskCompletionSource<Task?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        partition.WriteMonitor.PostToDiskThread(() =>
+        {
+            var stillFollowed = _fetcher.Apply(command, new PendingBatch[FetchLoopRun.BatchesPerAppendMax]);
+            var flush = stillFollowed?.Follower.FlushIfDue();
+            applied.SetResult(flush);
+        });
+        var flushed = await applied.Task.ConfigureAwait(false);
+        lock (_stateMachine)
+            _copiedBytes -= command.Records.Length;
+        await ResumeFetchingAfterFlush(flushed, command).ConfigureAwait(false);
+    }
+
+    private async Task ResumeFetchingAfterFlush(Task? flushed, FollowerCommand command)
+    {
+        if (flushed is not null)
+            await AwaitAndLeaveFlushThread(flushed).ConfigureAwait(false);
+        lock (_stateMachine)
+        {
+            _stateMachine.Resume(command, notBeforeMs: 0);
+            _fetcher.Wake();
+        }
+    }
+
+    /// <summary>
+    /// Remembers a task, so that <see cref="DisposeAsync"/> waits for it. The caller holds the state machine's lock.
+    /// </summary>
+    private void TrackUntilDisposal(Task task)
+    {
+        _tasks.RemoveAll(static other => other.IsCompleted);
+        _tasks.Add(task);
+    }
+
+    private List<Task> GetUnfinishedTasks()
+    {
+        lock (_stateMachine)
+            return _tasks.FindAll(static task => !task.IsCompleted);
+    }
+}

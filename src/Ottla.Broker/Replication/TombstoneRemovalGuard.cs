@@ -1,0 +1,164 @@
+using Ottla.Log;
+using Ottla.Log.State;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Replication;
+
+/// <summary>What a follower does with records from a log that may lack tombstones or markers.</summary>
+internal enum FollowerAppendDecision
+{
+    Append,
+
+    /// <summary>Discard the log and copy it from its start.</summary>
+    Restart,
+
+    /// <summary>
+    /// Do nothing yet. Appending could leave a record without its tombstone, and a member of the ISR must not discard
+    /// its log.
+    /// </summary>
+    Wait,
+}
+
+/// <summary>
+/// Keeps a partition's replicas from missing a tombstone or a transaction marker that compaction removes.
+/// </summary>
+/// <remarks>
+/// <para>
+/// A follower that gets a key's value but not its later tombstone would bring the deleted key back. Two rules prevent
+/// that. Here, a removal means that compaction drops tombstones or markers.
+/// </para>
+/// <para>
+/// (1) No replica makes a removal while another replica is out of sync, so a returning replica still finds every
+/// tombstone.
+/// </para>
+/// <para>
+/// (2) A new replica copies offsets in which removals happened earlier. It must copy them all within one leader epoch
+/// and without a further removal at the leader, or else start over. Each log has a removal history for that: the offset
+/// up to which it has made removals, and a version that changes with each removal.
+/// </para>
+/// <para>
+/// The leader sends what followers need for both rules in a tagged field of its fetch responses
+/// (<see cref="TombstoneRemovalNotice"/>). Any thread.
+/// </para>
+/// </remarks>
+internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
+{
+    /// <summary>
+    /// The highest partition epoch that a leader's notice has required. Older metadata may wrongly show a full ISR.
+    /// </summary>
+    private volatile int _partitionEpochMin;
+
+    /// <summary>
+    /// Whether every replica is in the ISR, which rule 1 requires for a removal. It is false if this broker knows that
+    /// its metadata is outdated. If it is true, every replica has the records that were below the local high watermark
+    /// before the call.
+    /// </summary>
+    public bool AreAllReplicasInSync
+    {
+        get
+        {
+            if (partition.Registration is not { } registration)
+                return false;
+            if (registration.Isr.Length != registration.Replicas.Length)
+                return false;
+
+            var requiredEpoch = Math.Max(_partitionEpochMin, NoticeForHighWatermark().PartitionEpochMin);
+            var isMetadataOutdated = registration.PartitionEpoch < requiredEpoch || partition.HasStaleLeaderEpoch;
+            return !isMetadataOutdated;
+        }
+    }
+
+    /// <summary>
+    /// The version of the log's removal history. A leader reads it before the records that it sends, to detect a
+    /// concurrent removal.
+    /// </summary>
+    public static int RemovalVersionOf(PartitionLog log) => log.State.TombstoneRemovalsOrNull?.Version ?? 0;
+
+    /// <summary>
+    /// Returns the notice to send with a high watermark that was read before this call. A leader learns of a smaller
+    /// ISR before its followers do, so the notice warns them not to trust a full ISR in their older metadata.
+    /// </summary>
+    public TombstoneRemovalNotice NoticeForHighWatermark()
+    {
+        if (!partition.Topic.Policy.Log.Compact || partition.Leader.IsrState is not { } replicas)
+            return default;
+        lock (replicas)
+        {
+            var isIsrComplete = replicas.Isr.Length >= replicas.ReplicaCount;
+            if (isIsrComplete)
+                return default;
+            // A follower may trust a full ISR in its metadata only from a later partition epoch.
+            return new(RemovedBelowOffset: Offset.Zero, Version: 0, PartitionEpochMin: replicas.PartitionEpoch + 1);
+        }
+    }
+
+    /// <summary>
+    /// The notice to send with records that were just read. Null if a removal overlapped the read, so they must not be
+    /// sent.
+    /// </summary>
+    public TombstoneRemovalNotice? NoticeForRecords(PartitionLog log, Offset from, int versionBefore)
+    {
+        // A topic that is no longer compacted may still have offset gaps, which the follower must not take for lost
+        // records.
+        var notice = NoticeForHighWatermark() with { HasGaps = log.Integrity.HasOffsetGaps && !log.Settings.Compact };
+
+        // A tiered topic is no longer compacted, and its new replicas do not copy from the start.
+        if (
+            log.State.TombstoneRemovalsOrNull is not { } history
+            || log.Settings.IsTiered
+            || !history.MayLackTombstonesFrom(from.Value)
+        )
+            return notice;
+
+        // The version is odd while a removal is in progress.
+        var overlappedRemoval = history.Version != versionBefore || int.IsOddInteger(versionBefore);
+        if (overlappedRemoval)
+            return null;
+        return notice with { RemovedBelowOffset = new(history.RemovedBelowOffset), Version = versionBefore };
+    }
+
+    /// <summary>
+    /// Decides whether a follower may append the records of a fetch response (rule 2), and records what the leader's
+    /// notice requires. Call it under the writer lock, before applying the response's records and high watermark.
+    /// </summary>
+    public FollowerAppendDecision DecideAsFollower(
+        PartitionLog log,
+        LeaderEpoch epoch,
+        in TombstoneRemovalNotice notice,
+        bool hasRecords
+    )
+    {
+        if (notice.PartitionEpochMin > _partitionEpochMin)
+            _partitionEpochMin = notice.PartitionEpochMin;
+        if (!hasRecords)
+            return FollowerAppendDecision.Append;
+        var isPastAllRemovals = notice.RemovedBelowOffset <= log.LogEndOffset;
+        if (isPastAllRemovals)
+        {
+            // No copy of offsets with removals is in progress any longer.
+            log.State.TombstoneRemovalsOrNull?.RefetchedFrom = null;
+            return FollowerAppendDecision.Append;
+        }
+
+        var history = log.State.TombstoneRemovals;
+        // All records below the notice's offset must come from one leader epoch and one removal version. Only an empty
+        // log can switch to another version.
+        var leaderLogVersion = new LeaderLogVersion(epoch, notice.Version);
+        var isLogEmpty = log.LogEndOffset <= log.LogStartOffset;
+        if (history.RefetchedFrom != leaderLogVersion && isLogEmpty)
+            history.BeginRefetch(leaderLogVersion, notice.RemovedBelowOffset.Value);
+        if (history.RefetchedFrom == leaderLogVersion)
+            return FollowerAppendDecision.Append;
+
+        // The records so far came from another leader epoch, or from before another removal, so the copy should
+        // restart. That loses nothing, because the leader has flushed more committed records than this log holds. Even
+        // so, a replica that could be elected never discards its log: an ISR member waits, and an ELR member continues
+        // to append.
+        var registration = partition.Registration!;
+        if (registration.Isr.Contains(self.Value))
+            return FollowerAppendDecision.Wait;
+        return registration.EligibleLeaderReplicas.Contains(self.Value)
+            ? FollowerAppendDecision.Append
+            : FollowerAppendDecision.Restart;
+    }
+}

@@ -1,0 +1,38 @@
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Replication.Waiting;
+
+/// <summary>
+/// All partition state that affects a fetch response. If two states are equal, the same request gets the same
+/// response.
+/// </summary>
+/// <param name="LeadershipCheckCount">
+/// How often the leader has begun to confirm its leadership. Each check needs an immediate response to the followers'
+/// fetches.
+/// </param>
+/// <param name="CompletedRemoteReads">
+/// How many reads from remote storage have completed. Each may have made records available.
+/// </param>
+internal readonly record struct ObservedPartitionState(
+    PartitionRegistration? Registration,
+    Offset LogEnd,
+    long HighWatermark,
+    Offset LogStart,
+    long LeadershipCheckCount,
+    long CompletedRemoteReads
+)
+{
+    public static ObservedPartitionState Of(Partition partition)
+    {
+        var log = partition.Log;
+        return new(
+            partition.Registration,
+            log?.LogEndOffset ?? Offset.None,
+            partition.HighWatermark.Value.Value,
+            log?.LogStartOffset ?? Offset.None,
+            partition.Leader.LeadershipCheckCount,
+            partition.CompletedRemoteReads
+        );
+    }
+}

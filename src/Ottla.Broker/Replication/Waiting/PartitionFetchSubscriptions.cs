@@ -1,0 +1,83 @@
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Loops;
+
+namespace Ottla.Broker.Replication.Waiting;
+
+/// <summary>The partition events that a fetch can wait for.</summary>
+[Flags]
+internal enum FetchSignal
+{
+    /// <summary>Records were appended. Followers wait for this.</summary>
+    LogEnd = 1,
+
+    /// <summary>
+    /// The high watermark advanced. Consumers wait for this, and so do followers that request updates (KIP-1166).
+    /// </summary>
+    HighWatermark = 2,
+
+    Both = LogEnd | HighWatermark,
+}
+
+/// <summary>
+/// The fetches to notify when one partition changes. Their number is bounded by the sessions and by the connections,
+/// which run one fetch at a time.
+/// </summary>
+/// <remarks>
+/// Thread-safe. Without watchers, an append only reads one counter. An entry is this partition's part of one fetch or
+/// session. After a change, the entry is not notified again until its fetch has read the partition, so
+/// abandoned sessions cost almost nothing.
+/// </remarks>
+internal sealed class PartitionFetchSubscriptions
+{
+    private readonly Lock _gate = new();
+    private List<Subscription>? _subscriptions;
+    private volatile int _subscriptionCount;
+
+    /// <summary>For share partitions, which queue their fetches themselves.</summary>
+    public event Action? HighWatermarkChanged;
+
+    public void Add(FetchWatch watch, FetchEntry entry, FetchSignal signals)
+    {
+        lock (_gate)
+        {
+            var subscriptions = _subscriptions ??= [];
+            subscriptions.Add(new(watch, entry, signals));
+            _subscriptionCount = subscriptions.Count;
+        }
+    }
+
+    public void Remove(FetchEntry entry)
+    {
+        lock (_gate)
+        {
+            var subscriptions = _subscriptions!;
+            var index = subscriptions.FindIndex(subscription => subscription.Entry == entry);
+            Invariant.That(index >= 0);
+            subscriptions.RemoveAt(index);
+            _subscriptionCount = subscriptions.Count;
+        }
+    }
+
+    /// <param name="signal">What happened.</param>
+    /// <param name="turn">
+    /// The calling thread's socket polling round, if the woken fetches should resume at its end. If null, they resume
+    /// on the thread pool.
+    /// </param>
+    public void Wake(FetchSignal signal, Turn? turn = null)
+    {
+        if ((signal & FetchSignal.HighWatermark) != 0)
+            HighWatermarkChanged?.Invoke();
+        if (_subscriptionCount == 0)
+            return;
+        lock (_gate)
+        {
+            foreach (var subscription in _subscriptions ?? [])
+            {
+                if ((subscription.Signals & signal) != 0 && !subscription.Entry.HasUnreadChange)
+                    subscription.Watch.MarkChanged(subscription.Entry, turn);
+            }
+        }
+    }
+
+    private readonly record struct Subscription(FetchWatch Watch, FetchEntry Entry, FetchSignal Signals);
+}

@@ -1,0 +1,168 @@
+using Ottla.Client.Clusters;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Codecs;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+
+namespace Ottla.Client.Producing;
+
+/// <summary>The result for one partition in a Produce response.</summary>
+/// <param name="Leader">The current leader, if the broker is no longer the leader (KIP-951).</param>
+internal readonly record struct ProduceOutcome(
+    ErrorCode Error,
+    string? Message,
+    Offset BaseOffset,
+    long LogAppendTimeMs,
+    NewLeader? Leader
+);
+
+/// <summary>
+/// A Produce request with its encoded batches. Call <see cref="Dispose"/> after the request has completed, to release
+/// their buffers.
+/// </summary>
+internal sealed class EncodedProduceRequest : IDisposable
+{
+    private readonly List<BatchBuilder> _builders = [];
+
+    public ProduceRequest Request { get; } = new();
+
+    /// <exception cref="BrokerException">The configured compression codec is not available.</exception>
+    public static EncodedProduceRequest Encode(
+        List<ProducerBatch> batches,
+        ClusterMetadata metadata,
+        ProducerOptions options,
+        int timeoutMs
+    )
+    {
+        var call = new EncodedProduceRequest();
+        call.Request.Acks = (short)options.Acks;
+        call.Request.TransactionalId = options.TransactionalId;
+        call.Request.TimeoutMs = timeoutMs;
+        try
+        {
+            foreach (var topic in batches.GroupBy(batch => batch.Partition.Topic))
+            {
+                var data = new ProduceRequest.TopicProduceData
+                {
+                    Name = topic.Key,
+                    TopicId = metadata.Topic(topic.Key)?.Id ?? Uuid.Zero,
+                };
+                foreach (var batch in topic)
+                {
+                    var records = new Records(call.EncodeBatch(batch, options));
+                    data.PartitionData.Add(
+                        new ProduceRequest.PartitionProduceData { Index = batch.Partition.Partition, Records = records }
+                    );
+                }
+
+                call.Request.TopicData.Add(data);
+            }
+
+            return call;
+        }
+        catch
+        {
+            call.Dispose();
+            throw;
+        }
+    }
+
+    public static Dictionary<TopicPartition, ProduceOutcome> ParseOutcomes(
+        ProduceResponse response,
+        ClusterMetadata metadata,
+        short version
+    )
+    {
+        const int FirstVersionWithTopicIds = 13;
+        var outcomes = new Dictionary<TopicPartition, ProduceOutcome>();
+        foreach (var topic in response.Responses)
+        {
+            var name = version < FirstVersionWithTopicIds ? topic.Name : metadata.Topic(topic.TopicId)?.Name;
+            if (name is null)
+                continue;
+            foreach (var partitionResponse in topic.PartitionResponses)
+            {
+                outcomes[new TopicPartition(name, partitionResponse.Index)] = new ProduceOutcome(
+                    partitionResponse.ErrorCode,
+                    ErrorMessageOf(partitionResponse),
+                    new Offset(partitionResponse.BaseOffset),
+                    partitionResponse.LogAppendTimeMs,
+                    LeaderHintOf(partitionResponse, response)
+                );
+            }
+        }
+
+        return outcomes;
+    }
+
+    public void Dispose()
+    {
+        foreach (var builder in _builders)
+            builder.Dispose();
+        _builders.Clear();
+    }
+
+    /// <summary>Encodes a batch into a buffer that stays valid until <see cref="Dispose"/>.</summary>
+    private ReadOnlyMemory<byte> EncodeBatch(ProducerBatch batch, ProducerOptions options)
+    {
+        var builder = new BatchBuilder(
+            new BatchOptions
+            {
+                Compression = options.Compression,
+                CompressionLevel = options.CompressionLevel,
+                IsTransactional = options.TransactionalId is not null,
+                ProducerId = batch.Identity.Id,
+                ProducerEpoch = batch.Identity.Epoch,
+                BaseSequence = batch.BaseSequence,
+            },
+            batch.SizeBytes
+        );
+        _builders.Add(builder);
+        foreach (var (record, timestamp, _, _) in batch.Records)
+            builder.Append(timestamp, record.Key, record.Value, record.Headers);
+        if (builder.TryBuild(out var bytes))
+        {
+            batch.SetEncodedSize(bytes.Length, builder.UncompressedBytes);
+            return bytes;
+        }
+
+        throw new BrokerException(
+            ErrorCode.UnsupportedCompressionType,
+            Codec.For(options.Compression)?.UnavailableBecause
+        );
+    }
+
+    private static NewLeader? LeaderHintOf(
+        ProduceResponse.PartitionProduceResponse partitionResponse,
+        ProduceResponse response
+    )
+    {
+        if (partitionResponse.ErrorCode is not (ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch))
+            return null;
+        var node = response.NodeEndpoints.Find(n => n.NodeId == partitionResponse.CurrentLeader.LeaderId);
+        var leaderNode = node is null ? null : new BrokerNode(node.NodeId, node.Host, node.Port, node.Rack);
+        return new NewLeader(
+            partitionResponse.CurrentLeader.LeaderId,
+            new LeaderEpoch(partitionResponse.CurrentLeader.LeaderEpoch),
+            leaderNode
+        );
+    }
+
+    /// <summary>
+    /// Returns the partition's error message with the first record error, if any. The record's reason is not repeated
+    /// if the message already contains it.
+    /// </summary>
+    private static string? ErrorMessageOf(ProduceResponse.PartitionProduceResponse partitionResponse)
+    {
+        if (partitionResponse.RecordErrors.Count == 0)
+            return partitionResponse.ErrorMessage;
+        var first = partitionResponse.RecordErrors[0];
+        if (
+            first.BatchIndexErrorMessage is { } reason
+            && partitionResponse.ErrorMessage?.Contains(reason, StringComparison.Ordinal) == true
+        )
+            return $"{partitionResponse.ErrorMessage} (record {first.BatchIndex} of the batch)";
+        return $"{partitionResponse.ErrorMessage ?? partitionResponse.ErrorCode.ProtocolName()} (record {first.BatchIndex} of the batch: {first.BatchIndexErrorMessage ?? "no reason given"})";
+    }
+}

@@ -1,0 +1,234 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Ottla.Client.Consuming;
+
+namespace Ottla.Console.Records.Filters;
+
+/// <summary>
+/// One comparison in a filter of the web console's record search, such as `value.city = Paris` or `offset &gt; 100`.
+/// The field is key, value, headers, offset, partition or timestamp, and the operator `~` means "contains". `!=` and
+/// `!~` are the exact negations of `=` and `~`, so they also match a record that lacks the field.
+/// </summary>
+/// <param name="path">
+/// The names after the field, such as ["a", "b"] for `value.a.b`. It is empty for the whole key or value.
+/// </param>
+internal sealed class FieldComparison(string field, string[] path, string op, string operand, bool isQuoted)
+{
+    private static readonly string[] _timeFormats =
+    [
+        "yyyy-MM-dd",
+        "yyyy-MM-dd'T'HH:mmK",
+        "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK",
+        "yyyy-MM-dd HH:mmK",
+        "yyyy-MM-dd HH:mm:ss.FFFFFFFK",
+        "yyyy-MM-dd HH:mm:ss.FFFFFFF K",
+        "yyyy-MM-dd HH:mm:ss.FFFFFFF 'UTC'",
+    ];
+
+    private readonly byte[] _operandBytes = Encoding.UTF8.GetBytes(operand);
+    private readonly string _headerName = string.Join('.', path);
+
+    /// <summary>
+    /// The operand as a number, or null if it is not one. With `=` and `!=`, a quoted operand is never treated as a
+    /// number.
+    /// </summary>
+    private readonly ExactNumber? _operandNumber =
+        (isQuoted && op is ("=" or "!=")) ? null : ExactNumber.Parse(operand);
+    private readonly DateTimeOffset? _operandTime = ParseTime(operand);
+
+    /// <summary>Whether the operator is `~` or `!~`.</summary>
+    private bool IsSubstringTest => op[^1] == '~';
+
+    public static bool Contains(ReadOnlyMemory<byte>? bytes, byte[] pattern) =>
+        bytes is { } data && data.Span.IndexOf(pattern) >= 0;
+
+    /// <summary>An ISO 8601 date or time; UTC if it has no zone.</summary>
+    public static DateTimeOffset? ParseTime(string text)
+    {
+        var startsWithYear = text is [_, _, _, _, '-', ..];
+        if (!startsWithYear)
+            return null;
+        return DateTimeOffset.TryParseExact(
+            text,
+            _timeFormats,
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal,
+            out var time
+        )
+            ? time
+            : null;
+    }
+
+    public bool Matches(ConsumedRecord record)
+    {
+        var isNegated = op[0] == '!';
+        var matches = field switch
+        {
+            "offset" => MatchesText(record.Offset.Value.ToString(CultureInfo.InvariantCulture)),
+            "partition" => MatchesText(record.Partition.ToString(CultureInfo.InvariantCulture)),
+            "timestamp" => MatchesText(record.TimestampMs.ToString(CultureInfo.InvariantCulture)),
+            "headers" => MatchesHeaders(record),
+            "key" => MatchesKeyOrValue(record.Key),
+            _ => MatchesKeyOrValue(record.Value),
+        };
+        return isNegated ? !matches : matches;
+    }
+
+    private bool MatchesKeyOrValue(ReadOnlyMemory<byte>? bytes) =>
+        path.Length == 0 && IsSubstringTest ? Contains(bytes, _operandBytes) : MatchesText(FindJsonValue(bytes));
+
+    /// <summary>
+    /// Tests the headers with the filter's name. It may occur several times, and one match is enough. An absent header
+    /// is tested as a missing field.
+    /// </summary>
+    private bool MatchesHeaders(ConsumedRecord record)
+    {
+        var isPresent = false;
+        foreach (var header in record.Headers)
+        {
+            if (header.Key != _headerName)
+                continue;
+            if (MatchesText(header.Value is null ? null : DecodeUtf8(header.Value)))
+                return true;
+            isPresent = true;
+        }
+
+        return !isPresent && MatchesText(null);
+    }
+
+    /// <summary>Applies the operator without its negation.</summary>
+    private bool MatchesText(string? actual)
+    {
+        // A missing field equals only the unquoted operand null.
+        if (actual is null)
+        {
+            var isEqualityTest = op is "=" or "!=";
+            return isEqualityTest && !isQuoted && operand == "null";
+        }
+
+        if (IsSubstringTest)
+            return actual.Contains(operand, StringComparison.OrdinalIgnoreCase);
+        var order = CompareWithOperand(actual);
+        return op switch
+        {
+            ">" => order > 0,
+            "<" => order < 0,
+            ">=" => order >= 0,
+            "<=" => order <= 0,
+            _ => order == 0,
+        };
+    }
+
+    /// <summary>
+    /// Compares a field with the operand: as numbers if possible, else as times, else as text. Returns null if an
+    /// unquoted number meets a field that is not a number, so that `value.celsius &gt; 20` does not match "unknown".
+    /// </summary>
+    private int? CompareWithOperand(string actual)
+    {
+        if (_operandNumber is { } number)
+        {
+            var actualNumber = ExactNumber.Parse(actual) ?? ParseAsEpochNumber(actual);
+            if (actualNumber is not null)
+                return actualNumber.Value.Compare(number);
+            if (!isQuoted)
+                return null;
+        }
+
+        if (_operandTime is { } time && ParseTime(actual) is { } actualTime)
+            return actualTime.CompareTo(time);
+        return string.CompareOrdinal(actual, operand);
+    }
+
+    /// <summary>
+    /// Converts a decoded Avro date or timestamp back to the stored number. A date counts days since 1970. A timestamp
+    /// counts milliseconds, microseconds or nanoseconds, depending on its number of fraction digits.
+    /// </summary>
+    private static ExactNumber? ParseAsEpochNumber(string text)
+    {
+        var decimalPointAt = text.IndexOf('.', StringComparison.Ordinal);
+        if (decimalPointAt < 0)
+        {
+            const int DateLength = 10; // yyyy-MM-dd
+            if (text.Length != DateLength || ParseTime(text) is not { } date)
+                return null;
+            return ExactNumber.Parse($"{date.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay}");
+        }
+        var fraction = text.AsSpan(decimalPointAt + 1).TrimEnd('Z');
+        if (
+            fraction.Length > 9
+            || !int.TryParse(fraction, NumberStyles.None, CultureInfo.InvariantCulture, out var units)
+        )
+            return null;
+        if (ParseTime(text[..decimalPointAt]) is not { } time)
+            return null;
+        var unitsPerSecond = (long)Math.Pow(10, fraction.Length);
+        var unitsSinceEpoch = ((Int128)time.ToUnixTimeSeconds() * unitsPerSecond) + units;
+        return ExactNumber.Parse($"{unitsSinceEpoch}");
+    }
+
+    private static string? DecodeUtf8(ReadOnlyMemory<byte>? bytes) =>
+        bytes is { } data ? Encoding.UTF8.GetString(data.Span) : null;
+
+    /// <summary>
+    /// The JSON value at the path, read no further than needed. Null if it is missing or the bytes are not JSON.
+    /// </summary>
+    private string? FindJsonValue(ReadOnlyMemory<byte>? bytes)
+    {
+        if (bytes is not { } data || path.Length == 0)
+            return DecodeUtf8(bytes);
+        try
+        {
+            var reader = new Utf8JsonReader(data.Span, new() { MaxDepth = Schemas.Text.SchemaLimits.ValueDepthMax });
+            if (!reader.Read())
+                return null;
+            foreach (var name in path)
+            {
+                if (!MoveToChild(ref reader, name))
+                    return null;
+            }
+
+            if (reader.TokenType == JsonTokenType.String)
+                return reader.GetString();
+            var from = (int)reader.TokenStartIndex;
+            reader.Skip();
+            return Encoding.UTF8.GetString(data.Span[from..(int)reader.BytesConsumed]);
+        }
+        catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
+        {
+            // Invalid JSON, or a string with an unpaired surrogate: `"\ud800"`
+            return null;
+        }
+    }
+
+    /// <summary>Moves to a property of the current object or an item of the current array.</summary>
+    private static bool MoveToChild(ref Utf8JsonReader reader, string name)
+    {
+        if (reader.TokenType == JsonTokenType.StartArray)
+        {
+            if (!int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var itemsToSkip))
+                return false;
+            while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+            {
+                if (itemsToSkip-- == 0)
+                    return true;
+                reader.Skip();
+            }
+
+            return false;
+        }
+
+        if (reader.TokenType != JsonTokenType.StartObject)
+            return false;
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var isFound = reader.ValueTextEquals(name);
+            reader.Read();
+            if (isFound)
+                return true;
+            reader.Skip();
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,205 @@
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Configuration.Definitions;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Consumer;
+
+/// <summary>
+/// Removes the members of consumer groups (KIP-848) that leave or time out. It runs on the loop that owns one partition
+/// of __consumer_offsets, and does no I/O: it adds records and responses to a Decision.
+/// </summary>
+internal sealed class MemberRemover(
+    GroupTable table,
+    MemberTimers timers,
+    AssignmentUpdater assignments,
+    GroupMigration migration
+)
+{
+    /// <summary>Removes a member whose session has expired, or a classic member that did not rejoin in time.</summary>
+    public void OnMemberTimeout(DeadlineKey deadline, Decision decision)
+    {
+        var change =
+            deadline.Kind == DeadlineKind.ConsumerSession
+                ? MembershipChange.SessionExpired
+                : MembershipChange.MissedRebalance;
+        if (table.TryGet<ConsumerGroup>(deadline.Key, out var group) && group.FindMember(deadline.Member) is { } member)
+            RemoveMember(group, member, change, decision);
+    }
+
+    /// <summary>Removes a member that did not revoke its partitions in time, so that others can take them.</summary>
+    public void OnRevocationTimeout(string groupId, string memberId, Decision decision)
+    {
+        if (!table.TryGet<ConsumerGroup>(groupId, out var group) || group.FindMember(memberId) is not { } member)
+            return;
+        if (member.State == MemberState.UnrevokedPartitions)
+            RemoveMember(group, member, MembershipChange.MissedRebalance, decision);
+    }
+
+    /// <summary>
+    /// Handles LeaveGroup for a consumer group, with which an admin client removes members by member ID or instance ID.
+    /// </summary>
+    public void LeaveGroup(
+        ConsumerGroup group,
+        LeaveGroupRequest request,
+        Reply<LeaveGroupResponse> reply,
+        Decision decision
+    )
+    {
+        List<LeaveGroupResponse.MemberResponse> responses = [];
+        List<ConsumerMember> leaving = [];
+        foreach (var identity in request.Members)
+        {
+            var error = FindLeavingMember(group, identity.MemberId, identity.GroupInstanceId, out var member);
+
+            if (error == ErrorCode.None && !leaving.Contains(member!))
+            {
+                leaving.Add(member!);
+                table.History?.RecordWhenAppended(
+                    decision,
+                    group.Id,
+                    MembershipChange.Left,
+                    member!.Identity,
+                    identity.Reason
+                );
+            }
+
+            responses.Add(
+                new()
+                {
+                    MemberId = identity.MemberId,
+                    GroupInstanceId = identity.GroupInstanceId,
+                    ErrorCode = error,
+                }
+            );
+        }
+        if (leaving.Count > 0)
+            RemoveMembers(group, leaving, decision);
+        decision.Respond(reply, new LeaveGroupResponse { Members = responses });
+    }
+
+    /// <summary>Finds a member by its ID, or by its instance ID if the member ID is empty.</summary>
+    private static ErrorCode FindLeavingMember(
+        ConsumerGroup group,
+        string memberId,
+        string? instanceId,
+        out ConsumerMember? member
+    )
+    {
+        var instanceOwner = instanceId is null ? null : group.FindStaticMember(instanceId);
+        member = memberId.Length > 0 ? group.FindMember(memberId) : instanceOwner;
+        if (member is null)
+            return ErrorCode.UnknownMemberId;
+
+        var isFenced = instanceOwner is not null && instanceOwner.Id != member.Id;
+        return isFenced ? ErrorCode.FencedInstanceId : ErrorCode.None;
+    }
+
+    /// <summary>
+    /// Handles a ConsumerGroupHeartbeat with which a member leaves (epoch -1 or -2). On success it adds the response.
+    /// On failure the caller responds with the returned error.
+    /// </summary>
+    public HeartbeatStatus Leave(
+        ConsumerGroupHeartbeatRequest request,
+        Reply<ConsumerGroupHeartbeatResponse> reply,
+        Decision decision
+    )
+    {
+        if (!table.TryGet<ConsumerGroup>(request.GroupId, out var group))
+        {
+            return new(
+                ErrorCode.GroupIdNotFound,
+                table.All.ContainsKey(request.GroupId)
+                    ? $"Group {Quote.Of(request.GroupId)} is not a consumer group."
+                    : $"Group {Quote.Of(request.GroupId)} not found."
+            );
+        }
+        if (request.InstanceId is null)
+        {
+            if (group.FindMember(request.MemberId) is not { } dynamicMember)
+                return new(
+                    ErrorCode.UnknownMemberId,
+                    $"Member {Quote.Of(request.MemberId)} is not a member of group {Quote.Of(group.Id)}."
+                );
+            RemoveMember(group, dynamicMember, MembershipChange.Left, decision);
+        }
+        else
+        {
+            var staticMember = group.FindStaticMember(request.InstanceId);
+            var instanceCheck = MemberLookup.CheckInstance(staticMember, request.MemberId, request.InstanceId);
+            if (instanceCheck.Error != ErrorCode.None)
+                return instanceCheck;
+            if (request.MemberEpoch == ConsumerMember.LeaveStaticEpoch)
+                LeaveTemporarily(group, staticMember!, decision);
+            else
+                RemoveMember(group, staticMember!, MembershipChange.Left, decision);
+        }
+        decision.Respond(
+            reply,
+            new ConsumerGroupHeartbeatResponse { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch }
+        );
+        return HeartbeatStatus.Ok;
+    }
+
+    private void RemoveMember(ConsumerGroup group, ConsumerMember member, MembershipChange change, Decision decision)
+    {
+        table.History?.RecordWhenAppended(decision, group.Id, change, member.Identity);
+        RemoveMembers(group, [member], decision);
+    }
+
+    /// <summary>
+    /// A static member stays in the group and keeps its assignment until its session expires, in case it returns.
+    /// </summary>
+    private void LeaveTemporarily(ConsumerGroup group, ConsumerMember member, Decision decision)
+    {
+        table.Deadlines.Cancel(MemberTimers.RevocationTimerKey(group.Id, member.Id));
+        decision.Append(
+            ConsumerRecords.CurrentAssignment(
+                group.Id,
+                member with
+                {
+                    Epoch = ConsumerMember.LeaveStaticEpoch,
+                    State = MemberState.Stable,
+                    // The assignment epochs are reset to 0, because the member that takes over starts at epoch 0.
+                    Assigned = MemberAssignment.Of(member.Assigned.Partitions, 0),
+                    PendingRevocation = MemberAssignment.Empty,
+                }
+            )
+        );
+    }
+
+    /// <summary>
+    /// Removes members and bumps the group epoch, or downgrades the group if only classic members remain.
+    /// </summary>
+    private void RemoveMembers(ConsumerGroup group, List<ConsumerMember> leaving, Decision decision)
+    {
+        if (migration.MayDowngradeWithout(group, leaving))
+        {
+            migration.Downgrade(group, leaving, decision);
+            return;
+        }
+        foreach (var member in leaving)
+        {
+            timers.CancelAllAfterAppend(group.Id, member.Id, decision);
+            ConsumerRecords.AppendMemberTombstones(decision, group.Id, member.Id);
+        }
+        var remaining = group.Members.Values.Where(m => !leaving.Contains(m)).ToList();
+        var regexesInUse = remaining.Select(static m => m.SubscribedTopicRegex).ToHashSet();
+        foreach (var unused in group.ResolvedRegexes.Keys.Where(r => !regexesInUse.Contains(r)))
+            decision.Append(ConsumerRecords.Regex(group.Id, unused, null));
+        var remainingRegexes = group.ResolvedRegexes.Where(r => regexesInUse.Contains(r.Key)).ToDictionary();
+        decision.Append(
+            ConsumerRecords.GroupEpoch(
+                group.Id,
+                group.GroupEpoch + 1,
+                assignments.MetadataHashOf(remaining, remainingRegexes)
+            )
+        );
+        table.Metrics.RecordConsumerRebalance();
+        // An empty group needs no assignment, so its target is up to date. The timestamp 0 lets the next assignment run
+        // without waiting for the interval.
+        if (remaining.Count == 0)
+            decision.Append(ConsumerRecords.TargetEpoch(group.Id, group.GroupEpoch + 1, 0));
+    }
+}

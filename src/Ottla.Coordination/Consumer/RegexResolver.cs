@@ -1,0 +1,82 @@
+using Ottla.Broker.Coordination.Consumer.Patterns;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+
+namespace Ottla.Broker.Coordination.Consumer;
+
+/// <summary>
+/// Keeps the topics that a consumer group's regex subscriptions match up to date. It adds records to the request's
+/// Decision, and the group changes when they are replayed.
+/// </summary>
+internal sealed class RegexResolver(GroupTable table)
+{
+    public bool IsAnyRegexDue(ConsumerGroup group, long nowMs) =>
+        group.ResolvedRegexes.Values.Any(regex => IsRegexRefreshDue(group, regex, nowMs));
+
+    /// <summary>
+    /// Resolves the regexes that are new or due for a refresh, and deletes those that no member uses.
+    /// </summary>
+    /// <param name="members">The members as they will be after the current request.</param>
+    /// <param name="mayDescribe">
+    /// Whether the requesting client is authorized to describe a topic. Other topics do not match.
+    /// </param>
+    /// <param name="changed">Whether a regex is new or now matches other topics.</param>
+    /// <returns>The group's regexes as they will be once the records are replayed.</returns>
+    public Dictionary<string, ResolvedRegex> ResolveRegexes(
+        ConsumerGroup group,
+        List<ConsumerMember> members,
+        Func<string, bool>? mayDescribe,
+        Decision decision,
+        out bool changed
+    )
+    {
+        changed = false;
+        var usedRegexes = members
+            .Where(static m => m.SubscribedTopicRegex.Length > 0)
+            .Select(static m => m.SubscribedTopicRegex)
+            .ToHashSet();
+        var regexes = new Dictionary<string, ResolvedRegex>(group.ResolvedRegexes);
+        foreach (var unused in group.ResolvedRegexes.Keys.Where(r => !usedRegexes.Contains(r)))
+        {
+            regexes.Remove(unused);
+            decision.Append(ConsumerRecords.Regex(group.Id, unused, null));
+        }
+        var hasUnchangedRegex = false;
+        foreach (var text in usedRegexes)
+        {
+            var existing = group.ResolvedRegexes.GetValueOrDefault(text);
+            if (existing is not null && !IsRegexRefreshDue(group, existing, decision.NowMs))
+                continue;
+            if (!TopicPattern.TryParse(text, out var regex, out _))
+                continue;
+            var resolved = TopicRegex.Resolve(regex, table.Topics, decision.NowMs, mayDescribe);
+            if (existing is not null && existing.Topics.SequenceEqual(resolved.Topics))
+            {
+                hasUnchangedRegex = true;
+                continue;
+            }
+            regexes[text] = resolved;
+            changed = true;
+            decision.Append(ConsumerRecords.Regex(group.Id, text, resolved));
+        }
+        // Remember the check only if nothing changed. A changed regex must stay due in case its record cannot be
+        // written.
+        if (hasUnchangedRegex && !changed)
+            group.LastRegexCheck = (table.Topics.Version, decision.NowMs);
+        return regexes;
+    }
+
+    /// <summary>
+    /// Whether a regex must be resolved again, because of its age or because the topics have changed.
+    /// </summary>
+    private bool IsRegexRefreshDue(ConsumerGroup group, ResolvedRegex existing, long nowMs)
+    {
+        // A check that found no change writes no record, so LastRegexCheck can be newer than the stored regex.
+        var ageMs = nowMs - Math.Max(existing.TimestampMs, group.LastRegexCheck.AtMs);
+        if (ageMs >= table.Settings.ConsumerRegexRefreshIntervalMs)
+            return true;
+
+        var haveTopicsChanged = Math.Max(existing.Version, group.LastRegexCheck.Version) < table.Topics.Version;
+        return haveTopicsChanged && ageMs >= Limits.RegexRefreshMinIntervalMs;
+    }
+}

@@ -1,0 +1,79 @@
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Offsets;
+
+// Deletes expired offsets and the offsets of deleted topics. The methods only add tombstones to a Decision, which the
+// caller appends to __consumer_offsets. A group can have more tombstones than fit into one batch.
+internal sealed partial class OffsetManager
+{
+    /// <summary>
+    /// Deletes a group's expired offsets, and the group itself once it has neither members nor offsets (KIP-211).
+    /// </summary>
+    public void Expire(string groupId, Decision decision)
+    {
+        if (!table.TryGet<Group>(groupId, out var group) || !group.CanExpire)
+            return;
+        decision.MaySpanBatches = true;
+        var hasNoOffsetsLeft = ExpireOffsets(group, decision);
+        if (hasNoOffsetsLeft && group.IsEmpty)
+            group.AppendTombstones(decision);
+    }
+
+    /// <summary>Deletes a group's offsets for deleted topics.</summary>
+    public void DropTopics(string groupId, IReadOnlyDictionary<string, Uuid> topics, Decision decision)
+    {
+        decision.MaySpanBatches = true;
+        HashSet<(string Topic, int Partition)> dropped = [];
+        foreach (var (topicPartition, committed) in Store.CommittedOffsetsOf(groupId))
+        {
+            if (!topics.TryGetValue(topicPartition.Topic, out var deletedId))
+                continue;
+
+            // A zero ID is unknown and matches any topic with this name.
+            if (committed.TopicId.IsZero || deletedId.IsZero || committed.TopicId == deletedId)
+                dropped.Add(topicPartition);
+        }
+        // Pending offsets are those of open transactions.
+        foreach (var pending in Store.PendingPartitions(groupId).Where(o => topics.ContainsKey(o.Topic)))
+            dropped.Add((pending.Topic, pending.Partition));
+        foreach (var (topic, partition) in dropped)
+            decision.Append(Tombstone(groupId, topic, partition));
+    }
+
+    /// <returns>Whether the group has no offsets left.</returns>
+    private bool ExpireOffsets(Group group, Decision decision)
+    {
+        // Pending offsets belong to open transactions, and never expire.
+        var hasRemaining = Store.HasPending(group.Id);
+        var offsets = Store.CommittedOffsetsOf(group.Id);
+        if (offsets.Count == 0)
+            return !hasRemaining;
+        // This is null if the group's state lets no offsets expire.
+        if (group.RetentionStartOf is not { } retentionStart)
+            return false;
+        foreach (var ((topic, partition), committed) in offsets)
+        {
+            var mustKeep =
+                !IsExpired(committed, retentionStart)
+                || group.IsSubscribedTo(topic)
+                || Store.HasPending(group.Id, topic, partition);
+            if (mustKeep)
+            {
+                hasRemaining = true;
+                continue;
+            }
+
+            decision.Append(Tombstone(group.Id, topic, partition));
+            table.Metrics.RecordExpiration();
+        }
+        return !hasRemaining;
+
+        // An explicit expiry time comes from an old client that set its own retention.
+        bool IsExpired(OffsetAndMetadata committed, Func<OffsetAndMetadata, long> startOf) =>
+            committed.ExpireTimestampMs >= 0
+                ? decision.NowMs >= committed.ExpireTimestampMs
+                : decision.NowMs - startOf(committed) >= table.Settings.OffsetsRetentionMs;
+    }
+}

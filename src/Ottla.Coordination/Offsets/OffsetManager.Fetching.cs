@@ -1,0 +1,143 @@
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Offsets;
+
+internal sealed partial class OffsetManager
+{
+    /// <summary>
+    /// Returns one group's committed offsets. An unknown group has none, which is not an error. With
+    /// <paramref name="requireStable"/>, a partition with a pending transactional offset gets UNSTABLE_OFFSET_COMMIT
+    /// (KIP-447).
+    /// </summary>
+    public OffsetFetchResponse.OffsetFetchResponseGroup Fetch(
+        OffsetFetchRequest.OffsetFetchRequestGroup request,
+        bool requireStable,
+        short version
+    )
+    {
+        var response = new OffsetFetchResponse.OffsetFetchResponseGroup { GroupId = request.GroupId };
+        if (table.TryGet<Group>(request.GroupId, out var group))
+        {
+            response.ErrorCode = group.ValidateOffsetFetch(request.MemberId, request.MemberEpoch);
+            if (response.ErrorCode != ErrorCode.None)
+                return response;
+        }
+        if (request.Topics is null)
+            FetchAll(request.GroupId, requireStable, version, response);
+        else
+            FetchRequested(request, requireStable, version, response);
+        return response;
+    }
+
+    /// <summary>
+    /// Returns all committed offsets. A partition that has only a pending transactional offset is omitted, even if
+    /// stable offsets are required.
+    /// </summary>
+    private void FetchAll(
+        string groupId,
+        bool requireStable,
+        short version,
+        OffsetFetchResponse.OffsetFetchResponseGroup response
+    )
+    {
+        var partitionsByTopic = Store
+            .CommittedOffsetsOf(groupId)
+            .Keys.GroupBy(static key => key.Topic, static key => key.Partition);
+        foreach (var partitions in partitionsByTopic)
+        {
+            var name = partitions.Key;
+            table.Topics.TryGet(name, out var topic);
+            // From version 10 the response names topics by ID, which a deleted topic no longer has.
+            if (version >= 10 && topic is null)
+                continue;
+            response.Topics.Add(
+                new OffsetFetchResponse.OffsetFetchResponseTopics
+                {
+                    Name = name,
+                    TopicId = topic?.Id ?? Uuid.Zero,
+                    Partitions =
+                    [
+                        .. partitions.Select(p => FetchPartition(groupId, name, topicId: Uuid.Zero, p, requireStable)),
+                    ],
+                }
+            );
+        }
+    }
+
+    private void FetchRequested(
+        OffsetFetchRequest.OffsetFetchRequestGroup request,
+        bool requireStable,
+        short version,
+        OffsetFetchResponse.OffsetFetchResponseGroup response
+    )
+    {
+        foreach (var requested in request.Topics!)
+        {
+            var name = requested.Name;
+            var error = ErrorCode.None;
+            // From version 10, the request names topics by ID, but offsets are stored by name.
+            if (version >= 10)
+            {
+                if (table.Topics.TryGet(requested.TopicId, out var topic))
+                    name = topic.Name;
+                else
+                    error = ErrorCode.UnknownTopicId;
+            }
+            response.Topics.Add(
+                new OffsetFetchResponse.OffsetFetchResponseTopics
+                {
+                    Name = requested.Name,
+                    TopicId = requested.TopicId,
+                    Partitions =
+                    [
+                        .. requested.PartitionIndexes.Select(p =>
+                            error == ErrorCode.None
+                                ? FetchPartition(request.GroupId, name, requested.TopicId, p, requireStable)
+                                : NoOffset(p, error)
+                        ),
+                    ],
+                }
+            );
+        }
+    }
+
+    /// <summary>
+    /// Returns one partition's committed offset. With a zero topic ID, the offset is matched by topic name alone.
+    /// </summary>
+    private OffsetFetchResponse.OffsetFetchResponsePartitions FetchPartition(
+        string groupId,
+        string topic,
+        Uuid topicId,
+        int partition,
+        bool requireStable
+    )
+    {
+        if (requireStable && Store.HasPending(groupId, topic, partition))
+            return NoOffset(partition, ErrorCode.UnstableOffsetCommit);
+        var committed = Store.Find(groupId, topic, partition);
+        // The offset may belong to a deleted topic with the same name.
+        var isOfDeletedTopic =
+            committed is not null && !topicId.IsZero && !committed.TopicId.IsZero && committed.TopicId != topicId;
+        if (committed is null || isOfDeletedTopic)
+            return NoOffset(partition, ErrorCode.None);
+        return new OffsetFetchResponse.OffsetFetchResponsePartitions
+        {
+            PartitionIndex = partition,
+            CommittedOffset = committed.Offset.Value,
+            CommittedLeaderEpoch = committed.LeaderEpoch.Value,
+            Metadata = committed.Metadata,
+        };
+    }
+
+    private static OffsetFetchResponse.OffsetFetchResponsePartitions NoOffset(int partition, ErrorCode error) =>
+        new()
+        {
+            PartitionIndex = partition,
+            CommittedOffset = -1,
+            CommittedLeaderEpoch = -1,
+            Metadata = "",
+            ErrorCode = error,
+        };
+}

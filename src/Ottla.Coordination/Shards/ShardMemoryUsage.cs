@@ -1,0 +1,96 @@
+using Ottla.Runtime.Capacity;
+
+namespace Ottla.Broker.Coordination.Shards;
+
+/// <summary>
+/// The memory of one shard (the state of one partition of a coordinator's topic) that counts toward the node's limits
+/// on client-created state. Only the shard's event loop may use it.
+/// </summary>
+/// <remarks>
+/// A <see cref="Decision"/> holds the records of one request. Many decisions share an append, and the state changes
+/// only afterwards, so each decision reserves the memory of what it will create.
+/// </remarks>
+/// <param name="limits">Null if there are none.</param>
+internal sealed class ShardMemoryUsage(StateLimits? limits)
+{
+    private readonly Dictionary<StateKind, long> _bytesByKind = [];
+
+    /// <summary>
+    /// The node-wide limit for each kind of state, such as groups or offsets. Null without limits, and after
+    /// <see cref="Close"/>.
+    /// </summary>
+    private StateLimits? _limits = limits;
+
+    /// <summary>Reserves memory for new state, or returns the error message if the limit is reached.</summary>
+    /// <param name="kind">What is created.</param>
+    /// <param name="bytes">Its size.</param>
+    /// <param name="decision">The decision that creates it.</param>
+    /// <param name="heldBytes">
+    /// What the existing group already holds of this kind. Existing groups may use some headroom above the limit, so
+    /// that they keep working. Null for a new group, which may not.
+    /// </param>
+    public string? Reserve(StateKind kind, long bytes, Decision decision, long? heldBytes = null)
+    {
+        if (_limits is null || bytes <= 0)
+            return null;
+        var limit = _limits[kind];
+        var reserved = decision.ReservedBytesByKind?.GetValueOrDefault(kind) ?? 0;
+        var fits = heldBytes is { } held ? limit.HasRoomToGrow(bytes, held + reserved) : limit.HasRoom(bytes);
+        // The limit counts refusals and created bytes for each client. Recording a refusal returns its error message.
+        if (!fits)
+            return limit.RecordRefusal(CreatorOf(decision), bytes);
+        limit.AttributeToClient(CreatorOf(decision), bytes);
+        decision.ReservedBytesByKind ??= [];
+        decision.ReservedBytesByKind[kind] = reserved + bytes;
+        Add(kind, bytes);
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the error message if the items that the client will need next would exceed the limit. Reserves nothing.
+    /// </summary>
+    public string? CheckCapacity(StateKind kind, long items, Decision decision)
+    {
+        var bytes = items * kind.TypicalItemBytes;
+        if (_limits is null || _limits[kind].HasRoom(bytes))
+            return null;
+
+        return _limits[kind].RecordRefusal(CreatorOf(decision), bytes);
+    }
+
+    /// <summary>
+    /// Returns the error message if the headroom above a kind's limit is nearly used up, otherwise null.
+    /// </summary>
+    public string? CheckHeadroom(StateKind kind, Decision decision) =>
+        _limits?[kind].IsReserveLow == true ? CheckCapacity(kind, 1, decision) : null;
+
+    /// <summary>Releases what the decision has reserved. The caller then adds the actual usage.</summary>
+    public void Release(Decision decision)
+    {
+        if (decision.ReservedBytesByKind is not { } reserved)
+            return;
+        decision.ReservedBytesByKind = null;
+        foreach (var (kind, bytes) in reserved)
+            Add(kind, -bytes);
+    }
+
+    /// <summary>Adds bytes to the usage of this shard and of the node. A negative number subtracts them.</summary>
+    public void Add(StateKind kind, long bytes)
+    {
+        if (_limits is null || bytes == 0)
+            return;
+        _bytesByKind[kind] = _bytesByKind.GetValueOrDefault(kind) + bytes;
+        _limits[kind].AddUsedBytes(bytes);
+    }
+
+    /// <summary>Releases everything, because the shard is unloaded. Later calls have no effect.</summary>
+    public void Close()
+    {
+        foreach (var (kind, bytes) in _bytesByKind)
+            _limits?[kind].AddUsedBytes(-bytes);
+        _limits = null;
+    }
+
+    /// <summary>The user and client ID to which created or refused state is attributed.</summary>
+    private static Creator CreatorOf(Decision decision) => new(decision.Caller.User ?? "", decision.Caller.ClientId);
+}

@@ -1,0 +1,360 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Share;
+
+/// <summary>
+/// Handles ShareGroupHeartbeat and ShareGroupDescribe for the groups of one partition of <c>__consumer_offsets</c> (a
+/// shard).
+/// </summary>
+/// <remarks>
+/// It runs only on the shard's event loop. A heartbeat returns its response and adds records to a
+/// <see cref="Decision"/>. After they are appended, <see cref="ShareReplay"/> applies them to the group. A partition is
+/// assigned only after its state is initialized (<see cref="SharePartitionLifecycle"/>).
+/// </remarks>
+internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycle partitionLifecycle)
+{
+    public static ShareGroupHeartbeatResponse ErrorResponse(GroupError error) =>
+        new() { ErrorCode = error.Code, ErrorMessage = error.Message };
+
+    public ShareGroupHeartbeatResponse Heartbeat(ShareGroupHeartbeatRequest request, Caller caller, Decision decision)
+    {
+        if (Validate(request) is { } invalid)
+            return ErrorResponse(invalid);
+        var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
+        if (!table.TryGet<ShareGroup>(request.GroupId, out var group))
+        {
+            if (!isJoining || table.All.ContainsKey(request.GroupId))
+                return ErrorResponse(GroupError.NotFound(table, request.GroupId, GroupKind.Share));
+            group = new ShareGroup(request.GroupId);
+        }
+
+        var settings = table.Settings.ShareSettingsOf(group.Id);
+        var isLeaving = request.MemberEpoch == ConsumerMember.LeaveEpoch;
+        var existing = group.Members.GetValueOrDefault(request.MemberId);
+        if (CheckSender(group, existing, request, settings.MaxSize) is { } senderError)
+            return ErrorResponse(senderError);
+        if (isLeaving)
+        {
+            RemoveMember(group, request.MemberId, MembershipChange.Left, decision);
+            return new() { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch };
+        }
+
+        var updated = ApplyRequest(existing ?? new(request.MemberId), request, caller);
+        if (existing is null)
+        {
+            var subscribedPartitionCount = SubscribedTopicsOf([updated]).Sum(static topic => (long)topic.Partitions);
+            var limitError = table.MemoryUsage.AdmitShareMember(group.Id, subscribedPartitionCount, decision);
+            if (limitError is not null)
+                return ErrorResponse(new(ErrorCode.GroupMaxSizeReached, limitError));
+        }
+
+        var member = UpdateAndReconcile(group, existing, updated, settings, decision);
+        table.Deadlines.Set(SessionTimerKey(group.Id, member.Id), decision.MonotonicMs + settings.SessionTimeoutMs);
+        return BuildResponse(request, existing, member, settings);
+    }
+
+    /// <summary>
+    /// Checks that an unknown sender may join, or that a known member has a valid epoch. Returns null if so.
+    /// </summary>
+    private static GroupError? CheckSender(
+        ShareGroup group,
+        ShareMember? existing,
+        ShareGroupHeartbeatRequest request,
+        int maxSize
+    )
+    {
+        var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
+        var isLeaving = request.MemberEpoch == ConsumerMember.LeaveEpoch;
+        if (existing is null)
+        {
+            if (!isLeaving && group.Members.Count >= maxSize)
+                return GroupError.Full(GroupKind.Share, maxSize);
+            return isJoining ? null : GroupError.UnknownMember(group.Id, request.MemberId);
+        }
+
+        if (isJoining || isLeaving)
+            return null;
+
+        // The previous epoch is accepted too, because the member may have missed a response.
+        var isEpochValid = request.MemberEpoch == existing.Epoch || request.MemberEpoch == existing.PreviousEpoch;
+        return isEpochValid ? null : GroupError.FencedEpoch(GroupKind.Share, request.MemberEpoch, existing.Epoch);
+    }
+
+    private static ShareGroupHeartbeatResponse BuildResponse(
+        ShareGroupHeartbeatRequest request,
+        ShareMember? existing,
+        ShareMember member,
+        ShareGroupSettings settings
+    )
+    {
+        // Send the assignment after a join or a new subscription, after a missed response, and when it has changed.
+        // A join always has topic names, so `existing` is only read for a known member.
+        var sendsAssignment =
+            request.SubscribedTopicNames is not null
+            || request.MemberEpoch != existing!.Epoch
+            || !member.Assigned.IsSameAs(existing.Assigned);
+        return new()
+        {
+            MemberId = member.Id,
+            MemberEpoch = member.Epoch,
+            HeartbeatIntervalMs = settings.HeartbeatIntervalMs,
+            Assignment = sendsAssignment ? new() { TopicPartitions = AssignedTopicsOf(member) } : null,
+        };
+    }
+
+    private static List<ShareGroupHeartbeatResponse.TopicPartitions> AssignedTopicsOf(ShareMember member) =>
+        member.Assigned.GroupByTopic(
+            static (topic, partitionIndexes) =>
+                new ShareGroupHeartbeatResponse.TopicPartitions { TopicId = topic, Partitions = partitionIndexes }
+        );
+
+    /// <summary>
+    /// Whether a heartbeat can be handled without looking at the other members: it neither joins, leaves nor
+    /// subscribes, and the group's target is known to be current.
+    /// </summary>
+    public bool AffectsOnlySender(ShareGroupHeartbeatRequest request) =>
+        request is { MemberEpoch: > 0, SubscribedTopicNames: null }
+        && table.TryGet<ShareGroup>(request.GroupId, out var group)
+        && group.UpToDateAtImageVersion == table.Topics.Version;
+
+    public ShareGroupDescribeResponse.DescribedGroup Describe(string groupId)
+    {
+        if (!table.TryGet<ShareGroup>(groupId, out var group))
+        {
+            var error = GroupError.NotFound(table, groupId, GroupKind.Share);
+            return new()
+            {
+                GroupId = groupId,
+                ErrorCode = error.Code,
+                ErrorMessage = error.Message,
+            };
+        }
+
+        return new()
+        {
+            GroupId = groupId,
+            GroupState = group.StateName,
+            GroupEpoch = group.Epoch,
+            AssignmentEpoch = group.AssignmentEpoch,
+            AssignorName = SimpleAssignor.Name,
+            Members = [.. group.Members.Values.Select(Describe)],
+        };
+    }
+
+    public void OnLoaded(ShareGroup group, Decision decision)
+    {
+        var timeoutMs = table.Settings.ShareSettingsOf(group.Id).SessionTimeoutMs;
+        foreach (var member in group.Members.Keys)
+            table.Deadlines.Set(SessionTimerKey(group.Id, member), decision.MonotonicMs + timeoutMs);
+        partitionLifecycle.Resume(group.Id, decision);
+    }
+
+    public void OnSessionTimeout(string groupId, string memberId, Decision decision)
+    {
+        if (table.TryGet<ShareGroup>(groupId, out var group) && group.Members.ContainsKey(memberId))
+            RemoveMember(group, memberId, MembershipChange.SessionExpired, decision);
+    }
+
+    private static GroupError? Validate(ShareGroupHeartbeatRequest request)
+    {
+        if (GroupError.ValidateIdentity(request.GroupId, request.MemberId, request.RackId) is { } error)
+            return error;
+        if (request.MemberId.Length > ShareMember.IdLengthMax)
+            return GroupError.Invalid($"MemberId can't be longer than {ShareMember.IdLengthMax} characters.");
+        if (request.MemberEpoch == ConsumerMember.JoinEpoch && request.SubscribedTopicNames is null or [])
+            return GroupError.Invalid("SubscribedTopicNames must be set in first request.");
+        if (request.MemberEpoch < ConsumerMember.LeaveEpoch)
+            return GroupError.Invalid("MemberEpoch is invalid.");
+
+        return null;
+    }
+
+    private static DeadlineKey SessionTimerKey(string group, string member) =>
+        new(DeadlineKind.ShareSession, group, member);
+
+    private static ShareMember ApplyRequest(ShareMember existing, ShareGroupHeartbeatRequest request, Caller caller) =>
+        existing with
+        {
+            RackId = request.RackId ?? existing.RackId,
+            SubscribedTopicNames = request.SubscribedTopicNames is { } names
+                ? [.. names.Distinct().Order(StringComparer.Ordinal)]
+                : existing.SubscribedTopicNames,
+            ClientId = caller.ClientId,
+            ClientHost = caller.ClientHost,
+        };
+
+    /// <summary>
+    /// Records the member's metadata, updates the group if necessary, and gives the member its target assignment at
+    /// once. Share group members need no revocation.
+    /// </summary>
+    private ShareMember UpdateAndReconcile(
+        ShareGroup group,
+        ShareMember? existing,
+        ShareMember member,
+        ShareGroupSettings settings,
+        Decision decision
+    )
+    {
+        if (existing is null)
+            table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Identity);
+        if (existing is null || !member.HasSameMetadataAs(existing))
+            decision.Append(ShareRecords.MemberMetadata(group.Id, member));
+        var hasNewSubscription =
+            existing is null || !member.SubscribedTopicNames.AsSpan().SequenceEqual(existing.SubscribedTopicNames);
+        // The group remembers the metadata version against which its target was last found to be current.
+        var mayBeOutdated = group.UpToDateAtImageVersion != table.Topics.Version;
+        var (epoch, target) =
+            hasNewSubscription || mayBeOutdated
+                ? UpdateEpochAndTarget(group, member, hasNewSubscription, settings, decision)
+                : (group.AssignmentEpoch, group.TargetOf(member.Id));
+        if (member.Epoch == epoch && !hasNewSubscription)
+            return member;
+
+        // The target can be older than the subscription, so partitions of unsubscribed topics are filtered out.
+        var subscribed = SubscribedTopicsOf([member]).Select(static topic => topic.Id).ToHashSet();
+        member = member with
+        {
+            Epoch = epoch,
+            PreviousEpoch = member.Epoch,
+            Assigned = [.. target.Where(partition => subscribed.Contains(partition.Topic))],
+        };
+        decision.Append(ShareRecords.CurrentAssignment(group.Id, member));
+        return member;
+    }
+
+    /// <summary>
+    /// Brings the group epoch and the target assignment up to date, and starts initializing the subscribed partitions
+    /// that have no delivery state.
+    /// </summary>
+    /// <returns>The newest target of the member, and its epoch.</returns>
+    private (int Epoch, PartitionSet Target) UpdateEpochAndTarget(
+        ShareGroup group,
+        ShareMember member,
+        bool hasNewSubscription,
+        ShareGroupSettings settings,
+        Decision decision
+    )
+    {
+        var version = table.Topics.Version;
+        List<ShareMember> members = [.. group.Members.Values.Where(other => other.Id != member.Id), member];
+        var topics = SubscribedTopicsOf(members);
+        var hash = MetadataHash.Of(topics.Select(static topic => topic.Name), table.Topics);
+        var initialized = group.Partitions.Initialized.ToLookup(static partition => partition.Topic);
+        var assignable = topics.ToDictionary(static topic => topic.Name, topic => initialized[topic.Id].ToList());
+        var epoch = group.Epoch;
+        // Even with unchanged members and topics, a current target is outdated once more partitions have been
+        // initialized.
+        var needsNewEpoch =
+            hasNewSubscription
+            || hash != group.MetadataHash
+            || (group.AssignmentEpoch >= epoch && !IsFullyAssigned(group, assignable));
+        if (needsNewEpoch)
+        {
+            epoch++;
+            decision.Append(ShareRecords.GroupEpoch(group.Id, epoch, hash));
+            table.Metrics.RecordShareRebalance();
+        }
+
+        // This is false if the node's limit keeps some partitions from being initialized.
+        var fitsMemoryLimit = partitionLifecycle.InitializeMissing(group, topics, decision);
+        var isTargetCurrent = group.AssignmentEpoch >= epoch;
+        if (isTargetCurrent || group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs))
+        {
+            // With nothing left to do, later heartbeats skip this method until the topics or the group change.
+            if (isTargetCurrent && !decision.HasWrites && fitsMemoryLimit)
+                group.UpToDateAtImageVersion = version;
+            return (group.AssignmentEpoch, group.TargetOf(member.Id));
+        }
+
+        var target = SimpleAssignor.Assign(members, assignable, group.TargetOf);
+        AppendTargetRecords(group, target, epoch, decision);
+        return (epoch, target[member.Id]);
+    }
+
+    private void AppendTargetRecords(
+        ShareGroup group,
+        Dictionary<string, PartitionSet> target,
+        int epoch,
+        Decision decision
+    )
+    {
+        foreach (var (id, assigned) in target)
+        {
+            if (!group.TargetAssignment.TryGetValue(id, out var previousTarget) || !previousTarget.IsSameAs(assigned))
+                decision.Append(ShareRecords.TargetAssignment(group.Id, id, assigned));
+        }
+
+        decision.Append(ShareRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
+        table.History?.RecordTargetAssignment(group.Id, epoch);
+    }
+
+    private static bool IsFullyAssigned(ShareGroup group, Dictionary<string, List<TopicIdPartition>> assignable)
+    {
+        var assignedPartitions = group.TargetAssignment.Values.SelectMany(static target => target).ToHashSet();
+        var assignablePartitions = assignable.Values.SelectMany(static list => list);
+        return assignedPartitions.SetEquals(assignablePartitions);
+    }
+
+    /// <summary>The subscribed topics that exist.</summary>
+    private List<TopicInfo> SubscribedTopicsOf(IEnumerable<ShareMember> members) =>
+        [
+            .. members
+                .SelectMany(static member => member.SubscribedTopicNames)
+                .Distinct()
+                .Select(name => table.Topics.TryGet(name, out var topic) ? topic : null)
+                .OfType<TopicInfo>(),
+        ];
+
+    private void RemoveMember(ShareGroup group, string memberId, MembershipChange change, Decision decision)
+    {
+        table.History?.RecordWhenAppended(decision, group.Id, change, group.Members[memberId].Identity);
+        ShareRecords.AppendMemberTombstones(decision, group.Id, memberId);
+        var topics = SubscribedTopicsOf(group.Members.Values.Where(member => member.Id != memberId));
+        var hash = MetadataHash.Of(topics.Select(static topic => topic.Name), table.Topics);
+        decision.Append(ShareRecords.GroupEpoch(group.Id, group.Epoch + 1, hash));
+        // The last member is leaving. An empty group needs no assignment, so its target is up to date. The timestamp 0
+        // lets the next assignment run without waiting for the interval.
+        if (group.Members.Count == 1)
+            decision.Append(ShareRecords.TargetEpoch(group.Id, group.Epoch + 1, timestampMs: 0));
+        table.Metrics.RecordShareRebalance();
+        decision.WhenAppended(
+            (error, _) =>
+            {
+                if (error == ErrorCode.None)
+                    table.Deadlines.Cancel(SessionTimerKey(group.Id, memberId));
+            }
+        );
+    }
+
+    private ShareGroupDescribeResponse.Member Describe(ShareMember member)
+    {
+        var described = new ShareGroupDescribeResponse.Member
+        {
+            MemberId = member.Id,
+            RackId = member.RackId,
+            MemberEpoch = member.Epoch,
+            ClientId = member.ClientId,
+            ClientHost = member.ClientHost,
+            SubscribedTopicNames = [.. member.SubscribedTopicNames],
+        };
+        foreach (var (id, partitionIndexes) in member.Assigned.GroupByTopic(ValueTuple.Create))
+        {
+            if (table.Topics.TryGet(id, out var topic))
+                described.Assignment.TopicPartitions.Add(
+                    new()
+                    {
+                        TopicId = id,
+                        TopicName = topic.Name,
+                        Partitions = partitionIndexes,
+                    }
+                );
+        }
+
+        return described;
+    }
+}

@@ -1,0 +1,337 @@
+using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Shards;
+using Ottla.Configuration.Definitions;
+using Ottla.Configuration.Settings;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Broker.Coordination.Streams;
+
+/// <summary>The response to a heartbeat, and the internal topics that the group is waiting for.</summary>
+internal sealed record StreamsHeartbeatResult(
+    StreamsGroupHeartbeatResponse Response,
+    IReadOnlyList<CreateTopicsRequest.CreatableTopic> TopicsToCreate
+)
+{
+    public static StreamsHeartbeatResult Failed(GroupError error) =>
+        new(new() { ErrorCode = error.Code, ErrorMessage = error.Message }, []);
+}
+
+/// <summary>
+/// Handles StreamsGroupHeartbeat and StreamsGroupDescribe for the groups of one partition of <c>__consumer_offsets</c>
+/// (a shard).
+/// </summary>
+/// <remarks>
+/// It runs only on the shard's event loop. A heartbeat is validated completely before it adds any record to its
+/// <see cref="Decision"/>. After the records are appended, <see cref="StreamsReplay"/> applies them to the group. This
+/// file identifies the member and removes members; the assignment is in a separate file.
+/// </remarks>
+internal sealed partial class StreamsGroupManager(GroupTable table)
+{
+    public StreamsHeartbeatResult Heartbeat(StreamsGroupHeartbeatRequest request, Caller caller, Decision decision)
+    {
+        if (StreamsHeartbeatValidator.Check(request) is { } invalid)
+            return StreamsHeartbeatResult.Failed(invalid);
+        var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
+        var existingGroup = table.All.GetValueOrDefault(request.GroupId);
+
+        // An empty classic group becomes a streams group and keeps its offsets.
+        var isNewGroup = isJoining && existingGroup is (null or { Kind: GroupKind.Classic, IsEmpty: true });
+        var group = isNewGroup ? new StreamsGroup(request.GroupId, table.Topics) : existingGroup as StreamsGroup;
+        if (group is null)
+            return StreamsHeartbeatResult.Failed(GroupError.NotFound(table, request.GroupId, GroupKind.Streams));
+        var settings = table.Settings.StreamsSettingsOf(group.Id);
+        var owned = OwnedTasks(request);
+        var staticMember = request.InstanceId is null ? null : group.FindStaticMember(request.InstanceId);
+        var existing = staticMember ?? group.FindMember(request.MemberId);
+        if (CheckMember(group, existing, request, owned, settings) is { } memberError)
+            return StreamsHeartbeatResult.Failed(memberError);
+        // A negative epoch means that the member leaves: -1 for good, or -2 for a static member that will return.
+        if (request.MemberEpoch < 0)
+            return Leave(group, existing!, request, decision);
+
+        if (ResolveTopology(group, request, owned, out var configured) is { } topologyError)
+            return StreamsHeartbeatResult.Failed(topologyError);
+        if (existing is null && table.MemoryUsage.AdmitMember(group.Id, decision) is { } limitError)
+            return StreamsHeartbeatResult.Failed(new(ErrorCode.GroupMaxSizeReached, limitError));
+        if (isNewGroup)
+            existingGroup?.AppendTombstones(decision);
+        var heartbeat = new ValidHeartbeat(
+            group,
+            existing,
+            ApplyRequest(existing, request, caller),
+            request,
+            owned,
+            configured!,
+            settings
+        );
+        return new(UpdateAndReconcile(heartbeat, caller.ApiVersion, decision), heartbeat.Configured.TopicsToCreate);
+    }
+
+    public StreamsGroupDescribeResponse.DescribedGroup Describe(string groupId)
+    {
+        if (table.TryGet<StreamsGroup>(groupId, out var group))
+            return StreamsGroupDescriber.Describe(group);
+        var error = GroupError.NotFound(table, groupId, GroupKind.Streams);
+        return new()
+        {
+            GroupId = groupId,
+            ErrorCode = error.Code,
+            ErrorMessage = error.Message,
+        };
+    }
+
+    public void OnLoaded(StreamsGroup group, Decision decision)
+    {
+        var timeoutMs = table.Settings.StreamsSettingsOf(group.Id).SessionTimeoutMs;
+        foreach (var member in group.Members.Values)
+        {
+            table.Deadlines.Set(SessionTimerKey(group.Id, member.Id), decision.MonotonicMs + timeoutMs);
+            if (member.State == StreamsMemberState.UnrevokedTasks)
+                table.Deadlines.Set(
+                    RevocationTimerKey(group.Id, member.Id),
+                    decision.MonotonicMs + member.RebalanceTimeoutMs
+                );
+        }
+    }
+
+    /// <summary>Removes a member whose session has expired, or that has not revoked its tasks in time.</summary>
+    public void OnMemberTimeout(DeadlineKey deadline, Decision decision)
+    {
+        if (
+            !table.TryGet<StreamsGroup>(deadline.Key, out var group)
+            || group.FindMember(deadline.Member) is not { } member
+        )
+            return;
+        var isSessionExpired = deadline.Kind == DeadlineKind.StreamsSession;
+        if (isSessionExpired)
+            RemoveMember(group, member, MembershipChange.SessionExpired, decision);
+        else if (member.State == StreamsMemberState.UnrevokedTasks)
+            RemoveMember(group, member, MembershipChange.MissedRebalance, decision);
+    }
+
+    private static DeadlineKey SessionTimerKey(string group, string member) =>
+        new(DeadlineKind.StreamsSession, group, member);
+
+    private static DeadlineKey RevocationTimerKey(string group, string member) =>
+        new(DeadlineKind.StreamsRevocation, group, member);
+
+    /// <summary>
+    /// The tasks that the member reports, or null if it omits them. A valid request has all three lists or none.
+    /// </summary>
+    private static TaskSet? OwnedTasks(StreamsGroupHeartbeatRequest request) =>
+        request.ActiveTasks is null
+            ? null
+            : new([
+                .. request.ActiveTasks.SelectMany(static tasks =>
+                    TaskSet.Expand(TaskRole.Active, tasks.SubtopologyId, tasks.Partitions)
+                ),
+                .. request.StandbyTasks!.SelectMany(static tasks =>
+                    TaskSet.Expand(TaskRole.Standby, tasks.SubtopologyId, tasks.Partitions)
+                ),
+                .. request.WarmupTasks!.SelectMany(static tasks =>
+                    TaskSet.Expand(TaskRole.Warmup, tasks.SubtopologyId, tasks.Partitions)
+                ),
+            ]);
+
+    /// <summary>
+    /// Takes the group's topology, or the request's if the group has none yet, and checks it against the topics and the
+    /// member's tasks. Returns an error, or null after setting <paramref name="configured"/>.
+    /// </summary>
+    private static GroupError? ResolveTopology(
+        StreamsGroup group,
+        StreamsGroupHeartbeatRequest request,
+        TaskSet? owned,
+        out ConfiguredTopology? configured
+    )
+    {
+        configured = null;
+        var topology = group.Topology;
+
+        // A topology with an older epoch is ignored. That member gets the STALE_TOPOLOGY status.
+        if (request.Topology is { } sent && (topology is null || sent.Epoch >= topology.Epoch))
+        {
+            var received = Topologies.From(sent);
+            if (topology is not null && !topology.IsSameAs(received))
+                return GroupError.Invalid("Topology updates are not supported yet.");
+            topology ??= received;
+        }
+
+        // Only a joining member sends the topology, so make this member rejoin.
+        if (topology is null)
+            return GroupError.UnknownMember(group.Id, request.MemberId);
+
+        configured = group.ConfigureTopology(topology);
+        if (configured.InvalidTopologyError is { } error)
+            return error;
+
+        return configured.IsReady && owned is not null
+            ? StreamsHeartbeatValidator.CheckOwnedTasks(owned, configured)
+            : null;
+    }
+
+    private static GroupError? CheckMember(
+        StreamsGroup group,
+        StreamsMember? existing,
+        StreamsGroupHeartbeatRequest request,
+        TaskSet? owned,
+        StreamsGroupSettings settings
+    )
+    {
+        if (request.MemberEpoch == ConsumerMember.JoinEpoch)
+            return CheckJoiningMember(group, existing, request, settings);
+        if (request.InstanceId is not null && existing?.InstanceId != request.InstanceId)
+            return new(ErrorCode.UnknownMemberId, $"Instance id {Quote.Of(request.InstanceId)} is unknown.");
+        if (existing is null)
+            return GroupError.UnknownMember(group.Id, request.MemberId);
+        if (existing.Id != request.MemberId)
+        {
+            return new(
+                ErrorCode.FencedInstanceId,
+                $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(request.InstanceId)} was fenced by member {Quote.Of(existing.Id)}."
+            );
+        }
+
+        // A member with the previous epoch has missed a response, which is harmless if it runs no task that it has
+        // lost.
+        var missedResponse =
+            request.MemberEpoch == existing.PreviousEpoch
+            && request.MemberEpoch < existing.Epoch
+            && owned is not null
+            && owned.Tasks.All(existing.Assigned.Contains);
+        var isLeaving = request.MemberEpoch < 0;
+        return isLeaving || request.MemberEpoch == existing.Epoch || missedResponse
+            ? null
+            : GroupError.FencedEpoch(GroupKind.Streams, request.MemberEpoch, existing.Epoch);
+    }
+
+    private static GroupError? CheckJoiningMember(
+        StreamsGroup group,
+        StreamsMember? existing,
+        StreamsGroupHeartbeatRequest request,
+        StreamsGroupSettings settings
+    )
+    {
+        if (existing is null)
+            return group.Members.Count < settings.MaxSize ? null : GroupError.Full(GroupKind.Streams, settings.MaxSize);
+        // A static member may take over its instance ID under a new, unused member ID only after the old one has
+        // left.
+        var isInstanceReleased =
+            existing.Epoch == ConsumerMember.LeaveStaticEpoch && group.FindMember(request.MemberId) is null;
+        if (existing.Id == request.MemberId || isInstanceReleased)
+            return null;
+
+        return new(
+            ErrorCode.UnreleasedInstanceId,
+            $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(request.InstanceId)} cannot join the group "
+                + $"because the instance id is owned by {Quote.Of(existing.Id)} member."
+        );
+    }
+
+    /// <summary>
+    /// Returns the member with the request's metadata. Fields that the request leaves out keep their value.
+    /// </summary>
+    private static StreamsMember ApplyRequest(
+        StreamsMember? existing,
+        StreamsGroupHeartbeatRequest request,
+        Caller caller
+    )
+    {
+        var member = existing ?? new(request.MemberId);
+
+        // A returning static member takes over its former state under its new ID.
+        if (member.Epoch == ConsumerMember.LeaveStaticEpoch)
+            member = member with { Id = request.MemberId, Epoch = 0, PreviousEpoch = 0 };
+
+        // In a join, an omitted endpoint means that there is none.
+        var endpointIfOmitted = request.MemberEpoch == ConsumerMember.JoinEpoch ? null : member.Endpoint;
+        return member with
+        {
+            InstanceId = request.InstanceId ?? member.InstanceId,
+            RackId = request.RackId ?? member.RackId,
+            ClientId = caller.ClientId,
+            ClientHost = caller.ClientHost,
+            RebalanceTimeoutMs =
+                request.RebalanceTimeoutMs == -1 ? member.RebalanceTimeoutMs : request.RebalanceTimeoutMs,
+            TopologyEpoch = request.Topology?.Epoch ?? member.TopologyEpoch,
+            ProcessId = request.ProcessId ?? member.ProcessId,
+            Endpoint = request.UserEndpoint is { } endpoint
+                ? new UserEndpoint(endpoint.Host, endpoint.Port)
+                : endpointIfOmitted,
+            Tags = request.ClientTags is { } tags
+                ? StreamsMember.SortTags(tags.Select(static tag => KeyValuePair.Create(tag.Key, tag.Value)))
+                : member.Tags,
+        };
+    }
+
+    private StreamsHeartbeatResult Leave(
+        StreamsGroup group,
+        StreamsMember member,
+        StreamsGroupHeartbeatRequest request,
+        Decision decision
+    )
+    {
+        if (request.ShutdownApplication)
+            group.ShutdownRequestedBy ??= member.Id;
+        if (request.MemberEpoch == ConsumerMember.LeaveEpoch)
+        {
+            RemoveMember(group, member, MembershipChange.Left, decision);
+        }
+        else
+        {
+            // A static member keeps its tasks until it returns or its session expires.
+            decision.Append(
+                StreamsRecords.CurrentAssignment(
+                    group.Id,
+                    member with
+                    {
+                        Epoch = ConsumerMember.LeaveStaticEpoch,
+                        State = StreamsMemberState.Stable,
+                        PendingRevocation = TaskSet.Empty,
+                    }
+                )
+            );
+        }
+
+        var response = new StreamsGroupHeartbeatResponse
+        {
+            MemberId = member.Id,
+            MemberEpoch = request.MemberEpoch,
+            Status = [],
+        };
+        return new StreamsHeartbeatResult(response, TopicsToCreate: []);
+    }
+
+    private void RemoveMember(StreamsGroup group, StreamsMember member, MembershipChange change, Decision decision)
+    {
+        table.History?.RecordWhenAppended(decision, group.Id, change, member.Identity);
+        AppendMemberTombstones(group, member.Id, decision);
+        decision.Append(
+            StreamsRecords.NextEpoch(
+                group,
+                group.MetadataHash,
+                group.LastMetadataRecord.ValidatedTopologyEpoch,
+                group.LastMetadataRecord.LastAssignmentConfigs
+            )
+        );
+        // The last member is leaving. An empty group needs no assignment, so its target is up to date.
+        if (group.Members.Count == 1)
+            decision.Append(StreamsRecords.TargetEpoch(group.Id, group.Epoch + 1, timestampMs: 0));
+        table.Metrics.RecordStreamsRebalance();
+    }
+
+    private void AppendMemberTombstones(StreamsGroup group, string memberId, Decision decision)
+    {
+        StreamsRecords.AppendMemberTombstones(decision, group.Id, memberId);
+        decision.WhenAppended(
+            (error, _) =>
+            {
+                if (error != ErrorCode.None)
+                    return;
+                table.Deadlines.Cancel(SessionTimerKey(group.Id, memberId));
+                table.Deadlines.Cancel(RevocationTimerKey(group.Id, memberId));
+            }
+        );
+    }
+}

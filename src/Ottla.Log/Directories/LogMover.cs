@@ -1,0 +1,435 @@
+using System.Buffers;
+using Ottla.Log.Appending;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
+
+namespace Ottla.Log.Directories;
+
+/// <summary>Moves logs to another directory of the same node (AlterReplicaLogDirs, KIP-113).</summary>
+/// <remarks>
+/// A future replica in a `-future` directory copies the log batch by batch, like a follower, while appends continue.
+/// Once it has caught up, the last records are copied under the writer lock, the copy gets the final name, and only
+/// then is the original renamed to `-delete`. A crash in between leaves two logs, of which startup keeps one.
+/// </remarks>
+internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoints checkpoints)
+{
+    /// <summary>
+    /// The size of one chunk: efficient for a disk, and small enough to block a writer for only a few milliseconds.
+    /// </summary>
+    private const int ChunkBytes = 1 << 20;
+
+    /// <summary>The maximum lag in bytes at which the rest is copied under the writer lock.</summary>
+    private const int SwapLagBytesMax = 4 * ChunkBytes;
+
+    private readonly SharedTable<TopicPartition, HostedLog> _moving = new(new StablePartitionHash());
+    private readonly ByteBudget _throttle = new(directories.Context.Time, directories.Options.MoveWindow);
+    private readonly Lock _beginLock = new();
+    private long _bytesPerSecondMax = ByteBudget.Unlimited;
+
+    /// <summary>The combined rate limit of all moves. Any thread may change it.</summary>
+    public long BytesPerSecondMax
+    {
+        get => Volatile.Read(ref _bytesPerSecondMax);
+        set => Volatile.Write(ref _bytesPerSecondMax, value);
+    }
+
+    /// <summary>Called on a maintenance thread for each log that has moved.</summary>
+    public Action<HostedLog>? OnMoved { get; set; }
+
+    /// <summary>
+    /// Cancels any move to another target, and starts one to this directory unless the log is already there.
+    /// </summary>
+    public ErrorCode Begin(TopicPartition partition, LogDirectory targetDirectory)
+    {
+        lock (_beginLock)
+        {
+            if (directories.Logs.Find(partition) is not { } log)
+                return ErrorCode.ReplicaNotAvailable;
+            if (log.Future?.Directory == targetDirectory)
+                return ErrorCode.None;
+            if (targetDirectory.MostOverdueDiskCall.IsHung || log.Future?.Directory.MostOverdueDiskCall.IsHung == true)
+                return ErrorCode.KafkaStorageError;
+            if (!log.TryRunUnderWriterLock(() => Cancel(log)))
+                return ErrorCode.KafkaStorageError;
+            return log.Directory == targetDirectory ? ErrorCode.None : CreateFutureReplica(log, targetDirectory);
+        }
+    }
+
+    /// <summary>Continues a move whose copy was found at startup.</summary>
+    /// <remarks>
+    /// While the future replica's disk was offline, compaction may have removed tombstones and markers from the current
+    /// log that the future replica has not copied yet. Apache Kafka, which may have used the directory, keeps no record
+    /// of such removals. So the move restarts from scratch for any log that may have been compacted.
+    /// </remarks>
+    public void Resume(HostedLog movingLog)
+    {
+        if (movingLog.Future is not { } future)
+            return;
+
+        var (copy, targetDirectory) = future;
+        var mayBeCompacted =
+            movingLog.Log.Settings.Compact
+            || movingLog.Log.State.TombstoneRemovalsOrNull is not null
+            || movingLog.Directory.CleanerOffsets.Find(movingLog.Partition) is not null;
+        var mustRestart = mayBeCompacted || copy.Integrity.WasDamaged;
+        if (mustRestart)
+        {
+            var hasRestarted = HostedDirectories.TryRun(targetDirectory, $"copying {movingLog.Partition}", _ =>
+                RestartFutureReplica(movingLog, copy)
+            );
+            if (!hasRestarted)
+            {
+                lock (movingLog.Writer)
+                    Cancel(movingLog);
+                return;
+            }
+        }
+
+        _moving[movingLog.Partition] = movingLog;
+    }
+
+    /// <summary>
+    /// Creates the future replica outside the writer lock, because it is not shared yet and may need an fsync.
+    /// </summary>
+    private ErrorCode CreateFutureReplica(HostedLog movingLog, LogDirectory targetDirectory)
+    {
+        try
+        {
+            using var timed = targetDirectory.MaintenanceIo.Begin();
+            var log = movingLog.Log;
+            // The copy could not get its final name if the target already has a directory of that name.
+            if (directories.Context.Files.DirectoryExists(targetDirectory.PathOf(DirectoryName.Current(log.Partition))))
+                return ErrorCode.KafkaStorageError;
+            var path = targetDirectory.PathOf(
+                directories.NewPartitionDirectoryName(log.Partition, DirectoryKind.Future)
+            );
+            var future = PartitionLog.Create(targetDirectory.Context, path, log.Partition, log.TopicId, log.Settings);
+            if (log.LocalLogStartOffset > Offset.Zero)
+                RestartFutureReplica(movingLog, future);
+            targetDirectory.ScheduleFolderFlush(path);
+            targetDirectory.AdjustPartitionCount(+1);
+            lock (movingLog.Writer)
+            {
+                movingLog.Future = new LogPlace(future, targetDirectory);
+                var isDeleted = directories.Logs.Find(movingLog.Partition) != movingLog;
+                if (isDeleted)
+                    Cancel(movingLog);
+                else
+                    _moving[movingLog.Partition] = movingLog;
+            }
+
+            return ErrorCode.None;
+        }
+        catch (IOException fault)
+        {
+            return targetDirectory.Report(fault, $"copying {movingLog.Partition}");
+        }
+    }
+
+    /// <summary>Cancels a move in progress and deletes its copy. The caller must hold the writer lock.</summary>
+    public void Cancel(HostedLog movingLog)
+    {
+        if (movingLog.Future is not { } future)
+            return;
+        movingLog.Future = null;
+        future.Directory.AdjustPartitionCount(-1);
+        directories.CloseAndRename(future, DirectoryKind.Deleted);
+    }
+
+    /// <summary>
+    /// Advances the moves for at most about <paramref name="msMax"/>. Returns true if the time ran out with more to
+    /// copy.
+    /// </summary>
+    public bool AdvanceMoves(long msMax)
+    {
+        if (_moving.IsEmpty)
+            return false;
+        var startTimestamp = directories.Context.Time.GetTimestamp();
+        var hasMore = false;
+        foreach (var (partition, movingLog) in _moving)
+        {
+            if (movingLog.Future is null)
+            {
+                _moving.TryRemove(KeyValuePair.Create(partition, movingLog));
+                continue;
+            }
+
+            do
+            {
+                hasMore = AdvanceMove(movingLog);
+                if (directories.Context.Time.GetElapsedTime(startTimestamp).TotalMilliseconds >= msMax)
+                    return hasMore;
+            } while (hasMore);
+        }
+
+        return hasMore;
+    }
+
+    /// <summary>Copies one chunk, or completes the move. Returns true if there is more to copy.</summary>
+    private bool AdvanceMove(HostedLog movingLog)
+    {
+        if (movingLog.Future is not { } future || _throttle.HeldForMs(BytesPerSecondMax) > 0)
+            return false;
+        if (movingLog.Directory.IsStalled || future.Directory.IsStalled)
+            return false;
+        var offsetLag = movingLog.Log.LogEndOffset - future.Log.LogEndOffset;
+        var isFarBehind = offsetLag > 0 && movingLog.Log.SizeInBytes - future.Log.SizeInBytes > SwapLagBytesMax;
+        if (isFarBehind)
+            return CopyChunk(movingLog, future) > 0;
+
+        // Flush most of the copy before taking the writer lock.
+        TryStep(movingLog, future, future.Directory, () => future.Log.Flush());
+        CatchUpAndSwap(movingLog, future);
+        return false;
+    }
+
+    /// <summary>
+    /// Blocks appends with the writer lock, copies the remaining records, and replaces the log with the copy.
+    /// </summary>
+    private void CatchUpAndSwap(HostedLog movingLog, LogPlace future)
+    {
+        lock (movingLog.Writer)
+        {
+            var old = movingLog.Place;
+            if (movingLog.Future != future || directories.Logs.Find(movingLog.Partition) != movingLog)
+                return;
+            // Copy until the future replica has caught up or an error occurs.
+            int copiedBytes;
+            do
+            {
+                copiedBytes = CopyChunk(movingLog, future);
+            } while (copiedBytes > 0);
+
+            if (future.Log.LogEndOffset != old.Log.LogEndOffset)
+                return;
+
+            var isPromoted = PromoteFutureReplica(movingLog, future);
+            if (!isPromoted)
+                return;
+            old.Directory.MarkLogRemoved(movingLog.Partition);
+            old.Directory.AdjustPartitionCount(-1);
+            var originalPath = old.Log.Directory;
+            directories.CloseAndRename(old, DirectoryKind.Deleted);
+            DirectoryMessages.Moved(
+                directories.Context.Logger,
+                movingLog.Partition.ToString(),
+                originalPath,
+                future.Log.Directory,
+                future.Log.SizeInBytes
+            );
+        }
+
+        OnMoved?.Invoke(movingLog);
+    }
+
+    /// <summary>
+    /// Makes the copy the current log. Its data is flushed before it is renamed, and that rename is flushed before the
+    /// original is renamed.
+    /// </summary>
+    private bool PromoteFutureReplica(HostedLog movingLog, LogPlace future) =>
+        HostedDirectories.TryRun(future.Directory, $"moving {movingLog.Partition}", targetDirectory =>
+        {
+            // A leader epoch that has no records yet was not copied with the batches.
+            if (future.Log.LatestEpoch < movingLog.Log.LatestEpoch)
+                future.Log.AssignEpoch(movingLog.Log.LatestEpoch);
+            future.Log.Configure(movingLog.Log.Settings);
+            // Carry over the history of the tombstones and markers that compaction has removed.
+            if (movingLog.Log.State.TombstoneRemovalsOrNull is { } removals)
+                future.Log.State.TombstoneRemovals.Inherit(removals);
+            future.Log.Flush();
+            future.Log.Integrity.HasOffsetGaps |= movingLog.Log.Integrity.HasOffsetGaps;
+            targetDirectory.ScheduleFolderFlush(future.Log.Directory);
+            checkpoints.FlushDirectoryEntries(targetDirectory);
+            future.Log.RenameTo(targetDirectory.PathOf(DirectoryName.Current(movingLog.Partition)));
+            directories.Context.Files.FlushDirectory(targetDirectory.Path);
+            if (movingLog.Directory.CleanerOffsets.Find(movingLog.Partition) is { } cleaned)
+                targetDirectory.CleanerOffsets.Set(movingLog.Partition, cleaned);
+            movingLog.MoveTo(future);
+            movingLog.Future = null;
+            future.Log.Integrity.SegmentListStore?.ScheduleSave();
+            checkpoints.Write(targetDirectory);
+        });
+
+    /// <summary>
+    /// Appends the log's next chunk to the copy. Returns the number of bytes copied; 0 if the copy has caught up or an
+    /// error occurred.
+    /// </summary>
+    private int CopyChunk(HostedLog movingLog, LogPlace future)
+    {
+        var source = movingLog.Place;
+        LogSlice slice = default;
+        if (!TryStep(movingLog, future, future.Directory, () => AlignFutureReplica(movingLog, future.Log)))
+            return 0;
+        void Read() => slice = source.Log.ReadToEnd(future.Log.LogEndOffset, ChunkBytes, atLeastOneBatch: true);
+        if (!TryStep(movingLog, future, source.Directory, Read))
+            return 0;
+        if (slice.Error == ErrorCode.CorruptMessage)
+            HandleCorruption(source, future, future.Log.LogEndOffset);
+        if (slice.Records is not { } records)
+            return 0;
+        var buffer = ArrayPool<byte>.Shared.Rent(records.Length);
+        try
+        {
+            var length = 0;
+            using (records)
+            {
+                if (!TryStep(movingLog, future, source.Directory, () => length = records.ReadInto(buffer)))
+                    return 0;
+            }
+
+            return AppendChunk(movingLog, source, future, buffer.AsMemory(0, length));
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>
+    /// Validates the batches that were read from the log, and appends them to the copy. Returns their size in bytes, or
+    /// 0 if none was appended.
+    /// </summary>
+    private int AppendChunk(HostedLog movingLog, LogPlace source, LogPlace future, Memory<byte> chunk)
+    {
+        // In a log that should have no offset gaps, a gap means damage, so only the batches before it are copied.
+        // Without another replica to repair the log from, gaps are copied as they are.
+        var mayHaveGaps = source.Log.Integrity.MayHaveOffsetGaps || !source.Log.Integrity.HasOtherReplicas;
+        var length = OffsetGaps.CountAppendableBytes(chunk.Span, future.Log.LogEndOffset, mayHaveGaps);
+        if (length == 0 || ParseBatches(chunk[..length]) is not { } batches)
+        {
+            HandleCorruption(source, future, future.Log.LogEndOffset);
+            return 0;
+        }
+
+        var wasAppended = TryStep(movingLog, future, future.Directory, () =>
+            future.Log.AppendAsFollower(batches, source.Log.LatestEpoch)
+        );
+        if (!wasAppended)
+            return 0;
+
+        _throttle.Spend(length, BytesPerSecondMax);
+        if (Array.Exists(batches, batch => batch.Error == ErrorCode.CorruptMessage))
+            HandleCorruption(source, future, future.Log.LogEndOffset);
+
+        var hasAppendedAnyBatch = Array.Exists(batches, batch => batch.Error == ErrorCode.None);
+        return hasAppendedAnyBatch ? length : 0;
+    }
+
+    /// <summary>
+    /// Runs a step of a move in one of its two directories. Returns false if the step has failed or the move has ended.
+    /// </summary>
+    private static bool TryStep(HostedLog movingLog, LogPlace copy, LogDirectory directory, Action step)
+    {
+        var hasSucceeded = HostedDirectories.TryRun(directory, $"copying {movingLog.Partition}", Run);
+        var isStillMoving = movingLog.Future == copy;
+        return hasSucceeded && isStillMoving;
+
+        void Run(LogDirectory _)
+        {
+            try
+            {
+                step();
+            }
+            catch (IOException) when (movingLog.Future != copy)
+            {
+                // A cancellation or a deletion has renamed the files meanwhile, which is no fault of the disk.
+            }
+        }
+    }
+
+    /// <summary>Applies truncations of the log, and increases of its start offset, to the copy.</summary>
+    private static void AlignFutureReplica(HostedLog movingLog, PartitionLog copy)
+    {
+        var log = movingLog.Log;
+
+        // The log may have been discarded and fetched again from its leader. Afterwards it can
+        // have the same epochs and offsets as before but different records, which the epoch comparison below would
+        // miss.
+        if (
+            log.State.TombstoneRemovalsOrNull?.RefetchCount is { } refetchCount
+            && refetchCount != copy.State.TombstoneRemovals.RefetchCount
+        )
+        {
+            RestartFutureReplica(movingLog, copy);
+            copy.State.TombstoneRemovals.RefetchCount = refetchCount;
+        }
+
+        // Truncate epoch by epoch, like a follower, until a round changes nothing. An epoch that the log does not have
+        // is removed entirely.
+        var previousEndOffset = Offset.None;
+        while (previousEndOffset != copy.LogEndOffset && copy.LatestEpoch != LeaderEpoch.None)
+        {
+            previousEndOffset = copy.LogEndOffset;
+            var (epoch, epochEndOffset) = log.EndOffsetFor(copy.LatestEpoch);
+            var logHasEpoch = epoch == copy.LatestEpoch;
+            var commonEnd = logHasEpoch
+                ? epochEndOffset
+                : Offset.Min(previousEndOffset, copy.EpochStarts[^1].StartOffset);
+            if (commonEnd < previousEndOffset)
+                copy.TruncateTo(commonEnd);
+        }
+
+        if (copy.LogEndOffset > log.LogEndOffset)
+            copy.TruncateTo(log.LogEndOffset);
+        if (copy.LogEndOffset < log.LocalLogStartOffset)
+            RestartFutureReplica(movingLog, copy);
+        else if (copy.LogStartOffset < log.LogStartOffset)
+            copy.DeleteRecords(log.LogStartOffset);
+    }
+
+    /// <summary>Empties the copy and continues it where the log's local records begin.</summary>
+    private static void RestartFutureReplica(HostedLog movingLog, PartitionLog copy)
+    {
+        var log = movingLog.Log;
+        Tiering.RemotePrefix? prefix;
+
+        // For a tiered log, the prefix is the leader epochs and producer state of the records that are only remote. The
+        // lock keeps retention from deleting the files that it is read from.
+        lock (movingLog.Writer)
+            prefix = log.LogStartOffset == log.LocalLogStartOffset ? null : Tiering.RemotePrefix.Of(log.State);
+        copy.Configure(log.Settings);
+        if (prefix is null)
+            copy.TruncateFullyAndStartAt(log.LogStartOffset);
+        else
+            copy.RestartAfter(prefix);
+    }
+
+    /// <summary>
+    /// Requests a check of the damaged log. The move then waits for the repair, or is cancelled if there is no other
+    /// replica to repair it from.
+    /// </summary>
+    private void HandleCorruption(LogPlace source, LogPlace future, Offset offset)
+    {
+        source.Log.Integrity.RequestScrubAt(offset.Value);
+        if (source.Log.Integrity.HasOtherReplicas)
+            return;
+        DirectoryMessages.MoveGivenUp(
+            directories.Context.Logger,
+            source.Log.Partition.ToString(),
+            future.Directory.Path,
+            offset.Value,
+            source.Log.Directory
+        );
+        if (directories.Logs.Find(source.Log.Partition) is { } movingLog && movingLog.Future == future)
+        {
+            lock (movingLog.Writer)
+                Cancel(movingLog);
+        }
+    }
+
+    /// <summary>Returns null if the bytes are not a sequence of complete batches.</summary>
+    private static PendingBatch[]? ParseBatches(Memory<byte> bytes)
+    {
+        var batches = new List<PendingBatch>();
+        while (!bytes.IsEmpty)
+        {
+            if (!BatchHeader.TryRead(bytes.Span, out var header) || header.SizeInBytes > bytes.Length)
+                return null;
+            batches.Add(new PendingBatch(bytes[..header.SizeInBytes], header));
+            bytes = bytes[header.SizeInBytes..];
+        }
+
+        return [.. batches];
+    }
+}

@@ -1,0 +1,100 @@
+using Ottla.Log.Segments;
+using Ottla.Log.State;
+
+namespace Ottla.Log.Recovery;
+
+/// <summary>Determines the end offset of a log after a clean shutdown.</summary>
+/// <remarks>
+/// A clean shutdown leaves a producer snapshot at the log end offset. That offset is trusted, without opening a
+/// segment, if the last segment has the size that was recorded then. If no size was recorded (Apache Kafka closed the
+/// log), the end is found by a scan. Both ways detect a lost tail, and the log is then recovered as after a crash,
+/// because records appended after torn bytes would be unreadable.
+/// </remarks>
+internal static class CleanShutdownLoader
+{
+    /// <summary>
+    /// Sets the log end offset and loads the producer state. Returns the recovery work, which is normally none.
+    /// </summary>
+    public static LogRecovery Load(LogState log, in LogCheckpointState checkpointed)
+    {
+        var active = log.ActiveSegment;
+        var latestSnapshotOffset = log.Producers.LatestSnapshotOffset;
+        var hasEndSnapshot =
+            latestSnapshotOffset == checkpointed.RecoveryPoint && latestSnapshotOffset > active.BaseOffset;
+        // -1 is below every log end offset, so no loss is reported if there is no snapshot.
+        var snapshotEnd = hasEndSnapshot ? latestSnapshotOffset : -1;
+        var hasSameSizeAsAtShutdown = checkpointed.ShutdownRecord?.ActiveSegmentBytes == active.Bytes;
+        if (hasEndSnapshot && hasSameSizeAsAtShutdown)
+        {
+            active.PublishEnd(active.End with { NextOffset = snapshotEnd });
+            log.SetRecoveredEnd(log.Segments, snapshotEnd);
+        }
+        else
+        {
+            var endsWithValidBatch = TryScanAndSetEnd(log, active, out var scannedEnd);
+            var contradictsSnapshot = hasEndSnapshot && scannedEnd != snapshotEnd;
+            if (!endsWithValidBatch || contradictsSnapshot)
+                return RecoverActiveSegment(log, snapshotEnd, checkpointed.RecoveryPoint);
+        }
+
+        log.Producers.RebuildState(log, log.LogEndOffset);
+        return default;
+    }
+
+    private static LogRecovery RecoverActiveSegment(LogState log, long snapshotEnd, long flushedEnd)
+    {
+        // Only the active segment is recovered, and no offset gap counts as a loss.
+        var recovery = CrashRecovery.Run(
+            log,
+            recoveryPoint: log.ActiveSegment.BaseOffset,
+            cleanedUpTo: long.MaxValue,
+            segmentListEnd: log.ActiveSegment.BaseOffset,
+            flushedEnd
+        );
+        // Recovery has rebuilt the indexes and the producer state, so the next clean shutdown must write them.
+        log.NeedsSealOnClose = true;
+        if (snapshotEnd > log.LogEndOffset)
+            LogMessages.CleanEndLost(
+                log.Context.Logger,
+                log.Folder.Path,
+                snapshotEnd,
+                log.LogEndOffset,
+                snapshotEnd - log.LogEndOffset
+            );
+        return recovery;
+    }
+
+    /// <summary>
+    /// Finds the log end offset by scanning from the last index entry to the end of the last segment, and sets it on
+    /// the log. Returns false if the valid batches end before the file does.
+    /// </summary>
+    private static bool TryScanAndSetEnd(LogState log, Segment active, out long nextOffset)
+    {
+        var end = active.End;
+        nextOffset = active.BaseOffset;
+        var validBytes = 0;
+        if (end.Bytes > 0)
+        {
+            using var lease = active.LeaseLogFile();
+            Span<byte> buffer = stackalloc byte[HeaderScanner.BufferBytes];
+            var lastIndexedPosition = active.GetOrLoadIndexes().Offsets.Last()?.Position ?? 0;
+            var scanner = new HeaderScanner(lease.File, lastIndexedPosition, end.Bytes, buffer);
+
+            // Scan the whole segment if the last index entry does not point to a batch.
+            var scanStart = scanner.Next() ? scanner.Position : 0;
+            scanner = new HeaderScanner(lease.File, scanStart, end.Bytes, buffer);
+            while (scanner.Next())
+            {
+                nextOffset = scanner.Header.NextOffset.Value;
+                validBytes = scanner.NextPosition;
+                active
+                    .GetOrLoadIndexes()
+                    .UpdateMaxTimestamp(scanner.Header.MaxTimestamp, scanner.Header.LastOffset.Value);
+            }
+        }
+
+        active.PublishEnd(new(nextOffset, end.Bytes));
+        log.SetRecoveredEnd(log.Segments, nextOffset);
+        return validBytes == end.Bytes;
+    }
+}

@@ -1,0 +1,215 @@
+using Ottla.Log.Directories;
+using Ottla.Log.Handles;
+using Ottla.Log.Recovery;
+using Ottla.Log.Retention;
+using Ottla.Log.Segments;
+using Ottla.Log.State;
+using Ottla.Log.Truncation;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log.Scrubbing;
+
+/// <summary>
+/// Repairs that change a log's start offset. Damaged (corrupt or missing) records at the beginning of a log need not be
+/// fetched again if they were deleted anyway, exist in remote storage, or are lost on every replica: the log starts
+/// after them instead. The class also corrects a start offset that disagrees with the leader epoch checkpoint, once the
+/// other replicas' start offsets are known.
+/// </summary>
+/// <remarks>Each public method takes the writer lock, and does nothing if the log has changed meanwhile.</remarks>
+internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
+{
+    /// <summary>
+    /// Deletes the segments below the local log start offset without waiting for retention, if one of them is damaged.
+    /// </summary>
+    public void DropBelowStart()
+    {
+        using var locked = hosted.Writer.EnterScope();
+        var count = LogState.FloorSegmentIndex(log.Segments, log.LocalLogStartOffset);
+        if (log.Folder.IsClosed || log.Segments.Take(count).All(segment => segment.DamagedRanges.Length == 0))
+            return;
+
+        LogRetention.DeleteOldest(log, count, areInRemoteStorage: log.LogStartOffset < log.LocalLogStartOffset);
+        DamageStorage.PersistDamage(log);
+        log.Integrity.Report(
+            DamageEventKind.Repaired,
+            $"the damaged offsets are below its log start offset {log.LocalLogStartOffset}, and were dropped"
+        );
+    }
+
+    /// <summary>Lets the log start after its first offsets, which no replica has.</summary>
+    /// <param name="reportAsLoss">False if the other replicas have deleted those offsets on purpose.</param>
+    public void SkipMissingPrefix(LostOffsetRange loss, bool reportAsLoss)
+    {
+        var (from, to) = (loss.From, loss.To);
+        using var locked = hosted.Writer.EnterScope();
+        if (log.Folder.IsClosed || log.LogStartOffset != from || to > hosted.HighWatermark.Value)
+            return;
+
+        log.Owner.DeleteRecords(new(to));
+        hosted.Directory.HasNewLogStarts = true;
+        var count = LogState.FloorSegmentIndex(log.Segments, to);
+        if (count > 0)
+            LogRetention.DeleteOldest(log, count, areInRemoteStorage: false);
+        if (reportAsLoss)
+            log.Integrity.Report(DamageEventKind.Lost, $"{loss.Summary}, so it now starts at offset {to}");
+        else
+            log.Integrity.Report(DamageEventKind.Repaired, $"it starts at offset {to}, as the other replicas do");
+    }
+
+    /// <summary>
+    /// Deletes the local records up to the damaged segment's end, or as far as remote storage has them, so that they
+    /// are read from there. Returns whether the local log start offset has moved.
+    /// </summary>
+    public bool TryLeaveToRemoteStorage(Segment segment)
+    {
+        using var locked = hosted.Writer.EnterScope();
+        if (log.Folder.IsClosed || segment.IsDeleted || segment == log.ActiveSegment)
+            return false;
+        if (!log.Settings.IsTiered || log.RemoteCopies is null)
+            return false;
+
+        var remoteEndOffset = log.RemoteCopies.CopiedEnd(log.Owner, new(log.LocalLogStartOffset));
+        var copiedEnd = Offset.Min(remoteEndOffset, hosted.HighWatermark).Value;
+        var newLocalStart = Math.Min(copiedEnd, segment.End.NextOffset);
+        if (newLocalStart <= log.LocalLogStartOffset)
+            return false;
+
+        var isInsideSegment = newLocalStart < segment.End.NextOffset;
+        if (isInsideSegment && !TrySplit(segment, newLocalStart))
+            return false;
+
+        LogRetention.DeleteOldest(
+            log,
+            LogState.FloorSegmentIndex(log.Segments, newLocalStart),
+            areInRemoteStorage: true
+        );
+        hosted.Directory.HasNewLogStarts = true;
+        DamageStorage.PersistDamage(log);
+        log.Integrity.Report(
+            DamageEventKind.Repaired,
+            $"the offsets below {newLocalStart} are read from remote storage"
+        );
+        return true;
+    }
+
+    /// <summary>
+    /// Resolves a log start offset that may be too high, because the leader epochs begin before it. If another replica
+    /// starts earlier, the start is lowered and missing records are marked for repair.
+    /// </summary>
+    /// <param name="lowestStart">The lowest start of the other replicas.</param>
+    /// <remarks>
+    /// For example, the log start offset is 500 and the leader epochs begin at 200. Only the deletion of the offsets
+    /// below 200 is "confirmed". If the other replicas start at 500, the start stays. If one starts at 300, the start
+    /// is lowered to 300.
+    /// </remarks>
+    public void ResolveUnconfirmedStart(long lowestStart)
+    {
+        using var locked = hosted.Writer.EnterScope();
+        if (log.Folder.IsClosed || !log.IsStartUnconfirmed)
+            return;
+
+        var previousStart = log.LogStartOffset;
+        // No replica has records below the lowest start, so those were deleted on purpose. If that reaches this log's
+        // start offset, the offset was right after all.
+        LogRetention.ConfirmDeletedBelow(log, lowestStart);
+        if (!log.IsStartUnconfirmed)
+            return;
+
+        var correctedStart = log.ConfirmedLogStartOffset;
+        log.Integrity.Report(
+            DamageEventKind.Found,
+            $"it started at offset {previousStart}, although no records were deleted after {correctedStart}"
+        );
+        LowerLogStart(correctedStart);
+        log.SetSuspectedEarlierStart(LogState.NoEarlierStart);
+        hosted.Directory.HasNewLogStarts = true;
+        log.Integrity.Report(
+            DamageEventKind.Repaired,
+            $"it starts at offset {correctedStart} again, as another replica does"
+        );
+        DamageStorage.PersistDamage(log);
+        EpochRepair.ReverifyAllEpochs(log);
+    }
+
+    /// <summary>
+    /// Resolves a log start offset that may be too low, because the leader epochs begin after it. It is raised to that
+    /// offset if another replica starts exactly there, so that deleted records stay deleted.
+    /// </summary>
+    public void ResolveSuspectedLaterStart(IReadOnlyCollection<long> otherStarts)
+    {
+        using var locked = hosted.Writer.EnterScope();
+        var start = log.SuspectedLaterStart;
+        var previousStart = log.LogStartOffset;
+        // Zero clears the suspicion, whatever the outcome.
+        log.SuspectedLaterStart = 0;
+        if (log.Folder.IsClosed)
+            return;
+
+        var isValidNewStart = start > previousStart && start <= hosted.HighWatermark.Value;
+        if (!isValidNewStart || !otherStarts.Contains(start))
+            return;
+
+        log.Owner.DeleteRecords(new(start));
+        hosted.Directory.HasNewLogStarts = true;
+
+        // This is not reported as damage, because a crash just after DeleteRecords leaves the same files.
+        LogMessages.StartRaised(log.Context.Logger, log.Folder.Path, previousStart, start);
+    }
+
+    /// <summary>
+    /// Lowers the log start offset. Offsets that are neither local nor in remote storage get an empty placeholder
+    /// segment that is marked for repair.
+    /// </summary>
+    private void LowerLogStart(long start)
+    {
+        var firstBaseOffset = log.Segments[0].BaseOffset;
+        if (start >= firstBaseOffset || log.Settings.IsTiered)
+        {
+            if (log.Settings.IsTiered)
+                log.SetRemoteLogStartOffset(start);
+            log.LowerLocalLogStartOffset(Math.Max(start, firstBaseOffset));
+            return;
+        }
+
+        var placeholder = CreatePlaceholder(start, firstBaseOffset);
+        log.LowerLocalLogStartOffset(start, placeholder);
+        // The missing records may include aborted transactions. Block read_committed fetches until the index is
+        // rebuilt.
+        log.Integrity.MarkUnindexedAbortRange(placeholder, firstBaseOffset);
+    }
+
+    /// <summary>
+    /// Splits a segment at an offset, so that the local log can start there; the local log start offset must be a
+    /// segment's base offset. This is possible only if all of the segment's records from that offset on are missing.
+    /// They become an empty placeholder segment.
+    /// </summary>
+    private bool TrySplit(Segment segment, long offset)
+    {
+        var end = segment.End.NextOffset;
+        if (segment.DamagedRanges is not [.., var last])
+            return false;
+
+        var isMissingFromThere = last.Kind != DamageKind.Corrupt && last.From < offset && last.To == end;
+        if (!isMissingFromThere)
+            return false;
+
+        log.SplitSegment(segment, CreatePlaceholder(offset, end));
+        return true;
+    }
+
+    private Segment CreatePlaceholder(long from, long to)
+    {
+        var placeholder = new Segment(
+            log.Context,
+            log.Folder,
+            from,
+            new SegmentEnd(NextOffset: to, Bytes: 0),
+            SegmentParts.None
+        );
+        log.Durability.MarkDirectoryDirty();
+        placeholder.CreateFiles();
+        placeholder.HasDurableIndexes = true;
+        placeholder.DamagedRanges = [DamagedRange.Covering(from, placeholder.End, DamageKind.Missing)];
+        return placeholder;
+    }
+}

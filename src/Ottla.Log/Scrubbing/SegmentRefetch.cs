@@ -1,0 +1,272 @@
+using System.Buffers;
+using Ottla.Log.Compaction;
+using Ottla.Log.Directories;
+using Ottla.Log.Handles;
+using Ottla.Log.Importing;
+using Ottla.Log.Segments;
+using Ottla.Log.State;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log.Scrubbing;
+
+/// <summary>
+/// Repairs corrupt or missing records by fetching whole closed segments from one healthy replica (the donor). It is
+/// used if the damaged offset ranges cannot be repaired individually.
+/// </summary>
+/// <remarks>
+/// <para>
+/// The caller fetches from the donor at <see cref="NextOffset"/> and passes each response to
+/// <see cref="AppendFromDonor"/> until <see cref="IsComplete"/>. Then it calls <see cref="Finish"/>. The new ("staged")
+/// segments are written to temporary files. The log keeps replicating, and keeps its own segments (the "originals")
+/// until the whole copy is verified.
+/// </para>
+/// <para>
+/// If the log may have been compacted, all of its closed segments are copied, because replicas compact independently.
+/// For example, this replica has a key's value in segment 1 and its tombstone in the damaged segment 2, while the donor
+/// has already removed both. Copying only segment 2 would bring the deleted key back. For the same reason, the donor
+/// must not remove tombstones during the copy.
+/// </para>
+/// <para>
+/// One thread at a time may use it. The caller must have excluded the log from compaction
+/// (<see cref="LogCleaner.TryReserveForRepair"/>).
+/// </para>
+/// </remarks>
+internal sealed class SegmentRefetch : IDisposable
+{
+    private readonly HostedLog _hosted;
+    private readonly LogState _log;
+    private readonly Segment[] _originals;
+    private readonly List<StagedSegment> _staged = [];
+    private readonly ArrayBufferWriter<byte> _writeBuffer = new();
+    private readonly int _truncationGeneration;
+    private readonly long _startOffset;
+
+    /// <summary>The index of the original whose offsets are being copied.</summary>
+    private int _originalIndex;
+
+    public SegmentRefetch(HostedLog hosted, LogState log, Segment damaged)
+    {
+        _hosted = hosted;
+        _log = log;
+        lock (hosted.Writer)
+        {
+            _truncationGeneration = log.Durability.TruncationGeneration;
+            var copiesAllClosedSegments = log.Integrity.MayHaveOffsetGaps && damaged != log.ActiveSegment;
+            _originals = copiesAllClosedSegments ? log.Segments[..^1] : [damaged];
+            _startOffset = Math.Max(_originals[0].BaseOffset, log.LocalLogStartOffset);
+            End = _originals[^1].End.NextOffset;
+        }
+
+        NextOffset = _startOffset;
+    }
+
+    /// <summary>The offset to fetch next.</summary>
+    public long NextOffset { get; private set; }
+
+    /// <summary>The offset after the last one that is copied.</summary>
+    public long End { get; }
+
+    public bool IsComplete => NextOffset >= End;
+
+    /// <summary>Whether the log has changed in a way that invalidates this copy.</summary>
+    public bool IsStale =>
+        _log.Folder.IsClosed
+        || _log.Durability.TruncationGeneration != _truncationGeneration
+        || _log.LocalLogStartOffset > NextOffset
+        || Array.Exists(_originals, original => original.IsDeleted);
+
+    private Segment CurrentOriginal => _originals[_originalIndex];
+
+    public bool HasSpace(int additionalBytes) =>
+        StagedSegment.HasSpace(_hosted, additionalBytes, heldBytes: _staged.Sum(staged => (long)staged.Segment.Bytes));
+
+    /// <summary>Appends the committed batches that continue the copy, and returns whether there were any.</summary>
+    /// <exception cref="InvalidDataException">A segment of the copy has failed its verification.</exception>
+    public bool AppendFromDonor(DonorRecords records)
+    {
+        var before = NextOffset;
+        var reader = new BatchReader(records.Bytes.Span, checkCrc: true);
+        while (!IsComplete && reader.Next())
+        {
+            if (!TryAppendBatch(records, reader.Header, reader.Current))
+                break;
+        }
+
+        WriteBufferedBatches();
+        return NextOffset > before;
+    }
+
+    /// <summary>Completes the copied segments and swaps them in for the originals.</summary>
+    /// <param name="removedUpTo">The donor may lack tombstones and markers below this offset.</param>
+    public RepairOutcome Finish(string donor, long removedUpTo, LogCleaner cleaner)
+    {
+        Invariant.That(IsComplete);
+        if (IsStale)
+            return RepairOutcome.Changed;
+
+        BeginSegmentsUpTo(End - 1);
+        CompleteLastSegment(End);
+        // The copy may bring back superseded records, so compaction must start over.
+        cleaner.ResetCheckpoint(_hosted);
+        using var locked = _hosted.Writer.EnterScope();
+        if (IsStale || !TrySwap(removedUpTo))
+            return RepairOutcome.Changed;
+
+        _log.Integrity.Report(
+            DamageEventKind.Repaired,
+            $"offsets {_startOffset} to {End - 1} were copied again from {donor}"
+        );
+        return RepairOutcome.Repaired;
+    }
+
+    public void Dispose() => _staged.ForEach(staged => staged.Dispose());
+
+    /// <summary>Appends one batch. Returns false if the rest of the donor's response cannot be used.</summary>
+    private bool TryAppendBatch(DonorRecords records, in BatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        // A message set in a legacy format carries only its last offset, so it cannot show a gap.
+        var skipsOffsets = header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > NextOffset;
+        var isAlreadyCopied = header.LastOffset.Value < NextOffset;
+        var followsUnexpectedGap = skipsOffsets && !_log.Integrity.MayHaveOffsetGaps;
+        if (isAlreadyCopied || followsUnexpectedGap)
+            return false;
+
+        // A batch beyond the range means that compaction has removed the remaining offsets. The CRC does not cover the
+        // base offset, so it is trusted only up to the high watermark.
+        if (header.BaseOffset.Value >= End && header.BaseOffset <= records.HighWatermark)
+        {
+            NextOffset = End;
+            return true;
+        }
+
+        // Only committed batches that fit this log's leader epochs are copied.
+        if (header.NextOffset > records.HighWatermark || !records.MatchesLocalHistory(_log, header))
+            return false;
+
+        return TryFitIntoSegment(header, batch);
+    }
+
+    /// <summary>
+    /// Buffers a batch within the offsets of its original segment. Returns false unless all of it fits.
+    /// </summary>
+    private bool TryFitIntoSegment(in BatchHeader header, ReadOnlySpan<byte> batch)
+    {
+        var first = Math.Max(header.BaseOffset.Value, NextOffset);
+        BeginSegmentsUpTo(first);
+        var segmentEnd = CurrentOriginal.End.NextOffset;
+        // A gap batch has no records, and stands in for offsets that were lost or never mirrored. It can be cut to fit
+        // the segment. Other batches must fit as they are.
+        if (GapBatch.Clip(header, NextOffset, segmentEnd) is { } clippedGapBatch)
+        {
+            NextOffset = Math.Min(header.NextOffset.Value, segmentEnd);
+            BufferBatch(clippedGapBatch, first);
+            // If it was cut at the segment's end, its rest must be fetched again.
+            return NextOffset == header.NextOffset.Value;
+        }
+
+        // Only the first batch may begin before the fetch offset, because the log start offset can be inside it.
+        var earliest = NextOffset == _startOffset ? _originals[0].BaseOffset : NextOffset;
+        if (header.BaseOffset.Value < earliest || header.NextOffset.Value > segmentEnd)
+            return false;
+
+        NextOffset = header.NextOffset.Value;
+        BufferBatch(batch, header.BaseOffset.Value);
+        return true;
+    }
+
+    /// <summary>
+    /// Starts the staged segments up to the one for this offset. Every original gets a replacement with the same base
+    /// offset, even an empty one, so that an interrupted swap can be completed by file name.
+    /// </summary>
+    private void BeginSegmentsUpTo(long offset)
+    {
+        if (_staged.Count == 0)
+            BeginSegment(_originals[0].BaseOffset);
+        while (CurrentOriginal.End.NextOffset <= offset)
+        {
+            BeginSegment(_originals[_originalIndex + 1].BaseOffset);
+            _originalIndex++;
+        }
+    }
+
+    /// <summary>
+    /// Buffers a batch, and first starts a new segment if it does not fit. A less compacted donor can have more bytes
+    /// than the original segment.
+    /// </summary>
+    private void BufferBatch(ReadOnlySpan<byte> batch, long baseOffset)
+    {
+        var segment = _staged[^1].Segment;
+        var bytes = (long)segment.Bytes + _writeBuffer.WrittenCount;
+        var bytesMax = Math.Max(_log.Settings.SegmentBytes, CurrentOriginal.Bytes);
+        var isFull = bytes > 0 && bytes + batch.Length > bytesMax;
+        var overflowsRelativeOffset = NextOffset - 1 - segment.BaseOffset > int.MaxValue;
+        if (isFull || overflowsRelativeOffset)
+            BeginSegment(baseOffset);
+        _writeBuffer.Write(batch);
+    }
+
+    private void BeginSegment(long baseOffset)
+    {
+        if (_staged.Count > 0)
+            CompleteLastSegment(baseOffset);
+        _staged.Add(new(_hosted, _log, baseOffset));
+    }
+
+    private void CompleteLastSegment(long nextOffset)
+    {
+        WriteBufferedBatches();
+        var staged = _staged[^1];
+        if (!staged.TryComplete(nextOffset, CurrentOriginal.LastWriteMs))
+            throw new InvalidDataException($"{staged.Segment.Path} is invalid after it was copied");
+        staged.Segment.CloseHandles();
+    }
+
+    private void WriteBufferedBatches()
+    {
+        if (_writeBuffer.WrittenCount == 0)
+            return;
+
+        _staged[^1].Append(_writeBuffer.WrittenMemory);
+        _writeBuffer.ResetWrittenCount();
+    }
+
+    private bool TrySwap(long removedUpTo)
+    {
+        var integrity = _log.Integrity;
+        var hadAborts = Array.Exists(_originals, original =>
+            original.ExistingFiles.HasFlag(SegmentParts.TransactionIndex)
+        );
+        // The staged segments have no transaction indexes. Block read_committed fetches until those are rebuilt.
+        if (hadAborts || _staged.Exists(staged => staged.HasTransactions))
+            integrity.MarkUnindexedAbortRange(_originals[0], End);
+        if (!integrity.MayHaveOffsetGaps)
+        {
+            integrity.SegmentListStore!.Save();
+            return StagedSegment.TrySwap(_hosted, _log, _originals, _staged);
+        }
+
+        return TrySwapCompacted(removedUpTo);
+    }
+
+    private bool TrySwapCompacted(long removedUpTo)
+    {
+        // The donor's segments may lack tombstones that the originals had. Record that, so that a follower or a move
+        // between log directories that is partway through copying this log does not continue with the new segments.
+        _log.Integrity.HasOffsetGaps = true;
+        _log.Integrity.SegmentListStore!.Save();
+        var removals = _log.TombstoneRemovals;
+        removals.RecordRemoval(Math.Min(removedUpTo, End), _truncationGeneration);
+
+        removals.RefetchCount++;
+        removals.BeginSegmentSwap();
+        try
+        {
+            return StagedSegment.TrySwap(_hosted, _log, _originals, _staged);
+        }
+        finally
+        {
+            removals.EndSegmentSwap();
+        }
+    }
+}

@@ -1,0 +1,282 @@
+using Ottla.Log.Checkpoints;
+using Ottla.Log.Directories;
+using Ottla.Log.Handles;
+using Ottla.Log.Producers;
+using Ottla.Log.Recovery;
+using Ottla.Log.Segments;
+using Ottla.Log.State;
+using Ottla.Log.Truncation;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.Log.Scrubbing;
+
+/// <summary>
+/// Verifies one segment's batches and indexes in steps, up to the end that the segment had when the check began.
+/// Corrupt or missing batches are recorded as damaged ranges, which are later repaired from another replica. A wrong
+/// offset or time index is rebuilt at once. A wrong transaction index is marked as incomplete, which blocks
+/// read_committed fetches until it is rebuilt.
+/// </summary>
+/// <remarks>
+/// It runs on one thread, concurrently with the log's writer. The result is dropped if the segment was truncated,
+/// replaced or deleted meanwhile. A failed read counts as damage; only a failed write throws.
+/// </remarks>
+internal sealed class SegmentVerifier : IDisposable
+{
+    private const int BufferBytes = 1 << 20;
+
+    private readonly HostedLog _hosted;
+    private readonly LogState _log;
+    private readonly Segment _segment;
+    private readonly ReadErrorMaskingFile _file;
+    private readonly VerifyingScanner _scanner;
+    private readonly SegmentEnd _end;
+    private readonly int _truncationGeneration;
+    private readonly bool _isSegmentClosed;
+    private readonly bool _wereTransactionIndexesComplete;
+
+    // Each of these is null if its index files cannot be read, which counts as a wrong index.
+    private OffsetAndTimeIndexValidator? _indexValidator;
+    private TransactionIndexValidator? _transactionIndexValidator;
+
+    /// <summary>
+    /// A checksum over the offsets and CRCs of the batches read so far. If it differs from the segment's stored digest,
+    /// the segment has changed although each batch is valid.
+    /// </summary>
+    private SegmentDigest _digest;
+
+    /// <summary>
+    /// Opens the segment and reads its indexes. It first recreates the log's files if any of this segment's was
+    /// deleted.
+    /// </summary>
+    /// <param name="fromDisk">
+    /// True to bypass the page cache. False to read what fetches read, which may be a corrupt page in the cache.
+    /// </param>
+    public SegmentVerifier(HostedLog hosted, LogState log, Segment segment, bool fromDisk)
+    {
+        (_hosted, _log, _segment) = (hosted, log, segment);
+        var lacksFiles = DeletedFileRestorer.IsAnyDeleted(log, segment);
+        EpochStart[] epochs;
+        lock (hosted.Writer)
+        {
+            _truncationGeneration = log.Durability.TruncationGeneration;
+            if (lacksFiles && !IsStale)
+                DeletedFileRestorer.Restore(log);
+            _end = segment.End;
+            _isSegmentClosed = segment != log.ActiveSegment;
+            _wereTransactionIndexesComplete = log.Integrity.UnindexedAbortRange is null;
+            epochs = log.Epochs.Entries;
+            // The active segment's indexes are read under the lock, so that they match its end.
+            if (!_isSegmentClosed)
+                ReadIndexes();
+        }
+
+        if (_isSegmentClosed)
+            ReadIndexes();
+        var bypassesPageCache = fromDisk || segment.DamagedRanges.Length > 0;
+        _file = new ReadErrorMaskingFile(log, segment, bypassesPageCache);
+        _scanner = new(_file, segment.BaseOffset, _end, BufferBytes)
+        {
+            Epochs = epochs,
+            LogStart = log.LocalLogStartOffset,
+        };
+    }
+
+    public int BytesRead => _scanner.Position;
+
+    private bool IsStale =>
+        _segment.IsDeleted || _log.Folder.IsClosed || _log.Durability.TruncationGeneration != _truncationGeneration;
+
+    /// <summary>Reads about this many bytes, and returns true if the check has ended.</summary>
+    public bool Step(long bytes)
+    {
+        if (IsStale)
+            return true;
+        var start = _scanner.Position;
+        while (_scanner.NextSkippingDamage())
+        {
+            ref readonly var header = ref _scanner.Batch.Header;
+            _digest = _digest.With(header);
+            _indexValidator?.CheckBatch(header, _scanner.Batch.Position);
+            _transactionIndexValidator?.CheckBatch(_scanner.Batch);
+            if (_scanner.Position - start >= bytes && !_scanner.IsAtEnd)
+                return false;
+        }
+
+        Finish();
+        return true;
+    }
+
+    public void Dispose()
+    {
+        _scanner.Dispose();
+        _file.Dispose();
+    }
+
+    /// <summary>
+    /// Returns null if the read fails, which counts as a wrong index. Transient errors, such as a full disk, are
+    /// thrown.
+    /// </summary>
+    private static T? ReadOrNull<T>(Func<T> read)
+        where T : class
+    {
+        try
+        {
+            return read();
+        }
+        catch (IOException fault) when (!DiskFault.IsShortage(fault) && !DiskFault.IsFull(fault))
+        {
+            return null;
+        }
+    }
+
+    private void ReadIndexes()
+    {
+        _indexValidator = ReadOrNull(() =>
+            new OffsetAndTimeIndexValidator(
+                _segment.GetOrLoadIndexes().Offsets.File.ReadAll(),
+                _segment.GetOrLoadIndexes().Times.File.ReadAll(),
+                _segment.BaseOffset
+            )
+        );
+        var hasAborts = _segment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex);
+        _transactionIndexValidator = ReadOrNull(() =>
+            new TransactionIndexValidator(
+                hasAborts ? Read(SegmentFiles.TransactionIndex) : default,
+                _log.LocalLogStartOffset
+            )
+        );
+
+        // Tell the check which transactions are open at the segment's start, from the producer snapshot. A compacted
+        // log's snapshot is not used, because it can name transactions whose records and markers are gone.
+        if (_log.Integrity.MayHaveOffsetGaps || _segment.BaseOffset == 0)
+            return;
+        var producers = ReadOrNull(() => ProducerSnapshot.Parse(Read(SegmentFiles.ProducerSnapshot), out _) ?? []);
+        if (producers is null)
+            return;
+
+        foreach (var producer in producers)
+            _transactionIndexValidator?.BeginTransaction(producer.ProducerId, producer.TransactionFirstOffset);
+
+        byte[] Read(string suffix) => _log.Context.Files.ReadAll(_segment.PathOf(suffix), Array.MaxLength);
+    }
+
+    /// <summary>
+    /// Records the damage that the scan found. If there is none, it checks the indexes and rebuilds wrong ones.
+    /// </summary>
+    private void Finish()
+    {
+        lock (_hosted.Writer)
+        {
+            if (IsStale)
+                return;
+            var ranges = EvaluateDamage();
+            if (ranges.Count > 0 || _segment.DamagedRanges.Length > 0)
+            {
+                _log.Integrity.SetDamage(_segment, ranges);
+                if (ranges.Count == 0)
+                    _log.Integrity.Report(DamageEventKind.Repaired, $"{_segment.Path} is intact again");
+                // Persist the damaged ranges, so that they survive a restart.
+                DamageStorage.PersistDamage(_log);
+                return;
+            }
+
+            UpdateMetadataOfIntactSegment();
+            var areIndexesValid = _indexValidator?.IsValid(_end.NextOffset, _isSegmentClosed) == true;
+            if (areIndexesValid)
+                return;
+            _log.Integrity.Report(DamageEventKind.Found, $"an index of {_segment.Path} is wrong");
+            _segment.DeleteIndexes();
+            // Opening the indexes rebuilds them: under the writer lock for the active segment, and outside it for a
+            // closed one.
+            if (!_isSegmentClosed)
+                _segment.GetOrLoadIndexes();
+        }
+
+        _segment.GetOrLoadIndexes();
+        _log.Integrity.Report(DamageEventKind.Repaired, $"the indexes of {_segment.Path} were rebuilt");
+    }
+
+    /// <summary>
+    /// Returns the segment's damaged ranges. It also records offset gaps in the log's integrity state, and reports a
+    /// loss that no replica can repair.
+    /// </summary>
+    private List<DamagedRange> EvaluateDamage()
+    {
+        var integrity = _log.Integrity;
+        var ranges = _scanner.DamagedRanges;
+
+        // The whole segment counts as corrupt if the damage cannot be located. One such case is a file that has grown:
+        // inserted bytes shift the later batches, so the ranges' sizes are not those of the lost batches.
+        var isShifted = ranges.Count > 1 && _isSegmentClosed && _file.Length > _end.Bytes;
+
+        // The other case is a wrong digest, which does not show which batch has changed.
+        var hasOnlyWrongDigest = ranges.Count == 0 && _segment.Digest.IsKnown && _segment.Digest != _digest;
+        if (isShifted || hasOnlyWrongDigest)
+            return [DamagedRange.Covering(_segment.BaseOffset, _end, DamageKind.Corrupt)];
+        // Keep a known trailing range of unknown size. It has no bytes in the file, so the scan cannot find it.
+        if (_segment.DamagedRanges is [.., var lastKnown])
+        {
+            var isMissingTail = lastKnown.Bytes == 0 && lastKnown.From == _scanner.NextOffset;
+            if (isMissingTail)
+                return [.. ranges, lastKnown];
+        }
+        // Offset gaps between valid batches show that the log was compacted.
+        if (ranges.Count == 0 && _scanner.HasSeenGaps)
+            integrity.HasOffsetGaps = true;
+        var reachesEndOffset = Math.Max(_scanner.NextOffset, _log.LocalLogStartOffset) >= _end.NextOffset;
+        var mayBeCompacted = integrity.MayHaveOffsetGaps || _scanner.HasSeenGaps;
+        return reachesEndOffset || mayBeCompacted ? ranges : HandleMissingTail(ranges);
+    }
+
+    /// <summary>
+    /// Handles a segment whose last offsets are missing although it was not compacted. If another replica can supply
+    /// them, the result includes them as a damaged range. Otherwise they are reported as lost.
+    /// </summary>
+    private List<DamagedRange> HandleMissingTail(List<DamagedRange> ranges)
+    {
+        var integrity = _log.Integrity;
+        var gap = new DamagedRange(_scanner.NextOffset, _end.NextOffset, _end.Bytes, _end.Bytes, DamageKind.Gap);
+        if (integrity.HasOtherReplicas)
+        {
+            integrity.MarkUnindexedAbortRange(_segment, _end.NextOffset);
+            return [.. ranges, gap];
+        }
+
+        // Accept the gap from now on, so that it is reported only once.
+        integrity.HasOffsetGaps = true;
+        integrity.Report(DamageEventKind.Lost, $"{gap.Describe(_segment.Path)}, and there is no other replica");
+        return ranges;
+    }
+
+    /// <summary>
+    /// Stores a closed segment's first digest, and repairs or reports wrong leader epochs and transaction index
+    /// entries.
+    /// </summary>
+    private void UpdateMetadataOfIntactSegment()
+    {
+        if (_isSegmentClosed && !_segment.Digest.IsKnown)
+        {
+            _segment.Digest = _digest;
+            _log.Integrity.SegmentListStore!.ScheduleSave();
+        }
+
+        if (_scanner.AreEpochsWrong)
+            EpochRepair.ReverifyAllEpochs(_log);
+
+        // Incomplete transaction indexes are already awaiting a rebuild.
+        if (!_wereTransactionIndexesComplete)
+            return;
+
+        if (_transactionIndexValidator is { IsValid: true })
+        {
+            if (_transactionIndexValidator.Corrections.Count > 0)
+                TransactionIndexRepair.ReplaceEntries(_log, _segment, _transactionIndexValidator.Corrections);
+            return;
+        }
+        _log.Integrity.MarkUnindexedAbortRange(_segment, _end.NextOffset);
+        _log.Integrity.Report(
+            DamageEventKind.Found,
+            $"{_segment.PathOf(SegmentFiles.TransactionIndex)} is missing or wrong"
+        );
+    }
+}

@@ -1,0 +1,137 @@
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Log.State;
+
+/// <summary>
+/// Identifies a state of a leader's log by its leader epoch and <see cref="TombstoneRemovalHistory.Version"/>. While
+/// both are unchanged, no tombstone or marker has been removed.
+/// </summary>
+internal readonly record struct LeaderLogVersion(LeaderEpoch Epoch, int Version);
+
+/// <summary>
+/// Records the offset below which a compacted log may lack tombstones and transaction markers, because its cleaner
+/// removed them or because it replicated a log that lacked them.
+/// </summary>
+/// <remarks>
+/// A follower whose log ends below that offset cannot safely continue. For example, it has a value at offset 10 and
+/// ends at 50, and the leader has removed the key's tombstone at 80. The follower would keep the deleted value forever,
+/// so it must discard its log and refetch the leader's.
+/// Thread-safe. Changes are durable before they are visible, and readers take no lock. A log gets an instance only when
+/// it first needs one.
+/// </remarks>
+internal sealed class TombstoneRemovalHistory(LogState log)
+{
+    private readonly Lock _lock = new();
+    private volatile RemovalFile _stored = RemovalFile.Empty;
+    private int _version;
+
+    /// <summary>
+    /// A counter that is incremented before and after each segment swap that removes tombstones or markers. An odd
+    /// value means that such a swap is in progress.
+    /// </summary>
+    public int Version => Volatile.Read(ref _version);
+
+    /// <summary>
+    /// The delete horizons of tombstones and markers whose removal was postponed; null if there are none.
+    /// </summary>
+    public DeferredRemoval? Deferred => _stored.Deferred;
+
+    /// <summary>
+    /// The version of the leader's log from which this whole log was refetched, if known. It is not persisted. Guarded
+    /// by the writer lock.
+    /// </summary>
+    public LeaderLogVersion? RefetchedFrom { get; set; }
+
+    /// <summary>How often the log was refetched from another replica since it was opened.</summary>
+    public int RefetchCount { get; set; }
+
+    /// <summary>The log has every tombstone and marker from this offset on.</summary>
+    public long RemovedBelowOffset
+    {
+        get
+        {
+            var stored = _stored;
+            // The result is capped at the end of the leader epoch in which the removal was stored. For example, offset
+            // 80 is stored in epoch 3. The log is then truncated to 50, and epoch 4 writes new records from there.
+            // Nothing was removed from those, so the result is 50.
+            var epochEnd = log.Epochs.EndOffsetFor(stored.Epoch, new(log.LogEndOffset)).StartOffset;
+            return Math.Min(stored.UpTo, epochEnd == Offset.None ? log.LogEndOffset : epochEnd.Value);
+        }
+    }
+
+    /// <summary>
+    /// Whether tombstones or markers at or after this offset may be missing. The first comparison saves the epoch
+    /// lookup in most cases.
+    /// </summary>
+    public bool MayLackTombstonesFrom(long offset) => offset < _stored.UpTo && offset < RemovedBelowOffset;
+
+    public void Load()
+    {
+        var bytes = log.Context.Files.ReadAll(log.Folder.PathOf(RemovalFile.Name), RemovalFile.BytesMax);
+        if (RemovalFile.Parse(bytes) is { } file)
+            _stored = file;
+        else
+            LogMessages.FileSetAside(log.Context.Logger, log.Folder.Path, RemovalFile.Name, "it is too short");
+    }
+
+    /// <summary>Records a removal before it happens, unless the log was truncated since the compaction began.</summary>
+    /// <param name="generation">The log's truncation counter when the compaction began.</param>
+    public void RecordRemoval(long upTo, int generation)
+    {
+        lock (_lock)
+        {
+            if (log.Durability.TruncationGeneration == generation && upTo > RemovedBelowOffset)
+                Store(_stored with { UpTo = upTo, Epoch = log.Epochs.Latest });
+        }
+    }
+
+    /// <summary>Call it before swapping in segments that lack tombstones or markers which the old ones had.</summary>
+    public void BeginSegmentSwap()
+    {
+        var version = Interlocked.Increment(ref _version);
+        Invariant.That(int.IsOddInteger(version));
+    }
+
+    public void EndSegmentSwap()
+    {
+        var version = Interlocked.Increment(ref _version);
+        Invariant.That(int.IsEvenInteger(version));
+    }
+
+    public void Defer(DeferredRemoval? deferred)
+    {
+        lock (_lock)
+            Store(_stored with { Deferred = deferred });
+    }
+
+    /// <summary>
+    /// Records that this empty log is about to replicate a leader's log that may lack tombstones or markers below
+    /// <paramref name="upTo"/>. The caller must hold the writer lock.
+    /// </summary>
+    public void BeginRefetch(LeaderLogVersion source, long upTo)
+    {
+        Invariant.That(log.LocalLogStartOffset >= log.LogEndOffset);
+        log.EnsureDirectory();
+        lock (_lock)
+            Store(new(upTo, source.Epoch, Deferred: null));
+        RefetchedFrom = source;
+        RefetchCount++;
+    }
+
+    /// <summary>Called under the writer lock when this log replaces the original in another log directory.</summary>
+    public void Inherit(TombstoneRemovalHistory original)
+    {
+        lock (_lock)
+            Store(original._stored);
+        _version = original.Version;
+        RefetchedFrom = original.RefetchedFrom;
+    }
+
+    private void Store(RemovalFile file)
+    {
+        if (file == _stored)
+            return;
+        log.Context.Files.Replace(log.Folder.PathOf(RemovalFile.Name), file.Format());
+        _stored = file;
+    }
+}

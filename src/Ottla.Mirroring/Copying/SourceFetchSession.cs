@@ -1,0 +1,87 @@
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Copying;
+
+/// <summary>
+/// The client side of an incremental fetch session (KIP-227) with one broker of a mirrored cluster (the source). In a
+/// session, an idle partition costs no traffic.
+/// </summary>
+/// <remarks>
+/// A state machine without I/O for one fetcher. Any failure or change of the partitions starts a new session.
+/// </remarks>
+internal sealed class SourceFetchSession
+{
+    /// <summary>
+    /// Each partition's last high watermark and log start offset, for responses that omit the partition.
+    /// </summary>
+    private readonly Dictionary<TopicPartition, FetchResponse.PartitionData> _lastOffsets = [];
+    private Dictionary<MirrorLeaderPartition, FetchPosition> _lastSentPositions = [];
+    private int _sessionId;
+
+    /// <summary>
+    /// The epoch of the next incremental fetch. It is 0 from each request until its successful response, so a failure
+    /// starts a new session.
+    /// </summary>
+    private int _nextEpoch;
+    private int _lastSentMaxBytes;
+
+    /// <summary>
+    /// Sets the request's session ID and epoch. Returns the positions that the request must list: the changed ones for
+    /// an incremental fetch, and otherwise all.
+    /// </summary>
+    public FetchPosition[] PrepareRequest(FetchRequest request, FetchPosition[] positions)
+    {
+        var isIncremental =
+            _nextEpoch > 0 && request.MaxBytes == _lastSentMaxBytes && HasSamePartitionsAndLeaders(positions);
+        var listed = isIncremental
+            ? Array.FindAll(positions, position => _lastSentPositions[position.Partition] != position)
+            : positions;
+        if (!isIncremental)
+            _lastOffsets.Clear();
+        request.SessionId = _sessionId;
+        request.SessionEpoch = isIncremental ? _nextEpoch : 0;
+        _lastSentPositions = positions.ToDictionary(position => position.Partition);
+        _lastSentMaxBytes = request.MaxBytes;
+        _nextEpoch = 0;
+        return listed;
+    }
+
+    /// <summary>
+    /// Updates the session from the response, and adds to <paramref name="partitions"/> those that the response omits
+    /// because they have not changed.
+    /// </summary>
+    public void OnResponse(
+        FetchRequest request,
+        FetchResponse response,
+        Dictionary<TopicPartition, FetchResponse.PartitionData> partitions
+    )
+    {
+        Invariant.That(_nextEpoch == 0 && request.SessionEpoch >= 0);
+        _sessionId = response.SessionId;
+
+        // Session ID 0 means that the source has created no session. A throttled response omits even changed
+        // partitions. In all these cases _nextEpoch stays 0, so the next fetch starts a new session.
+        if (_sessionId == 0 || response.ErrorCode != ErrorCode.None || response.ThrottleTimeMs > 0)
+            return;
+        var hasFailure = partitions.Values.Any(data =>
+            data.ErrorCode != ErrorCode.None || data.DivergingEpoch.EndOffset >= 0
+        );
+        foreach (var (name, data) in partitions)
+            _lastOffsets[name] = new() { HighWatermark = data.HighWatermark, LogStartOffset = data.LogStartOffset };
+        foreach (var (name, data) in _lastOffsets)
+            partitions.TryAdd(name, data);
+        if (!hasFailure && request.SessionEpoch < int.MaxValue)
+            _nextEpoch = request.SessionEpoch + 1;
+    }
+
+    private bool HasSamePartitionsAndLeaders(FetchPosition[] positions)
+    {
+        if (positions.Length != _lastSentPositions.Count)
+            return false;
+
+        return Array.TrueForAll(positions, position =>
+            _lastSentPositions.GetValueOrDefault(position.Partition)?.Leader == position.Leader
+        );
+    }
+}

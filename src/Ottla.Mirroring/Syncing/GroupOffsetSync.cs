@@ -1,0 +1,239 @@
+using Ottla.ClusterCopy.Importing;
+using Ottla.ClusterCopy.Ordering;
+using Ottla.ClusterCopy.State;
+using Ottla.Mirroring.Model;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Mirroring.Syncing;
+
+/// <summary>
+/// Copies the group offsets and log start offsets of a mirror's source cluster to this cluster (the destination), late
+/// enough that a failover makes consumers repeat work instead of skipping it.
+/// </summary>
+/// <remarks>
+/// <para>
+/// Each round takes a checkpoint: a snapshot of the source's group offsets, log start offsets and end offsets. A
+/// checkpoint has "passed" when every partition is copied up to its end offset, so that the records that the groups had
+/// produced (their output) are here too. Only then is it applied: its group offsets are committed here, and after that
+/// the log start offsets are advanced.
+/// </para>
+/// <para>
+/// It runs on the one broker that coordinates mirrors. The owner serializes the calls. The properties can be read from
+/// any thread.
+/// </para>
+/// </remarks>
+internal sealed class GroupOffsetSync(SourceCluster source, Destination destination, MirrorHost host)
+{
+    /// <summary>
+    /// Group offsets normally wait for one sync interval. A delay is reported once they have waited this much longer.
+    /// </summary>
+    private const int DelayToleranceMs = 2_000;
+
+    private readonly CheckpointQueue _pendingCheckpoints = new();
+
+    /// <summary>The source's log start offsets in the last applied checkpoint.</summary>
+    private IReadOnlyDictionary<TopicPartition, long> _appliedLogStartOffsets = new Dictionary<TopicPartition, long>();
+
+    /// <summary>The newest checkpoint, whether or not it has passed. Null if this coordinator has taken none.</summary>
+    public Checkpoint? LatestCheckpoint { get; private set; }
+
+    /// <summary>
+    /// When the checkpoint that was last applied was read; 0 if this coordinator has applied none.
+    /// </summary>
+    public long AppliedCheckpointTimeMs { get; private set; }
+
+    /// <summary>
+    /// The groups whose offsets had to be raised to the local log start offset before their output for the deleted
+    /// records was known to be copied. After a failover, they could not produce that output again.
+    /// </summary>
+    public IReadOnlyList<(string Group, TopicPartition Partition)> GroupsAtRisk { get; private set; } = [];
+
+    /// <summary>
+    /// Discards the checkpoints. Called when this broker does not coordinate the mirror, because another broker may
+    /// then commit newer offsets.
+    /// </summary>
+    public void Reset()
+    {
+        _pendingCheckpoints.Clear();
+        LatestCheckpoint = null;
+    }
+
+    /// <summary>
+    /// Takes a checkpoint, and commits for each of its groups the newest offsets whose output has been copied. Returns
+    /// the problems.
+    /// </summary>
+    public async Task<List<string>> RunRound(Mirror mirror, LeaderReports reports, CancellationToken cancellation)
+    {
+        var local = await LocalGroups
+            .Read(destination, mirror, host.CurrentView().TopicsCopiedBy(mirror), cancellation)
+            .ConfigureAwait(false);
+        var latest = await new CheckpointReader(mirror, source, host, cancellation)
+            .Take(local.CopiedOffsets.Select(one => one.Group))
+            .ConfigureAwait(false);
+        LatestCheckpoint = latest;
+        // Queue the new checkpoint, and get the newest queued one that has passed, if any.
+        var passed = _pendingCheckpoints.Add(latest, reports);
+        await CommitGroupOffsets(latest, passed, local, isFinal: false, cancellation).ConfigureAwait(false);
+        if (passed is not null)
+        {
+            AppliedCheckpointTimeMs = passed.BegunMs;
+            await AdvanceLogStarts(latest, passed, local, cancellation).ConfigureAwait(false);
+        }
+
+        var report = new GroupReport(latest, local, _ => true);
+        return
+        [
+            .. DescribeDelays(mirror, reports),
+            .. report.DescribeFailedGroups(),
+            .. report.DescribeGroupsAheadOfSource(),
+        ];
+    }
+
+    /// <summary>
+    /// Applies the last checkpoint before the topics are promoted (made writable). The checkpoint must have passed.
+    /// </summary>
+    /// <remarks>
+    /// It also commits unchanged offsets, which could otherwise expire before their consumers have moved.
+    /// </remarks>
+    public async Task ApplyFinalCheckpoint(Checkpoint final, LocalGroups local, CancellationToken cancellation)
+    {
+        _pendingCheckpoints.Clear();
+        await CommitGroupOffsets(final, final, local, isFinal: true, cancellation).ConfigureAwait(false);
+        await AdvanceLogStarts(final, final, local, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Commits, for each offset in the latest checkpoint, the newest value that is safe at the destination.
+    /// </summary>
+    /// <param name="passed">The newest checkpoint that has passed in this round, or null.</param>
+    private async Task CommitGroupOffsets(
+        Checkpoint latest,
+        Checkpoint? passed,
+        LocalGroups local,
+        bool isFinal,
+        CancellationToken cancellation
+    )
+    {
+        await local.ReadUnlistedGroups(latest, cancellation).ConfigureAwait(false);
+        _appliedLogStartOffsets = passed?.Progress.LogStartOffsets ?? _appliedLogStartOffsets;
+        var passedOffsets = passed?.GroupOffsets() ?? [];
+        var wasAtRisk = GroupsAtRisk.ToHashSet();
+        List<(string, TopicPartition)> atRisk = [];
+        List<(string, GroupOffset)> changes = [];
+        foreach (var (key, latestSourceOffset) in latest.GroupOffsets())
+        {
+            var localOffset = local.Find(key.Group, key.Partition);
+            var hasPassedOffset = passedOffsets.TryGetValue(key, out var passedOffset);
+            var lastSafeOffset = hasPassedOffset ? passedOffset : localOffset;
+
+            // Copied offsets have no leader epoch, so one with an epoch comes from a consumer that has already moved to
+            // the destination. That consumer may only be restarting, and must not be rewound.
+            var keepsLocalCommit =
+                localOffset is { HasLeaderEpoch: true } localCommit
+                && (!hasPassedOffset || localCommit.Offset > passedOffset.Offset);
+            if (keepsLocalCommit)
+                continue;
+            var localLogStart = local.LogStartOffsets.GetValueOrDefault(key.Partition);
+            // This is the last safe offset, raised to the log start offset if necessary, but never beyond the source's
+            // offset.
+            var offsetToCommit = SafePosition.Of(latestSourceOffset, lastSafeOffset, localLogStart);
+            Invariant.That(offsetToCommit.Offset <= latestSourceOffset.Offset);
+            // The offset had to be raised, because records were deleted here before an applied checkpoint allowed it.
+            var skipsDeletedInput =
+                offsetToCommit.Offset > lastSafeOffset?.Offset
+                && localLogStart > _appliedLogStartOffsets.GetValueOrDefault(key.Partition);
+            var staysAtRisk = !hasPassedOffset && wasAtRisk.Contains(key);
+            if (skipsDeletedInput || staysAtRisk)
+                atRisk.Add(key);
+            if (isFinal || offsetToCommit != localOffset)
+                changes.Add((key.Group, offsetToCommit));
+        }
+
+        if (!isFinal)
+            GroupsAtRisk = atRisk;
+        await local.Commit(changes, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Advances the log start offsets to those of the passed checkpoint. A partition keeps its records while it is
+    /// paused, or while the offsets of one of its groups cannot be copied.
+    /// </summary>
+    private async Task AdvanceLogStarts(
+        Checkpoint latest,
+        Checkpoint passed,
+        LocalGroups local,
+        CancellationToken cancellation
+    )
+    {
+        var topics = host.CurrentView().Topics;
+        var eligiblePartitions = local
+            .LogStartOffsets.Keys.Intersect(passed.Ends.Offsets.Keys)
+            .Except(PartitionsOfFailedGroups(latest, passed, local));
+
+        List<ImportChunk> chunks = [];
+        foreach (var partition in eligiblePartitions)
+        {
+            var start = new Offset(passed.Progress.LogStartOffsets.GetValueOrDefault(partition));
+            if (start.Value <= local.LogStartOffsets[partition])
+                continue;
+
+            if (!topics.TryGetValue(partition.Topic, out var topic) || topic.State.IsPaused)
+                continue;
+
+            var wasRecreatedHere = topic.Id != passed.DestinationTopicIds[topic.Name];
+            if (wasRecreatedHere)
+                continue;
+
+            // An append without batches only sets the log start offset.
+            chunks.Add(new ImportChunk(partition, start, Batches: default) { Start = start });
+        }
+
+        foreach (var ofMirror in chunks.GroupBy(chunk => topics[chunk.Partition.Topic].State.Mirror))
+            await destination.ImportClientFor(ofMirror.Key).Append([.. ofMirror], cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>The partitions of the groups whose offsets could not be read at the source or written here.</summary>
+    private static IEnumerable<TopicPartition> PartitionsOfFailedGroups(
+        Checkpoint latest,
+        Checkpoint passed,
+        LocalGroups local
+    )
+    {
+        var groupsUnreadAtSource = latest
+            .Groups.Concat(passed.Groups)
+            .Where(group => group.Error != ErrorCode.None)
+            .Select(group => group.Group);
+
+        // UNKNOWN_MEMBER_ID only means that the group has members at the destination.
+        var groupsFailedLocally = local
+            .Errors.Where(group => group.Value != ErrorCode.UnknownMemberId)
+            .Select(group => group.Key);
+        var failedGroups = groupsUnreadAtSource.Concat(groupsFailedLocally).ToHashSet();
+
+        var groupPartitions = local.Offsets.Keys.Concat(latest.GroupOffsets().Keys);
+        return groupPartitions.Where(key => failedGroups.Contains(key.Group)).Select(key => key.Partition);
+    }
+
+    /// <summary>
+    /// Reports what delays the group offsets, and the topics whose leaders have deleted records without waiting for
+    /// them.
+    /// </summary>
+    private IEnumerable<string> DescribeDelays(Mirror mirror, LeaderReports reports)
+    {
+        foreach (var topic in LatestCheckpoint!.UnreadablePartitions.Select(partition => partition.Topic).Distinct())
+            yield return $"Group offsets wait for topic {topic}: the source hides it, or it has no leader there.";
+        var oldest = _pendingCheckpoints.Oldest!;
+        var waitedMs = reports.RequestedMs - oldest.EndedMs;
+        var isLate =
+            LatestCheckpoint.Groups.Count > 0 && waitedMs > DelayToleranceMs + mirror.Definition.SyncIntervalMs;
+        if (isLate && oldest.PendingPartitions(reports) is [var first, ..] pendingPartitions)
+            yield return $"Group offsets wait for records or transaction markers: {pendingPartitions.Count} partition(s) are behind, such as {first}.";
+        // Leaders keep records that the source has deleted until a checkpoint is applied, but only up to
+        // --hold-bytes. DroppedUpTo is how far a leader had to delete them anyway.
+        var dropped = reports.Partitions.Where(one =>
+            one.Value.DroppedUpTo > _appliedLogStartOffsets.GetValueOrDefault(one.Key)
+        );
+        foreach (var topic in dropped.Select(one => one.Key.Topic).Distinct())
+            yield return $"Topic {topic} has exceeded --hold-bytes: its records are deleted without waiting for the group offsets.";
+    }
+}

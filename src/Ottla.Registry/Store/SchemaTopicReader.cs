@@ -1,0 +1,276 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
+using Ottla.Registry.State;
+using Ottla.Runtime.Capacity;
+using Ottla.Runtime.Logging;
+
+namespace Ottla.Registry.Store;
+
+/// <summary>A registry state that contains at least all records of `_schemas` below its end offset.</summary>
+internal sealed record LoadedState(RegistryState State, Uuid TopicId, long EndOffset)
+{
+    /// <summary>
+    /// Whether this state is from the same topic as the chunk, and includes everything up to the chunk's high
+    /// watermark.
+    /// </summary>
+    public bool Covers(TopicChunk end) => TopicId == end.TopicId && EndOffset >= end.HighWatermark;
+}
+
+/// <summary>
+/// Keeps this node's copy of the registry up to date with the leader's committed records. Thread-safe.
+/// </summary>
+/// <remarks>
+/// It reads `_schemas` in chunks of record batches when a request needs it, and has no thread or timer, so an unused
+/// registry costs nothing. Callers that wait at the same time share one read. A state that is being loaded from offset
+/// 0 is not published until it is complete.
+/// </remarks>
+internal sealed partial class SchemaTopicReader(
+    ISchemaTopic topic,
+    TimeProvider time,
+    ILogger log,
+    CancellationToken stopping
+)
+{
+    /// <summary>
+    /// During a load from offset 0, the first chunks up to this total size stay in memory, and the versions refer to
+    /// slices of them instead of copies. That halves the allocations of the load.
+    /// </summary>
+    /// <remarks>
+    /// A single live version keeps its whole chunk in memory, so this also bounds the memory that deleted versions can
+    /// retain.
+    /// </remarks>
+    private static readonly long _retainedChunkBytesMax = Math.Min(
+        128L << 20,
+        GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32
+    );
+
+    private readonly Lock _gate = new();
+    private readonly SparseLog _skippedRecordLog = new(time, TimeSpan.FromSeconds(10));
+    private Task<LoadedState>? _newestRead;
+
+    /// <summary>
+    /// Whether the newest read is still waiting to start. Reads run one at a time, and at most one waits.
+    /// </summary>
+    private bool _isNewestReadQueued;
+    private volatile LoadedState? _current;
+    private long _newestReadRequestedAt;
+
+    /// <summary>Null before the first read has succeeded.</summary>
+    public LoadedState? Current => _current;
+
+    /// <summary>The limit to which the state's size is reported.</summary>
+    public StateLimit? Limit { get; set; }
+
+    /// <summary>Reads everything that was committed before this call.</summary>
+    /// <exception cref="StoreException">The leader cannot be read now.</exception>
+    public Task<LoadedState> CatchUp()
+    {
+        lock (_gate)
+        {
+            // A read that has not started yet will see everything that is committed now, so the caller can share it.
+            if (_isNewestReadQueued)
+                return _newestRead!;
+            _isNewestReadQueued = true;
+            Volatile.Write(ref _newestReadRequestedAt, time.GetTimestamp());
+            return _newestRead = ReadAfter(_newestRead ?? Task.CompletedTask);
+        }
+    }
+
+    /// <summary>
+    /// Returns a state that has every change acknowledged before this call: the given one if possible, or a newer one.
+    /// </summary>
+    /// <remarks>
+    /// A read alone does not guarantee that, because a paused or partitioned leader does not know that it has been
+    /// replaced.
+    /// </remarks>
+    /// <exception cref="StoreException">The leadership cannot be confirmed now.</exception>
+    public async Task<LoadedState> ConfirmUpToDate(LoadedState loaded, CancellationToken cancellation)
+    {
+        var end = await ReadConfirmedEnd(cancellation).ConfigureAwait(false);
+        if (!loaded.Covers(end))
+            loaded = await CatchUp().WaitAsync(cancellation).ConfigureAwait(false);
+        return loaded.Covers(end)
+            ? loaded
+            : throw new StoreException($"the leader of {ISchemaTopic.Name}-0 has changed");
+    }
+
+    /// <summary>
+    /// Starts a background read if the last one began a second or more ago, so that callers that never wait also see
+    /// hard deletes.
+    /// </summary>
+    public void RefreshIfStale()
+    {
+        if (time.GetElapsedTime(Volatile.Read(ref _newestReadRequestedAt)).TotalSeconds >= 1)
+            _ = Refresh();
+
+        async Task Refresh() => await ((Task)CatchUp()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>
+    /// Returns the topic's ID and high watermark from a leader that has confirmed its leadership. If the topic is
+    /// missing, it confirms that instead.
+    /// </summary>
+    private async Task<TopicChunk> ReadConfirmedEnd(CancellationToken cancellation)
+    {
+        switch (topic.Place)
+        {
+            case TopicPlace.Missing:
+                await topic.ConfirmMissing(cancellation).ConfigureAwait(false);
+                return new TopicChunk(Uuid.Zero, Batches: default, Next: 0, HighWatermark: 0);
+            case TopicPlace.LedHere:
+                await topic.ConfirmLeadership(cancellation).ConfigureAwait(false);
+                return topic.Read(PeerMessages.LeadershipCheckOffset);
+            default:
+                var message = PeerMessages.ReadRequest(PeerMessages.LeadershipCheckOffset);
+                return PeerMessages.ParseChunk(
+                    await topic.SendConfirmation(message, cancellation).ConfigureAwait(false)
+                );
+        }
+    }
+
+    /// <summary>
+    /// Waits for the previous read, and then replays up to the high watermark. It starts again from offset 0 if the
+    /// topic was recreated or truncated, or if compaction has removed unread records.
+    /// </summary>
+    private async Task<LoadedState> ReadAfter(Task previous)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        lock (_gate)
+            _isNewestReadQueued = false;
+        var loaded = _current ?? new LoadedState(new RegistryState(), Uuid.Zero, EndOffset: 0);
+        var isFullLoad = loaded.EndOffset == 0;
+        var bytesRead = 0L;
+        while (true)
+        {
+            var chunk = await ReadChunk(loaded.EndOffset).ConfigureAwait(false);
+            if (isFullLoad)
+                bytesRead += chunk.Batches.Length;
+            var retainsChunk = isFullLoad && bytesRead <= _retainedChunkBytesMax;
+            var wasRecreated = loaded.EndOffset > 0 && chunk.TopicId != loaded.TopicId;
+            var wasTruncated = loaded.EndOffset > 0 && chunk.Next < loaded.EndOffset;
+            if (wasRecreated)
+                LogDeleted(log);
+
+            // A load from the start fills a new state, so that readers keep using the old one meanwhile.
+            if (loaded.EndOffset == 0)
+                loaded = loaded with { State = new() };
+            var mustReload = wasRecreated || wasTruncated;
+            if (!mustReload)
+            {
+                // A gap means that compaction removed records that were not read here, and one of them may have been a
+                // tombstone for a version that is in this state. A full load starts empty, so gaps do not affect it.
+                var replayedCount = Replay(loaded, chunk.Batches, retainsChunk);
+                var hasGap = replayedCount != chunk.Next - loaded.EndOffset;
+                mustReload = hasGap && !isFullLoad;
+            }
+
+            if (mustReload)
+            {
+                loaded = loaded with { EndOffset = 0 };
+                isFullLoad = true;
+                continue;
+            }
+
+            loaded = new(loaded.State, chunk.TopicId, chunk.Next);
+            Limit?.SetUsedBytes(loaded.State.Bytes);
+            var isCaughtUp = chunk.Next >= chunk.HighWatermark;
+            // An incremental read publishes each chunk's progress. A load from the start is published only when
+            // complete.
+            if (isCaughtUp || !isFullLoad)
+                _current = loaded;
+            if (isCaughtUp)
+                return loaded;
+        }
+    }
+
+    private async Task<TopicChunk> ReadChunk(long from)
+    {
+        stopping.ThrowIfCancellationRequested();
+        return topic.Place switch
+        {
+            TopicPlace.Missing => new TopicChunk(Uuid.Zero, Batches: default, Next: 0, HighWatermark: 0),
+            TopicPlace.LedHere => topic.Read(from),
+            _ => PeerMessages.ParseChunk(
+                await topic.SendToLeader(PeerMessages.ReadRequest(from), isWrite: false, stopping).ConfigureAwait(false)
+            ),
+        };
+    }
+
+    /// <summary>
+    /// Applies the chunk's records from the state's end offset on. Returns their number, including control records and
+    /// invalid records.
+    /// </summary>
+    private long Replay(LoadedState loaded, ReadOnlyMemory<byte> chunk, bool retainsChunk)
+    {
+        var batches = chunk.Span;
+        var count = 0L;
+        try
+        {
+            while (!batches.IsEmpty)
+            {
+                var header = RequireValidBatch(batches);
+                using var records = BatchRecords.Open(batches[..header.SizeInBytes]);
+                batches = batches[header.SizeInBytes..];
+                foreach (var record in records)
+                {
+                    if (record.Offset.Value < loaded.EndOffset)
+                        continue;
+                    count++;
+                    var value = SliceOrCopy(record.Value, retainsChunk ? chunk : default);
+                    if (header.IsControl)
+                        continue;
+                    var skipReason = loaded.State.Replay(record.Key.Span, value, record.Timestamp);
+                    if (skipReason is not null && _skippedRecordLog.MaySay(out var suppressed))
+                        LogSkipped(log, record.Offset.Value, skipReason, suppressed);
+                }
+            }
+
+            return count;
+        }
+        catch (MalformedMessageException corrupt)
+        {
+            // Skipping the corrupt batch could cause its schema IDs to be assigned again.
+            throw new StoreException(
+                $"{ISchemaTopic.Name}-0 is corrupt after offset {loaded.EndOffset}: {corrupt.Message}"
+            );
+        }
+    }
+
+    /// <summary>Returns the header of the first batch.</summary>
+    private static BatchHeader RequireValidBatch(ReadOnlySpan<byte> batches)
+    {
+        if (
+            !BatchHeader.TryRead(batches, out var header)
+            || header.SizeInBytes > batches.Length
+            || !header.HasValidCrc(batches[..header.SizeInBytes])
+        )
+            throw new MalformedMessageException("a batch is incomplete or has an invalid checksum");
+        return header;
+    }
+
+    /// <summary>A slice of the kept chunk, or a copy if the value is not in it, as in a compressed batch.</summary>
+    private static ReadOnlyMemory<byte>? SliceOrCopy(NullableBytes value, ReadOnlyMemory<byte> kept)
+    {
+        if (value.IsNull)
+            return null;
+        return kept.Span.Overlaps(value.Span, out var offset)
+            ? kept.Slice(offset, value.Span.Length)
+            : value.Span.ToArray();
+    }
+
+    [LoggerMessage(
+        EventId = 2103,
+        Level = LogLevel.Warning,
+        Message = "The topic _schemas was deleted, and all schemas with it. Their IDs will be assigned again unless you first restore them in IMPORT mode"
+    )]
+    private static partial void LogDeleted(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 2101,
+        Level = LogLevel.Warning,
+        Message = "_schemas-0: the record at offset {Offset} is invalid and is ignored; it stays in the topic. {Why} ({Suppressed} similar messages suppressed)"
+    )]
+    private static partial void LogSkipped(ILogger logger, long offset, string why, int suppressed);
+}

@@ -1,0 +1,145 @@
+using Ottla.Schemas.Text;
+
+namespace Ottla.Schemas.Json;
+
+/// <summary>
+/// The set of values that the writer's schema allows at one JSON path, described by constraints: subschemas that they
+/// all satisfy.
+/// </summary>
+/// <remarks>
+/// The JSON Schema compatibility check must prove that the reader accepts all these values. For example, `allOf:
+/// [{"type": "string"}, {"maxLength": 5}]` gives two constraints. Omitting a constraint is always safe, because a
+/// larger set only makes the proof harder.
+/// </remarks>
+/// <param name="constraints">
+/// The parsed subschemas (shapes) that the values satisfy, with `allOf` and `$ref` already flattened.
+/// </param>
+internal sealed class WriterValueSet(List<JsonShape> constraints)
+{
+    public List<JsonShape> Constraints => constraints;
+
+    /// <summary>
+    /// The constraints that constrain a value directly, without a combinator such as `anyOf`, `not` or `if`.
+    /// </summary>
+    public List<JsonShape> PlainConstraints { get; } = constraints.FindAll(constraint => constraint.IsPlain);
+
+    public JsonTypes Types { get; } =
+        constraints.Aggregate(JsonTypes.All, (types, constraint) =>
+            constraint.IsFalse ? JsonTypes.None : types & constraint.Types
+        );
+
+    /// <summary>The constraints that divide the values into cases: `anyOf`, `oneOf` and `if`.</summary>
+    public List<JsonShape> Choices { get; } = constraints.FindAll(IsChoice);
+
+    public IEnumerable<JsonShape> WithoutChoices => constraints.Where(constraint => !IsChoice(constraint));
+
+    public IEnumerable<string> Required => PlainConstraints.SelectMany(constraint => constraint.Required).Distinct();
+
+    /// <summary>
+    /// The highest of the constraints' minimums for `Length`, `Items` or `Properties`. Required properties count as a
+    /// minimum too.
+    /// </summary>
+    public long MinCount(string keywordSuffix) =>
+        PlainConstraints
+            .Select(constraint => constraint.MinCount(keywordSuffix))
+            .Append(keywordSuffix == "Properties" ? Required.Count() : 0)
+            .Max();
+
+    /// <summary>The lowest of the constraints' maximums, or <see cref="long.MaxValue"/> if there is none.</summary>
+    public long MaxCount(string keywordSuffix) =>
+        PlainConstraints.Select(constraint => constraint.MaxCount(keywordSuffix)).Append(long.MaxValue).Min();
+
+    public IEnumerable<JsonNumber> Bounds(string keyword) =>
+        PlainConstraints.Select(constraint => constraint.Bounds.GetValueOrDefault(keyword)).OfType<JsonNumber>();
+
+    private static bool IsChoice(JsonShape constraint) =>
+        constraint.Branches is not null || constraint.Condition is not null;
+}
+
+/// <summary>
+/// Makes one object for each set of constraints, so that a comparison notices when a recursive schema repeats.
+/// </summary>
+internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, Comparison comparison)
+{
+    private readonly Dictionary<JsonShape, int> _shapeIds = [];
+    private readonly Dictionary<string, WriterValueSet> _setsByKey = [];
+    private readonly Dictionary<string, JsonShape> _unions = [];
+    private readonly Dictionary<JsonShape, JsonShape> _negations = [];
+    private readonly Dictionary<JsonShape, JsonShape> _looserApproximations = [];
+
+    /// <summary>The values that satisfy all these shapes. Conjunctions are flattened into their parts.</summary>
+    public WriterValueSet Satisfying(params IEnumerable<JsonShape> shapes)
+    {
+        var pending = new Queue<JsonShape>(shapes);
+        HashSet<JsonShape> seen = [JsonShape.Any];
+        List<JsonShape> constraints = [];
+        while (pending.TryDequeue(out var shape))
+        {
+            // Use the variant of the shape that this comparison needs: with or without the keywords that its draft
+            // ignores.
+            shape = interpretation.Interpret(shape);
+            if (!seen.Add(shape))
+                continue;
+            if (shape.Parts is null)
+                constraints.Add(shape);
+            else
+                shape.Parts.ForEach(pending.Enqueue);
+            // An `unevaluated...` keyword also contributes a weaker constraint that the comparison can use.
+            if (shape.Unevaluated is not null)
+                pending.Enqueue(
+                    Intern(_looserApproximations, shape, one => UnevaluatedApproximation.Looser(one, interpretation))
+                );
+        }
+
+        // Count this work toward the comparison's step limit, at one step per eight shapes.
+        comparison.CountSteps(seen.Count / 8);
+        return Intern(_setsByKey, KeyOf(constraints), _ => new(constraints));
+    }
+
+    public JsonShape Not(JsonShape shape) => Intern(_negations, shape, one => new() { Not = one });
+
+    /// <summary>Returns the values that the writer allows for one property of an object.</summary>
+    /// <param name="objects">The objects that have the property.</param>
+    /// <param name="name">The property's name, or null for any property that is not listed in `properties`.</param>
+    /// <param name="matches">Returns whether a pattern matches the property's name, or null if that is unknown.</param>
+    public WriterValueSet OfProperty(WriterValueSet objects, string? name, Func<JsonPattern, bool?> matches) =>
+        Satisfying(objects.PlainConstraints.SelectMany(constraint => ShapesOfProperty(constraint, name, matches)));
+
+    /// <summary>The shapes that one constraint requires of a property's value.</summary>
+    private List<JsonShape> ShapesOfProperty(JsonShape constraint, string? name, Func<JsonPattern, bool?> matches)
+    {
+        // `certain` holds the shapes that are known to apply. `possible` is used only if there are none: it holds
+        // `additionalProperties` and the shapes of the patterns that may match.
+        List<JsonShape> certain = name is not null && constraint.Properties.TryGetValue(name, out var own) ? [own] : [];
+        List<JsonShape> possible = [constraint.AdditionalProperties ?? JsonShape.Any];
+        comparison.CountSteps(constraint.PatternProperties.Count);
+        foreach (var (pattern, shape) in constraint.PatternProperties)
+        {
+            var isMatch = matches(pattern);
+            if (isMatch is null)
+                possible.Add(shape);
+            else if (isMatch == true)
+                certain.Add(shape);
+        }
+
+        if (certain.Count > 0)
+            return certain;
+        if (possible.Count == 1)
+            return possible;
+
+        // The value satisfies at least one of the shapes that may apply, so they form an `anyOf`.
+        return [Intern(_unions, KeyOf(possible), _ => new() { Branches = possible })];
+    }
+
+    public WriterValueSet OfProperty(WriterValueSet objects, string name) =>
+        OfProperty(objects, name, pattern => pattern.Matches(name));
+
+    /// <summary>
+    /// A key that is equal for equal sets of shapes: their IDs, sorted. A shape gets its ID at first use.
+    /// </summary>
+    private string KeyOf(List<JsonShape> shapes) =>
+        string.Join(',', shapes.Select(shape => Intern(_shapeIds, shape, _ => _shapeIds.Count)).Order());
+
+    private static TValue Intern<TKey, TValue>(Dictionary<TKey, TValue> table, TKey key, Func<TKey, TValue> create)
+        where TKey : notnull => table.TryGetValue(key, out var known) ? known : table[key] = create(key);
+}
