@@ -25,10 +25,16 @@ internal sealed record Manifest(
     /// <summary>The `--exclude-topics` of the run.</summary>
     public string? ExcludedPattern { get; init; }
 
-    /// <summary>When the run started, by its own clock. The time in the ID can be later.</summary>
+    /// <summary>
+    /// When the run started, by its own clock. The timestamp in <see cref="Id"/> can be later, because an ID must sort
+    /// after all earlier IDs, which may come from a machine whose clock is ahead.
+    /// </summary>
     public long? StartedMs { get; init; }
 
-    /// <summary>The backups whose restore into the source cluster was unfinished when this backup was taken.</summary>
+    /// <summary>
+    /// The IDs of the backups that were being restored into the source cluster when this backup was taken. Pruning
+    /// keeps those backups, so that their restores can finish.
+    /// </summary>
     public IReadOnlyList<string>? Restoring { get; init; }
 
     /// <summary>
@@ -39,6 +45,7 @@ internal sealed record Manifest(
     internal DateTimeOffset Started =>
         StartedMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : BackupId.TimeOf(Id)!.Value;
 
+    /// <summary>Whether the run could not save everything that was selected.</summary>
     internal bool IsPartial => Notes.Any(note => note.Kind == Note.Incomplete);
 
     internal Series Series => new(ClusterId, TopicPattern, ExcludedPattern);
@@ -72,7 +79,10 @@ internal readonly record struct Series(string ClusterId, string? TopicPattern, s
         ExcludedPattern is null ? TopicPattern : $"{TopicPattern ?? ".*"} except {ExcludedPattern}";
 }
 
-/// <param name="OmittedConfigs">Overrides that a restore reports but does not set.</param>
+/// <param name="OmittedConfigs">
+/// Config overrides that a restore does not set when it creates the topic, mostly because they depend on the source
+/// cluster.
+/// </param>
 /// <param name="Partitions">By index.</param>
 internal sealed record SavedTopic(
     string Name,
@@ -103,7 +113,9 @@ internal sealed record SavedTopic(
         Partitions[partition].Files.Select(file => new StoredFile(Id, new(Name, partition), file));
 }
 
+/// <summary>The saved offset range of one partition, and the state from which the next backup continues.</summary>
 /// <param name="Start">The log start offset. The first file can begin before it.</param>
+/// <param name="End">The offset after the saved range.</param>
 /// <param name="CaughtUpMs">
 /// For a compacted partition, when the saved records last matched the source. Once `delete.retention.ms` has passed
 /// since then, the source may have removed a tombstone or marker that the backup lacks, so the next run cannot just
@@ -156,6 +168,7 @@ internal sealed record SavedOffset(string Topic, int Partition, long Offset, str
 /// <param name="Kind">One of the constants below, for scripts to match on.</param>
 internal sealed record Note(string Kind, string Message)
 {
+    /// <summary>The source deleted records before they were copied.</summary>
     public const string Gap = "gap";
     public const string Truncated = "truncated";
     public const string CopiedAgain = "copied-again";
@@ -163,9 +176,15 @@ internal sealed record Note(string Kind, string Message)
     public const string NotRestored = "not-restored";
     public const string Changed = "changed";
     public const string Incomplete = "incomplete";
+
+    /// <summary>A topic was deleted and created again since the previous backup.</summary>
     public const string Replaced = "replaced";
     public const string AtRisk = "at-risk";
     public const string Clock = "clock";
+
+    /// <summary>
+    /// Pruning found a backup that is the last one with a deleted topic, or that a restore still needs.
+    /// </summary>
     public const string LastCopy = "last-copy";
 
     /// <summary>One note that names the groups, or none if there are no groups.</summary>

@@ -13,6 +13,10 @@ namespace Ottla.Backup.Restoring;
 /// A restore of selected topics adds only their Deny ACLs. In a running cluster, adding Allow ACLs could bring back
 /// permissions that were revoked after the backup.
 /// </remarks>
+/// <param name="notes">
+/// Collects messages for the final report. A <see cref="Note.NotRestored"/> message is printed after the label "Not
+/// restored".
+/// </param>
 internal sealed class AccessRestore(
     AdminClient admin,
     RestoreOptions options,
@@ -37,7 +41,7 @@ internal sealed class AccessRestore(
                 PlanAcls(plan, existing, isSelective);
             else if (manifest.Acls.Count > 0)
                 notes.Add(
-                    new(
+                    new Note(
                         Note.NotRestored,
                         "ACLs, because the destination has no authorizer. Every client can read the topics."
                     )
@@ -49,7 +53,10 @@ internal sealed class AccessRestore(
         if (options.RestoresRecords && isSelective)
         {
             notes.Add(
-                new(Note.NotRestored, "Quotas, because only some topics are restored. Add them with --only quotas.")
+                new Note(
+                    Note.NotRestored,
+                    "Quotas, because only some topics are restored. Add them with --only quotas."
+                )
             );
         }
         else
@@ -112,6 +119,7 @@ internal sealed class AccessRestore(
                 limits.ToDictionary(limit => limit.Key, limit => (double?)limit.Value),
                 cancellation
             );
+        // AddMissing skips the ACLs that ApplyBeforeRecords has already added.
         var clusterAclsLast = AclsToAdd
             .GroupBy(acl => acl.Resource.Type == AclResourceType.Cluster)
             .OrderBy(byIsCluster => byIsCluster.Key ? 1 : 0);
@@ -136,11 +144,12 @@ internal sealed class AccessRestore(
             );
         else if (options.RestoresRecords && saved.Except(existing).Any())
             notes.Add(
-                new(
+                new Note(
                     Note.NotRestored,
                     "ACLs except the topics' Deny ACLs, because they may have been revoked. Use --only acls."
                 )
             );
+        // In a full restore, a topic that keeps its name is covered by the ACLs planned above.
         foreach (var topic in plan.Topics.Where(topic => isSelective || topic.Name != topic.Saved.Name))
             PlanTopicAcls(topic, saved, existing);
     }
@@ -169,7 +178,7 @@ internal sealed class AccessRestore(
         var users = Note.JoinSorted(principalsGainingAccess.Distinct());
         if (users.Length > 0)
             notes.Add(
-                new(
+                new Note(
                     Note.AtRisk,
                     $"These users have rights on {topic.Name} that they lack on {topic.Saved.Name}: {users}."
                 )
@@ -177,7 +186,7 @@ internal sealed class AccessRestore(
         var losesAllAcls = oldNameEntries.Count > 0 && newNameEntries.Count + entriesToAdd.Count == 0;
         if (losesAllAcls)
             notes.Add(
-                new(
+                new Note(
                     Note.AtRisk,
                     $"{topic.Name} has no ACL, so with allow.everyone.if.no.acl.found, every user can read it."
                 )

@@ -11,6 +11,10 @@ namespace Ottla.Backup.Restoring;
 /// scheduled backups continue after a topic was deleted by mistake. A series is the set of backups with the same
 /// cluster and selection. A backup is partial if its run could not read everything that was selected.
 /// </remarks>
+/// <param name="notes">
+/// Collects messages for the final report. A <see cref="Note.NotRestored"/> message is printed after the label "Not
+/// restored".
+/// </param>
 internal sealed class BackupSelector(
     BackupStore store,
     RestoreOptions options,
@@ -28,6 +32,7 @@ internal sealed class BackupSelector(
     /// </param>
     public async Task<Manifest> Choose(IReadOnlySet<string> unfinishedOwnerIds)
     {
+        // Each backup has a manifest, which lists its contents. The candidates are the manifest files, newest first.
         var candidates = await store.FindManifests(options.BackupId, cancellation);
         var unfinishedBackupIds = unfinishedOwnerIds.Select(UnfinishedRestores.BackupIdOf);
         foreach (var stored in candidates.IntersectBy(unfinishedBackupIds, stored => stored.Id))
@@ -69,6 +74,10 @@ internal sealed class BackupSelector(
     private static bool HasOlderRecords(SavedTopic older, Manifest newer) =>
         PairWithNewerStartOffsets(older, newer).Any(pair => pair.NewStart > pair.Old.Start);
 
+    /// <summary>Whether the newer backup may lack records that these topics of an older backup have.</summary>
+    private static bool MayLackRecordsOf(List<SavedTopic> olderTopics, Manifest newer) =>
+        newer.IsPartial || olderTopics.Exists(topic => topic.IsCompacted || HasOlderRecords(topic, newer));
+
     private async Task<Manifest> ReadNewest(List<RunObject> candidates)
     {
         try
@@ -88,7 +97,7 @@ internal sealed class BackupSelector(
         store.ReadAllManifests(ReportUnreadable, cancellation).Where(one => options.SelectTopics(one).Count > 0);
 
     private void ReportUnreadable(RunObject stored, BackupException unreadable) =>
-        notes.Add(new(Note.NotRestored, $"Any topics that only backup {stored.Id} has. {unreadable.Message}"));
+        notes.Add(new Note(Note.NotRestored, $"Any topics that only backup {stored.Id} has. {unreadable.Message}"));
 
     /// <summary>Chooses the backup for a point-in-time restore (`--until`).</summary>
     /// <remarks>
@@ -112,7 +121,7 @@ internal sealed class BackupSelector(
             {
                 // This backup also reaches the requested time. It may have records that retention or compaction removed
                 // later.
-                if (chosen.IsPartial || topics.Exists(topic => topic.IsCompacted || HasOlderRecords(topic, chosen)))
+                if (MayLackRecordsOf(topics, chosen))
                     chosen = candidate;
                 continue;
             }
@@ -148,7 +157,7 @@ internal sealed class BackupSelector(
             return earlier;
 
         notes.Add(
-            new(
+            new Note(
                 Note.NotRestored,
                 $"Older records of {Note.JoinSorted(topicsWithLostRecords)}, which this backup lacks. Use --backup {earlier.Id}."
             )
@@ -159,14 +168,14 @@ internal sealed class BackupSelector(
     /// <summary>Whether a restore of this backup up to that time would yield any record.</summary>
     private async Task<bool> HasRecordsUntil(Manifest backup, long untilMs)
     {
-        var cut = new TimeCutFinder(new(store), untilMs, cancellation);
+        var cutFinder = new TimeCutFinder(new FileBuffer(store), untilMs, cancellation);
         foreach (var topic in options.SelectTopics(backup))
         {
             foreach (var (index, saved) in topic.Partitions.Index())
             {
-                // Find where the records after that time begin. The first file is enough: without a cut, all of it
-                // would be restored.
-                var firstFileCut = await cut.Find([.. topic.FilesOf(index).Take(1)], saved.Start);
+                // The cut is the offset of the first record after the requested time. Only the first file is searched,
+                // because if it has no cut, all of its records would be restored.
+                var firstFileCut = await cutFinder.Find([.. topic.FilesOf(index).Take(1)], saved.Start);
                 var end = firstFileCut?.End ?? saved.End;
                 if (end > saved.Start)
                     return true;
@@ -195,7 +204,7 @@ internal sealed class BackupSelector(
             if (shouldSuggestCompleteBackup && !other.IsPartial && other.Series == chosen.Series)
             {
                 notes.Add(
-                    new(
+                    new Note(
                         Note.Incomplete,
                         $"This backup is partial. The newest complete one is selected by --backup {other.Id}."
                     )
@@ -213,7 +222,9 @@ internal sealed class BackupSelector(
                 var what = chosen.Topics.Any(own => own.Name == topic.Name)
                     ? $"Another topic named {topic.Name}"
                     : $"Topic {topic.Name}";
-                notes.Add(new(Note.NotRestored, $"{what}, which this backup lacks. Use --backup {other.Id} for it."));
+                notes.Add(
+                    new Note(Note.NotRestored, $"{what}, which this backup lacks. Use --backup {other.Id} for it.")
+                );
             }
         }
     }

@@ -22,7 +22,17 @@ internal sealed record PlannedGroup(string Id, bool IsShareGroup, IReadOnlyList<
 /// A point-in-time restore (`--until`) ends each partition at an earlier offset than the backup has, called the cut. If
 /// that removes committed transactions, the saved group offsets would skip the input of those transactions, so consumer
 /// groups get the offsets of an earlier backup.
+/// For example, a transaction at 10:05 wrote the output for input offsets 100 to 149 and committed group offset 150.
+/// With `--until` 10:00 that output is gone, so the group must resume at offset 100 or below.
 /// </remarks>
+/// <param name="plan">
+/// The topics to restore. In it, <c>Saved</c> describes a topic or partition as the backup has it, and <c>Target</c> is
+/// the partition at the destination, whose topic may be renamed.
+/// </param>
+/// <param name="notes">
+/// Collects messages for the final report. A <see cref="Note.NotRestored"/> message is printed after the label "Not
+/// restored".
+/// </param>
 internal sealed class GroupRestore(
     AdminClient admin,
     RestorePlan plan,
@@ -48,7 +58,7 @@ internal sealed class GroupRestore(
         foreach (var topic in plan.Topics)
         {
             foreach (var (index, planned) in topic.Partitions.Index())
-                partitions.Add(new(topic.Saved.Name, index), planned);
+                partitions.Add(new TopicPartition(topic.Saved.Name, index), planned);
         }
 
         if (!restoresRecords)
@@ -60,7 +70,7 @@ internal sealed class GroupRestore(
             return [];
         // Null means that no group needs to be rewound. An empty map rewinds all consumer groups to the log start
         // offsets.
-        var offsetsBeforeCut = HasTransactionsBeyondCut(plan.Manifest) ? await OffsetsBeforeCut(store) : null;
+        var offsetsBeforeCut = HasTransactionsBeyondCut(plan.Manifest) ? await ReadOffsetsBeforeCut(store) : null;
         foreach (var group in groups)
         {
             var offsets = new List<GroupOffset>();
@@ -71,10 +81,10 @@ internal sealed class GroupRestore(
                 var offset = OffsetToRestore(group, saved, partition, offsetsBeforeCut);
 
                 // The commit metadata describes the saved offset, so it is dropped if the offset has changed.
-                offsets.Add(new(partition.Target, offset, offset == saved.Offset ? saved.Metadata : ""));
+                offsets.Add(new GroupOffset(partition.Target, offset, offset == saved.Offset ? saved.Metadata : ""));
             }
 
-            Groups.Add(new(group.Id, group.IsShareGroup, offsets) { Configs = group.Configs });
+            Groups.Add(new PlannedGroup(group.Id, group.IsShareGroup, offsets) { Configs = group.Configs });
         }
 
         return await FindCommitProblems();
@@ -130,7 +140,7 @@ internal sealed class GroupRestore(
             .Select(group => group.Id);
         notes.AddRange(Note.GroupsAtRisk(readers, "their offsets are not restored"));
         notes.Add(
-            new(
+            new Note(
                 Note.AtRisk,
                 "A running consumer keeps its position, and skips new records below it. Stop the consumers, "
                     + $"restore with --backup {plan.Manifest.Id} --only groups, and restart them."
@@ -181,6 +191,7 @@ internal sealed class GroupRestore(
         foreach (var (id, _, offsets) in await FindGroupsNeedingOffsets(Groups.FindAll(group => !group.IsShareGroup)))
         {
             var error = await GroupOffsetCopy.Commit(admin, id, offsets, cancellation);
+            // The commit has no member ID, which the coordinator accepts only while the group is empty.
             if (error == ErrorCode.UnknownMemberId)
                 throw new BackupException(HasMembersMessage(id));
             if (error != ErrorCode.None)
@@ -214,7 +225,7 @@ internal sealed class GroupRestore(
         {
             var values = Note.JoinSorted(configs.Select(config => $"{config.Key}={config.Value}"));
             notes.Add(
-                new(
+                new Note(
                     Note.NotRestored,
                     $"The configs of share group {group} ({refused.ErrorName}). Before it starts, set {values}."
                 )
@@ -251,7 +262,7 @@ internal sealed class GroupRestore(
         var starts = await offsets.ReadLogStartOffsets(planned.Values.Select(partition => partition.Target));
         var ends = await offsets.ReadHighWatermarks(starts.Keys);
         foreach (var (partition, error) in offsets.Failures)
-            notes.Add(new(Note.NotRestored, $"Group offsets for {partition} ({error.ProtocolName()})."));
+            notes.Add(new Note(Note.NotRestored, $"Group offsets for {partition} ({error.ProtocolName()})."));
         return planned
             .Where(one => ends.ContainsKey(one.Value.Target))
             .ToDictionary(one => one.Key, one => ClampToLog(one.Value));
@@ -310,7 +321,9 @@ internal sealed class GroupRestore(
     /// Returns the group offsets of the newest complete earlier backup that loses no transactions to the cut. No API
     /// shows which group belongs to which transaction, so all groups are rewound.
     /// </summary>
-    private async Task<Dictionary<(string Group, TopicPartition Partition), long>> OffsetsBeforeCut(BackupStore store)
+    private async Task<Dictionary<(string Group, TopicPartition Partition), long>> ReadOffsetsBeforeCut(
+        BackupStore store
+    )
     {
         const string reason = "--until removes transactions, whose input must be processed again";
         foreach (var stored in await store.FindManifests(null, cancellation))
@@ -321,7 +334,9 @@ internal sealed class GroupRestore(
             var earlier = await store.ReadManifest(stored, cancellation);
             if (earlier.Series != plan.Manifest.Series || earlier.IsPartial || HasTransactionsBeyondCut(earlier))
                 continue;
-            notes.Add(new(Note.Changed, $"Consumer groups have the offsets of backup {earlier.Id}, because {reason}."));
+            notes.Add(
+                new Note(Note.Changed, $"Consumer groups have the offsets of backup {earlier.Id}, because {reason}.")
+            );
             return earlier
                 .GroupsFor(plan.Manifest.Topics)
                 .SelectMany(group =>
@@ -331,7 +346,7 @@ internal sealed class GroupRestore(
         }
 
         notes.Add(
-            new(
+            new Note(
                 Note.Changed,
                 $"Consumer groups are at the start of their partitions, because {reason} and no backup is older. "
                     + "Move groups that use no transactions with "

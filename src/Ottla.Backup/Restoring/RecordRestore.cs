@@ -49,8 +49,10 @@ internal sealed class RecordRestore(
     /// <returns>The bytes that this run has sent.</returns>
     public async Task<long> Run(IReadOnlyList<PlannedPartition> partitions)
     {
-        foreach (var chunk in partitions.Chunk(PartitionsPerReadGroup))
-            UpdatePositions(await import.ReadPositions(chunk.Select(partition => partition.Target), cancellation));
+        foreach (var requestPartitions in partitions.Chunk(PartitionsPerReadGroup))
+            UpdatePositions(
+                await import.ReadPositions(requestPartitions.Select(partition => partition.Target), cancellation)
+            );
         var readGroups = SplitIntoReadGroups(
                 partitions.SelectMany(partition => RemainingPieces(partition, _positions[partition.Target].End))
             )
@@ -61,7 +63,7 @@ internal sealed class RecordRestore(
         var reads = new Queue<Task<List<Memory<byte>>>>(
             Enumerable.Range(0, Math.Min(BufferCount, readGroups.Count)).Select(ReadFilesOfGroup)
         );
-        await reportProgress(0, 0);
+        await reportProgress(bytes: 0, fraction: 0);
         foreach (var (index, readGroup) in readGroups.Index())
         {
             // There is one entry for each piece that has a file, in the order of the pieces.
@@ -96,14 +98,14 @@ internal sealed class RecordRestore(
             .Select((file, number) => new Piece(partition, file, number, IsLast: number == files.Count - 1))
             .Select(AsGapIfLost);
 
-        Piece AsGapIfLost(Piece piece) =>
-            piece.File is { } file && partition.LostFiles.Contains(file)
-                ? piece with
-                {
-                    File = null,
-                    LostUpTo = new(Math.Min(file.File.End, partition.End)),
-                }
-                : piece;
+        Piece AsGapIfLost(Piece piece)
+        {
+            if (piece.File is not { } stored || !partition.LostFiles.Contains(stored))
+                return piece;
+
+            var gapEnd = new Offset(Math.Min(stored.File.End, partition.End));
+            return piece with { File = null, LostUpTo = gapEnd };
+        }
     }
 
     /// <summary>
@@ -156,26 +158,29 @@ internal sealed class RecordRestore(
     /// </summary>
     private async Task AddToRequestAndSendIfFull(Piece piece, ReadOnlyMemory<byte> content)
     {
-        var (target, saved, end, _) = piece.Partition;
+        var target = piece.Partition.Target;
+        var logStartOffset = piece.Partition.Saved.Start;
+        var endOffset = piece.Partition.End;
         var currentFormatBatches = BatchEdits.ConvertLegacyMessages(content);
-        var rest = BatchEdits.TruncateTo(currentFormatBatches, new(end));
+        var rest = BatchEdits.TruncateTo(currentFormatBatches, new Offset(endOffset));
         do
         {
             var bytes = BytesForRequest(rest.Span);
             if (_pendingChunks.Count > 0 && _pendingBytes + bytes > RequestBytesMax)
                 await SendPendingChunks();
+            // The position is read after the send above, which may have advanced this partition's end offset.
             var position = _positions[target];
             var isLast = piece.IsLast && bytes == rest.Length;
 
             // Setting the log start offset makes the broker write a checkpoint, so it is sent only with the last chunk
             // and while the partition starts too low. For Start and End, offset zero means "not set".
-            var setsLogStart = isLast || position.Start.Value < saved.Start;
+            var setsLogStart = isLast || position.Start.Value < logStartOffset;
             _pendingChunks.Add(
-                new(target, position.End, rest[..bytes])
+                new ImportChunk(target, position.End, rest[..bytes])
                 {
-                    Start = setsLogStart ? new(saved.Start) : Offset.Zero,
+                    Start = setsLogStart ? new Offset(logStartOffset) : Offset.Zero,
                     LostUpTo = piece.LostUpTo,
-                    End = isLast ? new(end) : Offset.Zero,
+                    End = isLast ? new Offset(endOffset) : Offset.Zero,
                 }
             );
             _pendingBytes += bytes;

@@ -78,6 +78,7 @@ internal sealed class RestoreRun(
 
     private async Task<RestoreResult> Restore(RestorePlan plan)
     {
+        // Produce cannot keep a batch's offsets, so a restore uses Ottla's import API, which the brokers must support.
         var import = new ImportClient(admin, plan.OwnerId);
         await import.CheckBrokers(cancellation);
         var topics = new TopicRestore(admin, import, plan, _notes, cancellation);
@@ -105,7 +106,7 @@ internal sealed class RestoreRun(
             note.Kind is Note.NotSaved or Note.Incomplete or Note.AtRisk
         );
         var notes = _notes.Union(warningsFromBackup);
-        return new(
+        return new RestoreResult(
             restored,
             bytes,
             groups.Groups.Count,
@@ -148,6 +149,10 @@ internal sealed class RestoreRun(
         return sent;
     }
 
+    /// <summary>
+    /// Adds the ACLs first, so that the records are never unprotected. Fails if those ACLs deny this user access to a
+    /// topic or group of the restore.
+    /// </summary>
     private async Task WriteAclsBeforeRecords(AccessRestore access, TopicRestore topics, GroupRestore groups)
     {
         try
@@ -229,11 +234,13 @@ internal sealed class RestoreRun(
             );
         }
 
-        foreach (var (partition, position) in await import.Finish(names, cancellation))
+        // Finishing the import makes the topics writable.
+        var finalPositions = await import.Finish(names, cancellation);
+        foreach (var (partition, position) in finalPositions)
         {
             if (position.AbortedTransactions > 0)
                 _notes.Add(
-                    new(
+                    new Note(
                         Note.Changed,
                         $"{partition}: aborted the transactions that were open at its end ({position.AbortedTransactions})."
                     )

@@ -39,18 +39,17 @@ internal sealed class TopicRestore(
     /// <summary>Plans the topics without changing the destination. Returns the reasons to refuse the restore.</summary>
     public async Task<List<string>> PlanTopics(short? replicationFactor)
     {
+        // Only topics that exist at the destination have a state, which holds the owner ID and the sealed flag.
         var states = await import.ReadStates([.. plan.Topics.Select(topic => topic.Name)], cancellation);
         var brokerCount = (await admin.DescribeCluster(cancellation)).Brokers.Count;
         IsSealed = states.Values.Any(state => state.Owner == plan.OwnerId && state.IsSealed);
         var problems = new List<string>();
-        var space = new DiskSpace();
+        var requiredSpace = new DiskSpace();
         foreach (var topic in plan.Topics)
         {
-            var newTopic = BuildNewTopicAndNoteChanges(
-                topic,
-                replicationFactor ?? (short)Math.Min(topic.Saved.ReplicationFactor, brokerCount)
-            );
-            space.Add(topic, newTopic.ReplicationFactor);
+            var defaultReplicationFactor = (short)Math.Min(topic.Saved.ReplicationFactor, brokerCount);
+            var newTopic = BuildNewTopicAndNoteChanges(topic, replicationFactor ?? defaultReplicationFactor);
+            requiredSpace.Add(topic, newTopic.ReplicationFactor);
             if (!states.TryGetValue(topic.Name, out var state))
             {
                 _topicsToCreate.Add(import.WithImportOwner(newTopic));
@@ -72,7 +71,7 @@ internal sealed class TopicRestore(
         if (plan.Topics.Any(topic => ConfigRestore.DeferredConfigs(topic.Saved).Count > 0))
         {
             notes.Add(
-                new(
+                new Note(
                     Note.Changed,
                     "When you have checked the records, put back the retention, min.insync.replicas and tiering: "
                         + $"repeat this command with --backup {plan.Manifest.Id} --apply-configs."
@@ -80,7 +79,7 @@ internal sealed class TopicRestore(
             );
         }
 
-        if (!IsSealed && await space.WhyTooSmall(admin, cancellation) is { } shortage)
+        if (!IsSealed && await requiredSpace.WhyTooSmall(admin, cancellation) is { } shortage)
             problems.Add(shortage);
         return [.. problems, .. await SendCreateTopics(validateOnly: true)];
     }
@@ -152,7 +151,7 @@ internal sealed class TopicRestore(
                 configs[limit.Key] = Unlimited;
             var lifted = FormatConfigs(retentionLimits.Select(limit => KeyValuePair.Create(limit.Key, Unlimited)));
             notes.Add(
-                new(
+                new Note(
                     Note.Changed,
                     $"{name} has {lifted}, so that no restored record expires. It had {FormatConfigs(retentionLimits)}."
                 )
@@ -167,19 +166,20 @@ internal sealed class TopicRestore(
             .ToList();
         if (omitted.Count > 0)
             notes.Add(
-                new(Note.NotRestored, $"These configs of {name} depend on the cluster: {FormatConfigs(omitted)}.")
+                new Note(Note.NotRestored, $"These configs of {name} depend on the cluster: {FormatConfigs(omitted)}.")
             );
         if (replicationFactor != saved.ReplicationFactor)
             notes.Add(
-                new(
+                new Note(
                     Note.Changed,
                     $"{name} has replication factor {replicationFactor}. It had {saved.ReplicationFactor}."
                 )
             );
-        if (saved.IsCompacted && partitions.Any(partition => partition.End < partition.Saved.End))
+        var isCutByUntilOption = partitions.Any(partition => partition.End < partition.Saved.End);
+        if (saved.IsCompacted && isCutByUntilOption)
         {
             notes.Add(
-                new(
+                new Note(
                     Note.NotRestored,
                     $"{name} lacks any values that compaction removed between --until and this backup. "
                         + "An older backup may have them."
@@ -187,7 +187,7 @@ internal sealed class TopicRestore(
             );
         }
 
-        return new(name)
+        return new NewTopic(name)
         {
             Partitions = partitions.Count,
             ReplicationFactor = replicationFactor,

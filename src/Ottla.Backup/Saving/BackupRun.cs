@@ -2,6 +2,7 @@ using Ottla.Backup.Format;
 using Ottla.Backup.Storage;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.ClusterCopy.Ordering;
 using Ottla.ClusterCopy.State;
 using Ottla.Schemas.Remote;
 
@@ -45,16 +46,12 @@ internal sealed class BackupRun(
     CancellationToken cancellation
 )
 {
-    /// <summary>
-    /// The interval between checkpoints is the minimum plus this multiple of the time that the last one took, so that
-    /// checkpoints use at most 5% of the run.
-    /// </summary>
-    private const int CheckpointIntervalFactor = 20;
-
-    private static readonly TimeSpan _checkpointIntervalMin = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan _clockSkewMax = TimeSpan.FromHours(1);
 
+    /// <summary>
+    /// Messages for the manifest and the final report. A <see cref="Note.NotSaved"/> message is printed after the label
+    /// "Not saved", so it only names what is missing.
+    /// </summary>
     private readonly List<Note> _notes = [];
 
     private Cluster Cluster => admin.Calls.Cluster;
@@ -103,8 +100,9 @@ internal sealed class BackupRun(
         // Backups are incremental. A series is the backups of the same cluster and topic selection.
         var earlier = await EarlierRuns.Read(store, emptyManifest.Series, _notes, cancellation);
         _notes.AddRange(earlier.NotesOnMissingTopics(metadata, options.Topics?.Names ?? []));
+        // Each partition gets a PartitionCopy, which tracks its next offset to fetch and its data files.
         var copies = new PartitionCopySet(
-            new(admin, waitsForLeaders: true, cancellation),
+            new PartitionOffsets(admin, waitsForLeaders: true, cancellation),
             earlier,
             Time,
             random,
@@ -125,7 +123,7 @@ internal sealed class BackupRun(
             new DataFileRewriter(store, random, _notes, cancellation)
         );
         await Publish(manifest, earlier.PreviousBackup, lease);
-        return new(manifest, copiedBytes);
+        return new BackupResult(manifest, copiedBytes);
     }
 
     private bool IsTopicSelected(string topic)
@@ -143,7 +141,7 @@ internal sealed class BackupRun(
         var newest = manifests.Concat(checkpoints).Select(run => run.Id).Max(StringComparer.Ordinal);
         if (BackupId.TimeOf(newest) > Time.GetUtcNow() + _clockSkewMax)
             _notes.Add(
-                new(
+                new Note(
                     Note.Clock,
                     $"The ID {newest} is ahead of this machine's clock, so later IDs are too. --list shows the times."
                 )
@@ -172,7 +170,7 @@ internal sealed class BackupRun(
             var what = IsTopicSelected(RegistryLocator.Topic)
                 ? $"Schemas, other than as records of {RegistryLocator.Topic}"
                 : "Schemas";
-            _notes.Add(new(Note.NotSaved, $"{what}. {unusable.Message} Use --schema-registry."));
+            _notes.Add(new Note(Note.NotSaved, $"{what}. {unusable.Message} Use --schema-registry."));
             return null;
         }
     }
@@ -191,23 +189,17 @@ internal sealed class BackupRun(
         await using var uploads = new UploadQueue(store, cancellation);
         var loop = new CopyLoop(Cluster, fetcher, copies, uploads, Time);
         var totalOffsets = Math.Max(copies.All.Sum(copy => copy.OffsetsLeft), 1.0);
-        var lastCheckpointAt = Time.GetTimestamp();
-        var checkpointInterval = _checkpointIntervalMin;
-        await options.Observer(0, 0);
+        var checkpoints = new CheckpointWriter(store, emptyManifest, copies, uploads, _notes);
+
+        await options.Observer(bytes: 0, fraction: 0);
         await CopyToEndOffsets(copies.All);
         var cut = new FinalCut(copies, groups, IsTopicSelected, CopyToEndOffsets);
-        var progress = await cut.Take();
+        var groupOffsets = await cut.Take();
         await uploads.Flush();
         await copies.DropDeletedTopics();
         var topics = copies.Snapshot();
-        return new(
-            emptyManifest with
-            {
-                Topics = topics,
-                Groups = groups.ChooseOffsets(progress, cut.PartitionWithOpenTransaction, topics, previous),
-            },
-            loop.CopiedBytes
-        );
+        var savedGroups = groups.ChooseOffsets(groupOffsets, cut.PartitionWithOpenTransaction, topics, previous);
+        return new BackupResult(emptyManifest with { Topics = topics, Groups = savedGroups }, loop.CopiedBytes);
 
         // Copies the partitions up to their end offsets, and stores a checkpoint from time to time.
         async Task CopyToEndOffsets(IEnumerable<PartitionCopy> partitionCopies)
@@ -218,19 +210,8 @@ internal sealed class BackupRun(
                 await loop.FetchOnce(cancellation);
                 var fractionDone = Math.Max(1 - (loop.OffsetsLeft / totalOffsets), 0);
                 await options.Observer(loop.CopiedBytes, fractionDone);
-                if (Time.GetElapsedTime(lastCheckpointAt) < checkpointInterval)
-                    continue;
-                // A checkpoint may list only files that are already in the store.
-                await uploads.Flush();
-                lastCheckpointAt = Time.GetTimestamp();
-                var checkpoint = emptyManifest with { Topics = copies.Snapshot(), Notes = [.. _notes.Distinct()] };
-                await store.Put(
-                    BackupStore.KeyOf(BackupStore.CheckpointsFolder, emptyManifest.Id),
-                    ManifestFile.Write(checkpoint),
-                    cancellation
-                );
-                checkpointInterval =
-                    _checkpointIntervalMin + (Time.GetElapsedTime(lastCheckpointAt) * CheckpointIntervalFactor);
+                if (checkpoints.IsDue)
+                    await checkpoints.Write(cancellation);
             }
         }
     }
@@ -242,7 +223,7 @@ internal sealed class BackupRun(
         Manifest copied,
         SourceState state,
         RegistryClient? registry,
-        DataFileRewriter rewrite
+        DataFileRewriter rewriter
     )
     {
         var manifest = copied with
@@ -250,24 +231,35 @@ internal sealed class BackupRun(
             Acls = await state.ReadAcls(),
             Quotas = await state.ReadQuotas(),
             Schemas = registry is null ? null : await SchemaExport.Read(registry, cancellation),
-            Restoring =
-            [
-                .. (await UnfinishedRestores.ReadOwnerIds(admin, cancellation)).Select(UnfinishedRestores.BackupIdOf),
-            ],
+            Restoring = await ReadIdsOfBackupsBeingRestored(),
         };
         await state.AddNotesOnUnsavedState();
         if (manifest.Schemas is { Versions.Count: > 0 })
             _notes.Add(
-                new(Note.NotSaved, "The registry's modes, and the aliases and configs of subjects without a version.")
+                new Note(
+                    Note.NotSaved,
+                    "The registry's modes, and the aliases and configs of subjects without a version."
+                )
             );
         List<SavedTopic> topics = [];
         foreach (var topic in copied.Topics)
-            topics.Add(await rewrite.Run(topic));
+            topics.Add(await rewriter.Run(topic));
         if (_notes.Exists(note => note.Kind == Note.Incomplete))
             _notes.AddRange(
                 Note.GroupsAtRisk(copied.Groups.Select(group => group.Id), "the backup may lack their output")
             );
         return manifest with { Topics = topics, Notes = [.. _notes.Distinct()] };
+    }
+
+    /// <summary>
+    /// Returns the backups whose restore into this cluster is unfinished. The manifest lists them, so that pruning
+    /// keeps them.
+    /// </summary>
+    private async Task<IReadOnlyList<string>> ReadIdsOfBackupsBeingRestored()
+    {
+        // An unfinished restore marks its topics with an owner ID, which contains the ID of its backup.
+        var ownerIds = await UnfinishedRestores.ReadOwnerIds(admin, cancellation);
+        return [.. ownerIds.Select(UnfinishedRestores.BackupIdOf)];
     }
 
     /// <summary>
@@ -288,8 +280,8 @@ internal sealed class BackupRun(
         await store.Put(key, bytes, cancellation);
         if (!await lease.IsHeld(cancellation))
         {
-            // If none of its files is missing, the backup must stay, because pruning may have deleted older ones in its
-            // favor.
+            // Pruning may already have counted this backup among those to keep, and deleted older backups as a result.
+            // So the manifest is deleted only if some of its files are missing.
             var currentListing = await DataListing.Read(store, cancellation);
             if (currentListing.FindFileProblems(manifest).Count == 0)
                 throw new BackupException(

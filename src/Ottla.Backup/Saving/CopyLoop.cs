@@ -29,7 +29,7 @@ internal sealed class CopyLoop(
     /// The last partition with records in a response may get only the space that the others have left. If that is less
     /// than this and the partition has more, its records are fetched again rather than stored as a tiny file.
     /// </summary>
-    private const int RemainderBytesMin = 1 << 20;
+    private const int PartialFetchBytesMin = 1 << 20;
 
     /// <summary>
     /// After this many consecutive empty responses, a compacted log is assumed to have no further batch.
@@ -71,6 +71,7 @@ internal sealed class CopyLoop(
     /// <summary>Sends one fetch request and handles its response. Backs off if no copy has made progress.</summary>
     public async Task FetchOnce(CancellationToken cancellation)
     {
+        // If the previous fetch made progress, the timeout starts again.
         if (HasFetchMadeProgress)
             _lastProgressAt = time.GetTimestamp();
         _fetchesWithoutProgress++;
@@ -195,6 +196,8 @@ internal sealed class CopyLoop(
     private void Fail(PartitionCopy copy, string why)
     {
         copy.Fail(why);
+
+        // A failure counts as progress, so that the remaining copies get a full timeout of their own.
         _fetchesWithoutProgress = 0;
     }
 
@@ -216,9 +219,11 @@ internal sealed class CopyLoop(
             responseEndOffset = batches.Header.NextOffset.Value;
         if (responseEndOffset > fetchOffset)
         {
-            var isSmallRemainder =
-                files.Count > 0 && data.Records.Length < RemainderBytesMin && responseEndOffset < data.HighWatermark;
-            if (isSmallRemainder)
+            // Other partitions have used most of this response. Dropping the few batches that still fit avoids a tiny
+            // file, and the next fetch returns them again.
+            var isSmallPartialFetch =
+                files.Count > 0 && data.Records.Length < PartialFetchBytesMin && responseEndOffset < data.HighWatermark;
+            if (isSmallPartialFetch)
                 return;
             if (copy.OnBatchesFetched(data.Records.Memory, epoch, data.HighWatermark, sentAtMs) is { } file)
                 files.Add(file);
@@ -265,6 +270,7 @@ internal sealed class CopyLoop(
             time,
             cancellation
         );
+        // The leaders may have changed, so refresh the metadata before the next fetch.
         List<string> topics = [.. copies.Select(copy => copy.Topic.Name).Distinct()];
         await cluster.Retry(
             "backup",

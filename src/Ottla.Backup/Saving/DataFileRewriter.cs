@@ -20,6 +20,8 @@ internal sealed class DataFileRewriter(
 )
 {
     private const int SmallFileBytes = 1 << 20;
+
+    /// <summary>Fewer consecutive small files than this are merged only if they fill the read buffer.</summary>
     private const int MergedFilesMin = 32;
 
     /// <summary>
@@ -92,6 +94,7 @@ internal sealed class DataFileRewriter(
             if (header.NextOffset <= start)
                 continue;
 
+            // The start offset is inside this batch. Slice returns null if the batch has no record from there on.
             var slicedBatch = ImportBatches.Slice(reader.Current, start, header.NextOffset) ?? [];
             target.Write(slicedBatch);
 
@@ -124,22 +127,29 @@ internal sealed class DataFileRewriter(
         {
             var contents = await _buffer.Read(group, cancellation);
             start = FirstOffsetToKeep(group[0], contents[0].Span, logStartOffset);
+            // The log starts inside the file's first batch, and that batch cannot be cut, so nothing would change.
             if (oldFiles.Count == 1 && oldFiles[0].Start == start)
                 return oldFiles;
             foreach (var content in contents)
-                AppendFrom(new(start), content.Span, bytes);
+                AppendFrom(new Offset(start), content.Span, bytes);
         }
         catch (BackupException damaged) when (damaged.IsDamagedData)
         {
             notes.Add(
-                new(Note.Incomplete, $"{damaged.Message} Delete it, so that the next run copies the partition again.")
+                new Note(
+                    Note.Incomplete,
+                    $"{damaged.Message} Delete it, so that the next run copies the partition again."
+                )
             );
             return oldFiles;
         }
         catch (Exception unreadable) when (unreadable is BackupException or MalformedMessageException)
         {
             notes.Add(
-                new(Note.Changed, $"{group[0]} was neither merged nor freed of deleted records: {unreadable.Message}")
+                new Note(
+                    Note.Changed,
+                    $"{group[0]} was neither merged nor freed of deleted records: {unreadable.Message}"
+                )
             );
             return oldFiles;
         }
@@ -168,7 +178,7 @@ internal sealed class DataFileRewriter(
             var message =
                 $"{stored.Partition}: the log starts inside the batch at offset {start}, which cannot be cut. "
                 + $"The backup keeps that whole batch, including its deleted records below offset {logStartOffset}.";
-            notes.Add(new(Note.Changed, message));
+            notes.Add(new Note(Note.Changed, message));
         }
 
         return Math.Max(stored.File.Start, start);

@@ -66,7 +66,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// When the saved records were last known to match the source. A tombstone written since then may expire before it
     /// is copied. Null if no saved record is at risk.
     /// </summary>
-    private long? _caughtUpMs;
+    private long? _lastMatchedSourceMs;
 
     /// <summary>
     /// The size after the last full copy, or null while this run copies the partition from its start.
@@ -87,9 +87,9 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private Dictionary<DataFile, DataFile> _earlierFilesByContent = [];
 
     /// <summary>
-    /// Whether the end offset must move up to the high watermark when the copy reaches it. A record that compaction
-    /// removed may have been superseded by one beyond the end offset, and the backup would then have no value for its
-    /// key.
+    /// Whether the end offset must move up to the high watermark when the copy reaches it. Suppose that the copy is to
+    /// end at offset 100, and compaction removes key K at offset 90 because K was written again at 120. Without the
+    /// extension, the backup would have no value for K.
     /// </summary>
     private bool _mustExtendEndOffset = topic.IsCompacted;
 
@@ -137,7 +137,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _nextOffset = earlier.End;
         _lastBatch = earlier.LastBatch;
         _lastMarkerOffset = earlier.LastMarker;
-        _caughtUpMs = earlier.CaughtUpMs;
+        _lastMatchedSourceMs = earlier.CaughtUpMs;
         _fullCopyBytes = earlier.FullCopyBytes;
         _deleteRetentionMs = Math.Min(_deleteRetentionMs, earlierTopic.DeleteRetentionMs);
         UpdateRange(_sourceRange);
@@ -147,15 +147,19 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             Restart();
         // Without new offsets since the earlier run, there is no tombstone to miss.
         if (OffsetsLeft == 0)
-            _caughtUpMs = null;
-        var hasDoubled = topic.IsCompacted && Bytes > (2 * _fullCopyBytes) + GrowthBytesMin;
+            _lastMatchedSourceMs = null;
+        // The saved files are never compacted, so only a new full copy makes them smaller.
+        var hasOutgrownFullCopy = topic.IsCompacted && Bytes > (2 * _fullCopyBytes) + GrowthBytesMin;
         if (MayMissTombstones(nowMs))
             RestartForTombstones();
-        else if (hasDoubled || MayHoldCompactedValues(nowMs))
+        else if (hasOutgrownFullCopy || MayHoldCompactedValues(nowMs))
             Restart();
     }
 
-    /// <summary>Continues the copy up to the end offset at which the backup finally ends.</summary>
+    /// <summary>
+    /// Continues the copy up to a newer end offset. After the bulk of the records is copied, the backup reads the
+    /// offsets of all partitions again, and ends at those (the cut).
+    /// </summary>
     public void ExtendTo(SourceRange cut)
     {
         Invariant.That(!HasFailed);
@@ -167,7 +171,8 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         UpdateRange(cut);
         // UpdateRange has cleared IsDone unless the log is empty. A finished copy stays done if the cut adds no
         // offsets.
-        IsDone |= wasDone && OffsetsLeft == 0;
+        if (wasDone && OffsetsLeft == 0)
+            IsDone = true;
     }
 
     /// <summary>Ends the copy, and makes the backup a partial one.</summary>
@@ -175,7 +180,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     {
         HasFailed = true;
         IsDone = true;
-        notes.Add(new(Note.Incomplete, why));
+        notes.Add(new Note(Note.Incomplete, why));
     }
 
     /// <summary>
@@ -253,7 +258,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         // The time limit for tombstones starts with the first response of a full copy. If that response already has
         // everything, no limit applies: a single response is consistent, however long it took.
         if (isFirstFile && OffsetsLeft > 0)
-            _caughtUpMs = sentAtMs;
+            _lastMatchedSourceMs = sentAtMs;
         var bytes = batches[firstByte..endByte];
         file = file with { End = _nextOffset, Bytes = bytes.Length, Crc32c = Crc32C.Compute(bytes.Span) };
         return AddFile(file, bytes);
@@ -307,7 +312,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             return;
         }
 
-        _caughtUpMs = _sourceRange.ReadAtMs;
+        _lastMatchedSourceMs = _sourceRange.ReadAtMs;
         IsDone = true;
     }
 
@@ -315,7 +320,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     {
         if (HasFailed)
             return _snapshotIfFailed
-                ?? new(
+                ?? new SavedPartition(
                     LogStartOffset,
                     End: LogStartOffset,
                     CaughtUpMs: 0,
@@ -340,7 +345,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         return topic.IsCompacted
             ? saved with
             {
-                CaughtUpMs = _caughtUpMs ?? _sourceRange.ReadAtMs,
+                CaughtUpMs = _lastMatchedSourceMs ?? _sourceRange.ReadAtMs,
                 FullCopyMs = _fullCopyMs,
             }
             : saved;
@@ -353,12 +358,13 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     {
         var next = header.NextOffset.Value;
         var hasRemovedRecords = header.RecordCount < next - _nextOffset;
-        _mustExtendEndOffset |= topic.IsCompacted && hasRemovedRecords;
+        if (topic.IsCompacted && hasRemovedRecords)
+            _mustExtendEndOffset = true;
         _nextOffset = next;
         _lastBatch = IdentityOf(header);
         if (header.IsControl)
             _lastMarkerOffset = header.BaseOffset.Value;
-        _currentPass = new(next, _currentPass.Records + header.RecordCount);
+        _currentPass = new Pass(End: next, Records: _currentPass.Records + header.RecordCount);
         if (next <= _slowPass?.End)
             _recordsUpToSlowPassEnd = _currentPass.Records;
         if (OffsetsLeft > 0 || !_mustExtendEndOffset)
@@ -409,7 +415,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// earlier time can come from another machine's clock, so a difference in either direction counts.
     /// </summary>
     private bool MayMissTombstones(long nowMs) =>
-        _caughtUpMs is { } since && Math.Abs(nowMs - since) >= _deleteRetentionMs;
+        _lastMatchedSourceMs is { } since && Math.Abs(nowMs - since) >= _deleteRetentionMs;
 
     /// <summary>
     /// Whether the last full copy is older than `delete.retention.ms`. The saved files may then hold values that
@@ -453,7 +459,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _nextOffset = _sourceRange.Start;
         _lastBatch = null;
         _lastMarkerOffset = -1;
-        _caughtUpMs = null;
+        _lastMatchedSourceMs = null;
         _fullCopyBytes = null;
         _fullCopyMs = _sourceRange.ReadAtMs;
         _deleteRetentionMs = topic.DeleteRetentionMs;

@@ -40,7 +40,9 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
 
     /// <summary>The keys of the data and index files that a marked manifest or checkpoint lists.</summary>
     private readonly HashSet<string> _markedFileKeys = [];
-    private readonly HashSet<RunObject> _markedManifests = [];
+
+    /// <summary>The manifest and checkpoint files that stay.</summary>
+    private readonly HashSet<RunObject> _markedManifestsAndCheckpoints = [];
 
     public async Task<PruneResult> Run(KeepPolicy policy, bool isDryRun = false)
     {
@@ -50,6 +52,7 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
         HashSet<StoredFile> filesOfDeletedBackups = [];
         var manifests = await store.FindManifests(id: null, cancellation);
         var listing = await DataListing.Read(store, cancellation);
+        // Mark: decide for each backup, newest first, whether it stays.
         var kept = new List<(Series Series, string Id)>();
         foreach (var stored in manifests)
         {
@@ -74,26 +77,32 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
         var checkpoints = await store.ListRunObjects(BackupStore.CheckpointsFolder, cancellation);
         await MarkResumableCheckpoints(checkpoints, kept);
 
-        List<string> deletedBackupIds = [.. manifests.Except(_markedManifests).Select(stored => stored.Id)];
+        // Sweep: manifests are deleted before data files, so that an interruption leaves no backup with missing files.
+        List<string> deletedBackupIds =
+        [
+            .. manifests.Except(_markedManifestsAndCheckpoints).Select(stored => stored.Id),
+        ];
         if (!isDryRun)
         {
-            await Delete(manifests.Concat(checkpoints).Except(_markedManifests).Select(stored => stored.Key));
+            await Delete(
+                manifests.Concat(checkpoints).Except(_markedManifestsAndCheckpoints).Select(stored => stored.Key)
+            );
             await MarkNewRuns();
         }
 
-        var unused = listing
+        var unusedFileSizes = listing
             .Sizes.Where(file => !_markedFileKeys.Contains(file.Key) && DataKeyPattern().IsMatch(file.Key))
             .ToList();
         if (!isDryRun)
-            await Delete(unused.Select(file => file.Key));
+            await Delete(unusedFileSizes.Select(file => file.Key));
         var prunedFiles = filesOfDeletedBackups.Where(file => !_markedFileKeys.Contains(file.Key));
         var ranges = prunedFiles.GroupBy(file => file.Partition, file => file.File).Select(RangeOf);
-        return new(
+        return new PruneResult(
             kept.Count,
             deletedBackupIds,
             [.. ranges],
-            unused.Count,
-            unused.Sum(file => file.Value),
+            Files: unusedFileSizes.Count,
+            Bytes: unusedFileSizes.Sum(file => file.Value),
             retention.Notes
         );
     }
@@ -109,7 +118,8 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
     )
     {
         var unmarked = manifests.FindAll(stored =>
-            retention.FirstBackupIdsAfterTopicDeletions.Contains(stored.Id) && !_markedManifests.Contains(stored)
+            retention.FirstBackupIdsAfterTopicDeletions.Contains(stored.Id)
+            && !_markedManifestsAndCheckpoints.Contains(stored)
         );
         foreach (var stored in unmarked)
         {
@@ -164,7 +174,7 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
             foreach (var stored in await store.ListRunObjects(folder, cancellation))
             {
                 // A backup overwrites its checkpoint, so a marked one is read again.
-                if (folder == BackupStore.CheckpointsFolder || !_markedManifests.Contains(stored))
+                if (folder == BackupStore.CheckpointsFolder || !_markedManifestsAndCheckpoints.Contains(stored))
                     MarkAsKept(stored, await ReadManifestOrThrow(stored, outcome));
             }
         }
@@ -172,7 +182,7 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
 
     private void MarkAsKept(RunObject stored, Manifest manifest)
     {
-        _markedManifests.Add(stored);
+        _markedManifestsAndCheckpoints.Add(stored);
         _markedFileKeys.UnionWith(manifest.Index.SelectMany(part => part.Keys));
         _markedFileKeys.UnionWith(manifest.Files.Select(file => file.Key));
     }
