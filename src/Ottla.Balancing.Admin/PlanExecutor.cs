@@ -19,6 +19,8 @@ public readonly record struct MoveProgress(int Completed, int Total, long Copied
 /// It keeps no state outside of the cluster. If its process ends, the current batch continues with its throttle, and
 /// the next executor finishes it with <see cref="Resume"/> and removes the throttle. One caller at a time; a failed
 /// request throws <see cref="BrokerException"/>.
+/// Executors and the controller's automatic balancer mark their entries in a topic's throttled replicas config. That
+/// mark (<c>IsThrottledByBalancer</c>) distinguishes their moves from an operator's reassignments.
 /// </remarks>
 public sealed class PlanExecutor
 {
@@ -104,6 +106,7 @@ public sealed class PlanExecutor
         );
         for (var queue = new MoveQueue(moves); queue.Count > 0; )
         {
+            // Every queued move is eligible for the batch.
             var planned = queue.TakeBatch(_ => true);
             var current = await MoveBatch.DescribePartitions(_admin, planned, cancellation).ConfigureAwait(false);
             // Skip partitions that were deleted or reassigned since the plan was made.
@@ -211,7 +214,8 @@ public sealed class PlanExecutor
     /// <summary>Throttles these moves, and removes the throttles of earlier batches.</summary>
     private async Task ReplaceThrottles(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
     {
-        foreach (var broker in await _throttles.Update(moves, _bytesPerSecond, cancellation).ConfigureAwait(false))
+        var offlineBrokers = await _throttles.Update(moves, _bytesPerSecond, cancellation).ConfigureAwait(false);
+        foreach (var broker in offlineBrokers)
         {
             HasLeftRates = true;
             Warned?.Invoke(

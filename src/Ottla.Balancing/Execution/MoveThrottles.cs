@@ -118,6 +118,7 @@ public sealed class MoveThrottles
             .. obsoleteLists.Select(config => new ThrottleChange(config.Key, WithoutBalancerEntries(config.Value))),
         ];
         _balancerRates = ratesToSet;
+        // The other rates that the moves need belong to the operator, and apply instead of the requested rate.
         var overridingRates = copyingMoves
             .SelectMany(RateConfigsOf)
             .Except(ratesToSet)
@@ -190,6 +191,10 @@ public sealed class MoveThrottles
             + "ottla configs --bootstrap-server HOST:PORT --alter --delete-config.";
     }
 
+    /// <summary>
+    /// The broker configs that limit a move's speed: the leader and follower rates of all its brokers if it adds a
+    /// replica, and the log directory rate of each broker on which it changes the directory.
+    /// </summary>
     private static IEnumerable<ThrottleConfig> RateConfigsOf(PartitionMove move)
     {
         if (move.Adding.Any())
@@ -237,6 +242,9 @@ public sealed class MoveThrottles
     private static string[] Split(string? list) =>
         list?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) ?? [];
 
+    /// <summary>
+    /// The list as the operator wrote it: the entries before the separator, or `*` if they are its expansion.
+    /// </summary>
     private static string[] OperatorEntries(string? list) =>
         Split(list).Contains(ExpandedWildcardMarker)
             ? [Wildcard]
