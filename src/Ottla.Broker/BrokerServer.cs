@@ -44,6 +44,11 @@ namespace Ottla.Broker;
 public sealed partial class BrokerServer : IAsyncDisposable
 {
     private readonly BrokerSettings _settings;
+
+    /// <summary>
+    /// The node's environment: clock, network, memory budget and logging. Its <c>Fault</c> callback receives the errors
+    /// that must end the process.
+    /// </summary>
     private readonly BrokerHost _host;
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _startupFailure = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -61,6 +66,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
     private readonly PublishedMetadata _publishedMetadata;
     private readonly DynamicSettings _dynamicSettings;
     private readonly RequestMemory _requestMemory;
+
+    /// <summary>Records request metrics. Null if the host collects none.</summary>
     private readonly RequestMeter? _meter;
     private volatile NodeMetrics? _metrics;
     private readonly Net.Listeners _brokerListeners;
@@ -134,8 +141,12 @@ public sealed partial class BrokerServer : IAsyncDisposable
         LogIfLimitedByHeap(log, settings, host, limits);
 
         var admission = CreateConnectionAdmission(connectionsMax, log);
-        _brokerListeners = new(address => BindListener(address, _broker!.Endpoints, _broker), log);
-        _controllerListeners = new(address => BindListener(address, controllerEndpoints!, broker: null), log);
+        // A listener is bound only for a role that this node has, so the role's request handlers (Endpoints) exist.
+        _brokerListeners = new Net.Listeners(address => BindListener(address, _broker!.Endpoints, _broker), log);
+        _controllerListeners = new Net.Listeners(
+            address => BindListener(address, controllerEndpoints!, broker: null),
+            log
+        );
         _dynamicSettings.Changed += _brokerListeners.Apply;
         // The check for stalled requests needs the open connections. The query is lazy, so each enumeration sees the
         // connections that are open at that time.
@@ -310,8 +321,9 @@ public sealed partial class BrokerServer : IAsyncDisposable
             server = new BrokerServer(settings, host, directories, security);
             await server.JoinCluster(cancellation).ConfigureAwait(false);
             server.StartedIn = host.Time.GetElapsedTime(startTimestamp);
+            // From now on, the status endpoint obtains readiness, metrics and segment lists through these callbacks.
             host.Status.SetRunning(
-                new(
+                new NodeStatus.RunningNode(
                     $"{server.ClusterId}/{settings.NodeId}",
                     () => server.Metrics,
                     server.Segments,

@@ -15,6 +15,10 @@ namespace Ottla.Broker.Access;
 /// </remarks>
 internal static class GroupAccess
 {
+    /// <summary>
+    /// Returns the rule that authorizes a request and then runs its handler (the endpoint). Null for an API that this
+    /// class does not cover.
+    /// </summary>
     public static AccessRule? Of(ApiKey key) =>
         key switch
         {
@@ -120,6 +124,7 @@ internal static class GroupAccess
             {
                 groupKeyType => context.Check(Operation.Describe, ResourceType.Group, key),
                 transactionKeyType => context.Check(Operation.Describe, ResourceType.TransactionalId, key),
+                // Only brokers look up the share coordinator.
                 _ => context.Check(Operation.ClusterAction, ResourceType.Cluster),
             };
         }
@@ -203,15 +208,16 @@ internal static class GroupAccess
             var topics = group.Members.SelectMany(member =>
                 member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions)
             );
-            return
-                RequireDescribeOnTopics(topics.Select(topic => topic.TopicName).Distinct(), context) == ErrorCode.None
-                ? group
-                : new()
-                {
-                    GroupId = group.GroupId,
-                    ErrorCode = ErrorCode.TopicAuthorizationFailed,
-                    ErrorMessage = "The group has described topic(s) that the client is not authorized to describe.",
-                };
+            var topicNames = topics.Select(topic => topic.TopicName).Distinct();
+            if (RequireDescribeOnTopics(topicNames, context) == ErrorCode.None)
+                return group;
+
+            return new ConsumerGroupDescribeResponse.DescribedGroup
+            {
+                GroupId = group.GroupId,
+                ErrorCode = ErrorCode.TopicAuthorizationFailed,
+                ErrorMessage = "The group has described topic(s) that the client is not authorized to describe.",
+            };
         });
 
     private static OffsetDeleteResponse.OffsetDeleteResponseTopic DeniedDeletion(

@@ -17,6 +17,10 @@ namespace Ottla.Broker.Access;
 /// </remarks>
 internal static class TopicAccess
 {
+    /// <summary>
+    /// Returns the rule that authorizes a request and then runs its handler (the endpoint). Null for an API that this
+    /// class does not cover.
+    /// </summary>
     public static AccessRule? Of(ApiKey key) =>
         key switch
         {
@@ -84,9 +88,10 @@ internal static class TopicAccess
             || context.Authorize(Operation.Write, ResourceType.TransactionalId, id)
         )
             return endpoint.Run(context);
-        return request.Acks != 0
-            ? Deny(endpoint, context, ErrorCode.TransactionalIdAuthorizationFailed)
-            : throw new IOException("A request with acks=0 was denied; only closing the connection tells the client");
+        if (request.Acks == 0)
+            throw new IOException("A request with acks=0 was denied; only closing the connection tells the client");
+
+        return Deny(endpoint, context, ErrorCode.TransactionalIdAuthorizationFailed);
     }
 
     /// <summary>

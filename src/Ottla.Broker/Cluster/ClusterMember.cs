@@ -26,7 +26,12 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
 {
     private readonly BrokerSettings _settings;
     private readonly BrokerHost _host;
-    private readonly NetworkPlatform _platform;
+    private readonly NetworkPlatform _controllerNetwork;
+
+    /// <summary>
+    /// Chooses the controller that gets this broker's heartbeats (its <c>Candidate</c>). That is the known active
+    /// controller, or each controller in turn while this node's metadata log is stalled.
+    /// </summary>
     private readonly ControllerSearch _controllerSearch;
     private readonly LocalController? _localController;
     private readonly ControllerChannel _forwardingChannel;
@@ -57,7 +62,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     {
         (_settings, _host, _localController) = (settings, host, local);
         Incarnation = Uuid.Random(host.Random);
-        _platform = security.ToControllers;
+        _controllerNetwork = security.ToControllers;
         _committedMetadata = new PublishedMetadata("", settings.NodeId);
         ActiveController = new ActiveController();
         _forwardingChannel = CreateChannel("forwarded requests");
@@ -70,11 +75,11 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
             host.Time
         )
         {
-            IsSecured = _platform.Security is not null || security.Authorizer is not null,
+            IsSecured = _controllerNetwork.Security is not null || security.Authorizer is not null,
         };
         var controllerListenerName = settings.Node.ControllerListenerNames is [var listener, ..] ? listener : "";
-        _controllerSearch = new(ActiveController, settings.NodeId, controllerListenerName);
-        Health = new(settings, host, security, controller, published, _controllerSearch);
+        _controllerSearch = new ControllerSearch(ActiveController, settings.NodeId, controllerListenerName);
+        Health = new NodeHealth(settings, host, security, controller, published, _controllerSearch);
         ReachabilityProbes = new(settings.NodeId, published.ClusterId, node =>
             Health.RouteTo(node, controllerListenerName)
         );
@@ -101,6 +106,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <summary>Sends requests to the active controller when that is another node.</summary>
     public RemoteController RemoteController { get; }
 
+    /// <summary>Forwards clients' admin requests to the active controller (KIP-590).</summary>
     public Forwarder Forwarder { get; }
 
     /// <summary>
@@ -230,7 +236,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
             registration,
             channel,
             isSupported: image => image.Features.VersionOrMinimum.ControllersRegister,
-            _platform,
+            _controllerNetwork,
             log,
             _host.Fault,
             _host.Loops
@@ -241,6 +247,7 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <summary>Called when the quorum leader changes or is lost. The address is null if it is unknown.</summary>
     public void OnLeaderChanged(BrokerId leader, LeaderEpoch epoch, NodeAddress? address)
     {
+        // This node's own controller is called in process, so it needs no address.
         var isSelf = leader == _settings.NodeId;
         var isUnknown = leader == BrokerId.None || (address is null && !isSelf);
         ActiveController.Set(
@@ -289,7 +296,15 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         // each controller in turn. Only heartbeats do so, because they can be repeated safely.
         var active = isForHeartbeats ? _controllerSearch.Candidate : ActiveController;
         var log = _host.Logs.CreateLogger(nameof(ControllerChannel));
-        return new(purpose, _settings.NodeId, active, _localController, [.. ConfiguredControllers()], _platform, log)
+        return new ControllerChannel(
+            purpose,
+            _settings.NodeId,
+            active,
+            _localController,
+            [.. ConfiguredControllers()],
+            _controllerNetwork,
+            log
+        )
         {
             FailsOverAtOnce = isForHeartbeats,
         };

@@ -33,10 +33,20 @@ internal sealed partial class NodeHealth : IDisposable
     private readonly NodeSecurity _security;
     private readonly ControllerService _controller;
     private readonly PublishedMetadata _publishedMetadata;
+
+    /// <summary>
+    /// Directs heartbeats to each controller in turn while this node's metadata log is stalled and cannot name the
+    /// active one.
+    /// </summary>
     private readonly ControllerSearch _controllerSearch;
+
+    /// <summary>
+    /// Runs the detector on its own event loop. It calls <see cref="TakeSamples"/> periodically, and
+    /// <see cref="Perform"/> for the detector's actions.
+    /// </summary>
     private readonly HealthMonitor _monitor;
     private readonly ILogger _log;
-    private readonly Action<Exception> _fault;
+    private readonly Action<Exception> _onUnexpectedException;
 
     /// <summary>One counter per event kind. Restored is the last kind.</summary>
     private readonly long[] _eventCounts = new long[(int)HealthEventKind.Restored + 1];
@@ -66,7 +76,7 @@ internal sealed partial class NodeHealth : IDisposable
             published,
             search
         );
-        _fault = host.Fault;
+        _onUnexpectedException = host.Fault;
         _log = host.Logs.CreateLogger(nameof(FailureDetector));
         var detector = new FailureDetector(
             settings.NodeId,
@@ -74,12 +84,13 @@ internal sealed partial class NodeHealth : IDisposable
             settings.Registration.HeartbeatIntervalMs,
             settings.Registration.SessionTimeoutMs
         );
-        _monitor = new(settings.NodeId, detector, host, PlatformOf, TakeSamples, Perform);
+        _monitor = new HealthMonitor(settings.NodeId, detector, host, NetworkTo, TakeSamples, Perform);
     }
 
     /// <summary>Set before the node starts; null on a node that is only a controller.</summary>
     public IReplicaHealth? Replicas { get; set; }
 
+    /// <summary>The current demotions and slow followers, which partition leaders use in their ISR decisions.</summary>
     public ReplicaHealthSnapshot ReplicaHealth => _replicaHealth;
 
     /// <summary>
@@ -178,7 +189,13 @@ internal sealed partial class NodeHealth : IDisposable
         var report = HealthReport.Read(request.UnknownTags);
         var probeResults = Health.ProbeResultsTag.Read(request.UnknownTags);
         _monitor.HeartbeatAccepted(
-            new AcceptedHeartbeat(new(request.BrokerId), new(request.BrokerEpoch), probeResults, report, connection)
+            new AcceptedHeartbeat(
+                new BrokerId(request.BrokerId),
+                new BrokerEpoch(request.BrokerEpoch),
+                probeResults,
+                report,
+                connection
+            )
         );
 
         // A broker that sends no probe results, such as Apache Kafka, would not read the update.
@@ -228,7 +245,7 @@ internal sealed partial class NodeHealth : IDisposable
             }
         );
 
-    private NetworkPlatform PlatformOf(ProcessRole role) =>
+    private NetworkPlatform NetworkTo(ProcessRole role) =>
         role == ProcessRole.Broker ? _security.ToBrokers : _security.ToControllers;
 
     /// <summary>
@@ -284,17 +301,20 @@ internal sealed partial class NodeHealth : IDisposable
                 CountAndLog(fencedEvent);
                 Unawaited.Watch(
                     _controller.Run(controller => controller.Heartbeats.FenceDead(broker, epoch), _requester),
-                    _fault
+                    _onUnexpectedException
                 );
                 break;
             case HealthAction.StoreDemotion(var demotion, var shrinksIsr, var storedEvent):
                 Unawaited.Watch(
                     ChangeDemotion(controller => controller.Demotions.Apply(demotion, shrinksIsr), storedEvent),
-                    _fault
+                    _onUnexpectedException
                 );
                 break;
             case HealthAction.DeleteDemotion(var broker, var deletedEvent):
-                Unawaited.Watch(ChangeDemotion(_ => DemotionControl.Delete(broker), deletedEvent), _fault);
+                Unawaited.Watch(
+                    ChangeDemotion(_ => DemotionControl.Delete(broker), deletedEvent),
+                    _onUnexpectedException
+                );
                 break;
             case HealthAction.QuorumLeaderDead(var leader):
                 // Only a controller takes part in the election of the next quorum leader.
@@ -305,7 +325,7 @@ internal sealed partial class NodeHealth : IDisposable
                 _controller.ReportUnresponsiveLeader(epoch);
                 break;
             case HealthAction.ResignFromQuorum(var resignedEvent):
-                Unawaited.Watch(Resign(resignedEvent), _fault);
+                Unawaited.Watch(Resign(resignedEvent), _onUnexpectedException);
                 break;
             case HealthAction.TryNextController:
                 _controllerSearch.TryNext(_controller.Image.Cluster);
@@ -317,6 +337,7 @@ internal sealed partial class NodeHealth : IDisposable
                 _publishedMetadata.IsStale = isStale;
                 break;
             case HealthAction.SuspendLeadership(var partitions, var isolationEvent):
+                // The same action reports both the beginning and the end of an isolation.
                 _isolationAlert = isolationEvent.Kind == HealthEventKind.Isolated ? isolationEvent.Text : null;
                 Replicas?.SuspendLeadership(partitions);
                 _publishedMetadata.SuspendLeadership(partitions);

@@ -36,6 +36,12 @@ namespace Ottla.Broker.Fetching;
 /// where compaction may have removed tombstones and transaction markers.
 /// </para>
 /// </remarks>
+/// <param name="plan">
+/// The partitions to read. Its <c>Watch</c> wakes the waiting fetch when a partition changes.
+/// </param>
+/// <param name="source">
+/// The sender of the fetch (consumer, follower or repairing broker) and its isolation level.
+/// </param>
 internal sealed class FetchReader(
     FetchPlan plan,
     FetchSource source,
@@ -407,6 +413,8 @@ internal sealed class FetchReader(
 
         var mustTruncate = response.DivergingEpoch.Epoch != -1;
         var isRedirected = response.PreferredReadReplica != -1;
+
+        // A follower's consumers can read only up to the high watermark that the follower knows (KIP-392).
         return mustTruncate || isRedirected || (HasNewHighWatermark && finder.FollowersServeConsumers);
     }
 
@@ -473,6 +481,8 @@ internal sealed class FetchReader(
         var diverges = response.DivergingEpoch.Epoch != -1;
         if (!diverges && (entry.FetchOffset < log.LogStartOffset || entry.FetchOffset > log.LogEndOffset))
             return ErrorResponse(ErrorCode.OffsetOutOfRange);
+        // The fetch offset shows the follower's progress only if its log matches this one. Rereads repeat the same
+        // offset.
         if (!diverges && isFirstRead && source.IsFollower)
         {
             var followerError = RecordFollowerFetch(entry, partition);
@@ -489,8 +499,8 @@ internal sealed class FetchReader(
         response.LogStartOffset = source.IsFollower ? log.State.ConfirmedLogStartOffset : log.LogStartOffset.Value;
         if (diverges)
             return response;
-        // The follower must not remove tombstones below this high watermark if a replica has left the ISR. The notice
-        // reports that.
+        // Tombstones must stay while a replica is outside the ISR, because that replica could miss them. The leader
+        // learns of a smaller ISR before its followers do, so it warns them in the notice.
         if (source.IsFollower)
             response.UnknownTags = partition.TombstoneGuard.NoticeForHighWatermark().Write();
         if (
@@ -565,7 +575,8 @@ internal sealed class FetchReader(
         if (MustAvoidDisk(diskReads, entry, readableEnd, highWatermark))
             return response;
 
-        using var read = diskReads?.Begin() ?? default;
+        // Times the read, so that a slow or hung disk is detected.
+        using var readTiming = diskReads?.Begin() ?? default;
         try
         {
             var remainingBytes = (int)Math.Max(0, bytesMax - _recordBytes);
@@ -612,17 +623,17 @@ internal sealed class FetchReader(
                     return ErrorResponse(slice.Error);
                 if (slice.Records is not { } range)
                     return response;
-                if (
-                    (source.IsFollower || source.IsRepair)
-                    && !TryAddRemovalNotice(
-                        response,
-                        partition.TombstoneGuard.NoticeForRecords(log, from, removalVersion)
-                    )
-                )
+                if (source.IsFollower || source.IsRepair)
                 {
-                    // Compaction removed tombstones or markers during the read, so the records must not be sent.
-                    range.Dispose();
-                    return response;
+                    var notice = partition.TombstoneGuard.NoticeForRecords(log, from, removalVersion);
+                    if (notice is null)
+                    {
+                        // Compaction removed tombstones or markers during the read, so the records must not be sent.
+                        range.Dispose();
+                        return response;
+                    }
+
+                    response.UnknownTags = notice.Value.Write() ?? response.UnknownTags;
                 }
 
                 // The file is read only when the response is sent, so the range carries its partition and the disk's
@@ -671,7 +682,7 @@ internal sealed class FetchReader(
     /// </remarks>
     private static bool WouldDiscardRetainedRecords(FetchEntry entry, PartitionLog log) =>
         entry.FetchOffset < log.LogStartOffset
-        && entry.FetchOffset > Offset.Max(entry.FollowerLogStartOffset, new(log.State.ConfirmedLogStartOffset));
+        && entry.FetchOffset > Offset.Max(entry.FollowerLogStartOffset, new Offset(log.State.ConfirmedLogStartOffset));
 
     /// <summary>
     /// Adds records from remote storage to the response, or extends the fetch's wait if they are still loading. A
@@ -704,15 +715,6 @@ internal sealed class FetchReader(
             return slice.IsPending ? request.From : slice.NextOffset;
         SetRecords(response, slice.Records, slice.Aborted);
         return request.From;
-    }
-
-    private static bool TryAddRemovalNotice(FetchResponse.PartitionData response, TombstoneRemovalNotice? notice)
-    {
-        if (notice is not { } known)
-            return false;
-
-        response.UnknownTags = known.Write() ?? response.UnknownTags;
-        return true;
     }
 
     private static void SetRecords(

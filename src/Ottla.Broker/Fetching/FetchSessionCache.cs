@@ -112,7 +112,8 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
             }
         }
 
-        // The client has removed its last partition, which closes the session.
+        // The client has removed its last partition, which closes the session and leaves the plan empty. The session's
+        // lock is released first, because the gate must be taken before it.
         lock (_gate)
             Remove(session.Id);
         return ErrorCode.None;
@@ -151,6 +152,7 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         if (request.Topics.Count == 0)
             return null;
         var now = time.GetTimestamp();
+        // From version 15, the replica ID is in ReplicaState (KIP-903).
         var isFollower = request.ReplicaId >= 0 || request.ReplicaState.ReplicaId >= 0;
         if (_sessions.Count >= slots)
         {

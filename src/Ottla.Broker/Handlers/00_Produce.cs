@@ -31,6 +31,12 @@ namespace Ottla.Broker.Handlers;
 /// (KIP-890). v13: topic IDs (KIP-516).
 /// </para>
 /// </remarks>
+/// <param name="transactionGate">
+/// Verifies with the transaction coordinator that a partition is part of the producer's transaction.
+/// </param>
+/// <param name="backPressure">
+/// Bounds the memory of the requests whose batches wait in the partitions' append queues.
+/// </param>
 internal sealed class Produce(
     PartitionFinder finder,
     TransactionGate transactionGate,
@@ -64,7 +70,7 @@ internal sealed class Produce(
         var call = new ProduceCall(request, context);
         // The append queues are full and a write to one of these partitions is stuck. Free the request's memory, and
         // close the connection once the queues have room.
-        if (backPressure.IsOverBudget(context) && call.WantsResponse && HasStuckPartition(request, context))
+        if (backPressure.IsOverBudget(context) && call.WantsResponse && HasPartitionWithHungWrite(request, context))
         {
             DropReferencesToFrame(request);
             context.ReleaseFrame();
@@ -87,11 +93,11 @@ internal sealed class Produce(
             // When pipelining, the connection waits for the commit instead of this handler, and can process its next
             // request meanwhile.
             if (call.MayPipeline && call.WantsResponse)
-                return new(call.Response, commit);
+                return new HandlerResult(call.Response, commit);
             await commit.Wait().ConfigureAwait(false);
         }
 
-        return new(GetResponseOrCloseConnection(call));
+        return new HandlerResult(GetResponseOrCloseConnection(call));
     }
 
     private async ValueTask AppendAll(ProduceCall call)
@@ -132,30 +138,30 @@ internal sealed class Produce(
     private async ValueTask AppendInTransaction(ProduceCall call, string transactionalId)
     {
         var batches = AdmitTransactional(call);
-        var verifications = batches
-            .Select(static batch => batch.Entry)
+        var coordinatorChecks = batches
+            .Select(static batch => batch.CoordinatorCheck)
             .OfType<TransactionGate.BatchVerification>()
             .ToList();
         try
         {
             await SwitchToDiskThreadIfAnyIsSlow(batches).ConfigureAwait(false);
-            if (verifications.Count > 0)
+            if (coordinatorChecks.Count > 0)
                 await transactionGate
-                    .Admit(transactionalId, verifications, call.Context.ApiVersion, call.Context.RequestAborted)
+                    .Admit(transactionalId, coordinatorChecks, call.Context.ApiVersion, call.Context.RequestAborted)
                     .ConfigureAwait(false);
-            foreach (var (batch, entry) in batches)
+            foreach (var (batch, coordinatorCheck) in batches)
             {
-                if (entry is { Error: not ErrorCode.None })
-                    CompleteBatch(call, batch, PartitionAppend.Refused(entry.Error), appended: default);
+                if (coordinatorCheck is { Error: not ErrorCode.None })
+                    CompleteBatch(call, batch, PartitionAppend.Refused(coordinatorCheck.Error), appended: default);
                 else
-                    Append(call, batch, entry?.Verification, turn: null);
+                    Append(call, batch, coordinatorCheck?.Verification, turn: null);
             }
         }
         finally
         {
             await WaitForQueuedBatches(call).ConfigureAwait(false);
             await SwitchToDiskThreadIfAnyIsSlow(batches).ConfigureAwait(false);
-            verifications.ForEach(static entry => entry.EndVerification());
+            coordinatorChecks.ForEach(static coordinatorCheck => coordinatorCheck.EndVerification());
         }
     }
 
@@ -170,10 +176,10 @@ internal sealed class Produce(
                 if (admission.Admit(data, time) is not { } batch)
                     continue;
                 var header = batch.Prepared.BatchToAppend.Header;
-                var entry = header.IsTransactional
+                var coordinatorCheck = header.IsTransactional
                     ? new TransactionGate.BatchVerification(batch.Partition, header)
                     : null;
-                batches.Add(new BatchToVerify(batch, entry));
+                batches.Add(new BatchToVerify(batch, coordinatorCheck));
             }
         }
 
@@ -196,6 +202,9 @@ internal sealed class Produce(
     }
 
     /// <summary>Appends a batch now, or queues it if it shares a write or if its partition is busy or slow.</summary>
+    /// <param name="turn">
+    /// The network thread's current round, if the batch should share the write at its end; otherwise null.
+    /// </param>
     private void Append(ProduceCall call, in AdmittedBatch batch, TransactionVerification? verification, Turn? turn)
     {
         var appends = batch.Partition.AppendQueue;
@@ -269,12 +278,17 @@ internal sealed class Produce(
             partition.Topic.Traffic.RecordProduceFailure(result.ErrorCode, bytes);
         else if (outcome.Committed != OffsetWaits.Completed)
         {
-            // The batch is not committed yet, so the second stage waits for it.
+            // A batch that needs no wait has the shared task OffsetWaits.Completed. The second stage waits for any
+            // other task.
             call.Uncommitted ??= new(capacity: 1);
-            call.Uncommitted.Add(new(partition, result, outcome.Committed));
+            call.Uncommitted.Add(new UncommittedBatch(partition, result, outcome.Committed));
         }
     }
 
+    /// <summary>
+    /// Attributes a new producer ID's memory to the client. POLICY_VIOLATION means that the log refused the ID because
+    /// of <see cref="ProducerLimit"/>.
+    /// </summary>
     private void RecordNewProducer(ProduceResponse.PartitionProduceResponse result, Creator creator)
     {
         var bytes = StateKind.ProducerIds.TypicalItemBytes;
@@ -305,7 +319,7 @@ internal sealed class Produce(
         }
 
         context.ReleaseFrame();
-        return new(call.Response, call.Uncommitted, hints, Expirations)
+        return new ProduceCommit(call.Response, call.Uncommitted, hints, Expirations)
         {
             TimeoutMs = call.Request.TimeoutMs,
             Time = time,
@@ -327,7 +341,8 @@ internal sealed class Produce(
         if (allSucceeded)
             return null;
 
-        var results = call.Response.Responses.SelectMany(topic => topic.PartitionResponses);
+        // The client never sees these errors, so record them for the operator, unless they are routine.
+        var results = topics.SelectMany(topic => topic.PartitionResponses);
         if (results.FirstOrDefault(result => ResponseErrorFinder.IsNoteworthy(result.ErrorCode)) is { } failed)
             call.Context.RecordErrors(ApiKey.Produce, call.Request, call.Response, failed.ErrorCode);
         throw new MalformedMessageException(
@@ -335,7 +350,7 @@ internal sealed class Produce(
         );
     }
 
-    private bool HasStuckPartition(ProduceRequest request, RequestContext context) =>
+    private bool HasPartitionWithHungWrite(ProduceRequest request, RequestContext context) =>
         request.TopicData.Exists(topic =>
             finder.FindTopic(topic.Name, topic.TopicId, BatchAdmission.UsesTopicIds(context)) is { } hosted
             && topic.PartitionData.Exists(data => hosted.Find(data.Index)?.WriteMonitor.IsHung == true)
@@ -385,8 +400,11 @@ internal sealed class Produce(
     }
 
     /// <summary>
-    /// A batch of a request with a transactional ID. The entry tracks the coordinator's check that the partition is
-    /// part of the transaction, and is null if the batch itself is not transactional.
+    /// A batch of a request with a transactional ID. <c>CoordinatorCheck</c> tracks the coordinator's check that the
+    /// partition is part of the transaction, and is null if the batch itself is not transactional.
     /// </summary>
-    private readonly record struct BatchToVerify(AdmittedBatch Batch, TransactionGate.BatchVerification? Entry);
+    private readonly record struct BatchToVerify(
+        AdmittedBatch Batch,
+        TransactionGate.BatchVerification? CoordinatorCheck
+    );
 }

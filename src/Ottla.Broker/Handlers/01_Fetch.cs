@@ -162,6 +162,10 @@ internal sealed class Fetch(
         }
     }
 
+    /// <summary>
+    /// Starts a timer of <see cref="Delays"/>, which runs until the result is disposed. No disk is involved; only the
+    /// timer type is shared with disk monitoring. For a consumer, the result does nothing.
+    /// </summary>
     private DiskActivity.Operation BeginLeaderDelayMeasurement(FetchSource source) =>
         source.IsFollower && Delays is not null ? Delays.Begin(source.Replica.Value) : default;
 

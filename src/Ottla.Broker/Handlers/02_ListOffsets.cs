@@ -112,6 +112,7 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         var replicaError = CheckMayServe(partition, request.ReplicaId, new LeaderEpoch(requested.CurrentLeaderEpoch));
         if (replicaError != ErrorCode.None)
             return (replicaError, null);
+        // A partition has no log if it was closed meanwhile, or if its log directory is offline.
         if (partition.Log is not { } log)
             return (partition.ClosedErrorOr(ErrorCode.KafkaStorageError), null);
         if (!IsSupportedTimestamp(requested.Timestamp, context.ApiVersion))
@@ -126,7 +127,7 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
         {
             if (staleHighWatermarkError != ErrorCode.None)
                 return (staleHighWatermarkError, null);
-            return (ErrorCode.None, new TimestampedOffset(-1, readableEnd, partition.LeaderEpoch));
+            return (ErrorCode.None, new TimestampedOffset(TimestampMs: -1, readableEnd, partition.LeaderEpoch));
         }
 
         // The remaining negative values request the earliest offset or a boundary of tiered storage, which needs no
@@ -205,7 +206,10 @@ internal sealed class ListOffsets(PartitionFinder finder) : IHandler<ListOffsets
                 EarliestPendingUpload => partition.Remote!.CopiedEnd(log),
                 _ => LatestTieredOffset(partition, log),
             };
-            return (ErrorCode.None, offset == Offset.None ? null : new(-1, offset, log.EpochAt(offset)));
+            if (offset == Offset.None)
+                return (ErrorCode.None, null);
+
+            return (ErrorCode.None, new TimestampedOffset(TimestampMs: -1, offset, log.EpochAt(offset)));
         }
         catch (IOException fault)
         {

@@ -176,7 +176,7 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         var error = ErrorCode.None;
         if (!partition.HasLeader)
             error = ErrorCode.LeaderNotAvailable;
-        else if (image.Cluster.Broker(new(partition.Leader))?.Endpoint(context.ListenerName) is null)
+        else if (image.Cluster.Broker(new BrokerId(partition.Leader))?.Endpoint(context.ListenerName) is null)
             error = context.ApiVersion >= 6 ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;
         var described = new MetadataResponse.MetadataResponsePartition
         {

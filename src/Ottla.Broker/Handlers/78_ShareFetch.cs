@@ -169,7 +169,7 @@ internal sealed class ShareFetch(
         foreach (var topic in request.ForgottenTopicsData)
         {
             foreach (var partition in topic.Partitions)
-                session.Forget(new(topic.TopicId, partition));
+                session.Forget(new TopicIdPartition(topic.TopicId, partition));
         }
 
         return acknowledge;

@@ -54,6 +54,11 @@ internal sealed class IncidentTable(TimeProvider time)
     /// </summary>
     private const int SightingSlots = 1 << 15;
 
+    /// <summary>
+    /// How long after its first sighting an incident must occur again to be admitted to a full table.
+    /// </summary>
+    private const uint RepeatGapMsMin = 1_000;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<Key, Entry> _entries = [];
 
@@ -101,7 +106,7 @@ internal sealed class IncidentTable(TimeProvider time)
         ref var sighting = ref _sightings[(uint)hash % SightingSlots];
         if (sighting.Hash != hash)
             sighting = new Sighting(hash, (uint)nowMs);
-        return (uint)nowMs - sighting.AtMs >= 1_000;
+        return (uint)nowMs - sighting.AtMs >= RepeatGapMsMin;
     }
 
     /// <summary>

@@ -24,7 +24,7 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
     /// The values that must be read on the controller's event loop. If that loop is blocked, a scrape uses the previous
     /// values.
     /// </summary>
-    private readonly TimeLimitedCollector<ControllerSnapshot> _snapshot;
+    private readonly TimeLimitedCollector<ControllerSnapshot> _snapshotCollector;
     private long _uncleanElections;
     private long _elrElections;
 
@@ -43,7 +43,7 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
             TimedOutBrokers: 0,
             ControllerElections: 0
         );
-        _snapshot = new(emptySnapshot, Collect, time);
+        _snapshotCollector = new(emptySnapshot, Collect, time);
         Metrics =
         [
             Metric.Gauge(
@@ -54,7 +54,7 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
             Metric.Counter(
                 Prefix + "newactivecontrollerscount",
                 "Controller elections that this node has observed, including re-elections of the same controller.",
-                () => _snapshot.Value.ControllerElections
+                () => _snapshotCollector.Value.ControllerElections
             ),
             Metric.Gauge(Prefix + "activebrokercount", "Number of active (unfenced) brokers.", () =>
                 CountBrokers(Active)
@@ -75,14 +75,14 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
                 "Time since the active controller received each broker's last heartbeat, in ms.",
                 samples =>
                 {
-                    foreach (var (broker, ms) in _snapshot.Value.HeartbeatAgesMs)
+                    foreach (var (broker, ms) in _snapshotCollector.Value.HeartbeatAgesMs)
                         samples.Add(Math.Max(0, ms), new Label("broker", broker));
                 }
             ),
             Metric.Counter(
                 Prefix + "timedoutbrokerheartbeatcount",
                 "Brokers that this controller fenced after a session timeout.",
-                () => _snapshot.Value.TimedOutBrokers
+                () => _snapshotCollector.Value.TimedOutBrokers
             ),
             Metric.Gauge(Prefix + "globaltopiccount", "Number of topics in the cluster.", () => _image.Topics.Count),
             Metric.Gauge(Prefix + "globalpartitioncount", "Number of partitions in the cluster.", () =>
@@ -137,7 +137,7 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
     {
         _image = _controller.Image;
         _partitionCounts = PartitionCounts.Of(_image);
-        return _snapshot.Refresh(cancellation);
+        return _snapshotCollector.Refresh(cancellation);
     }
 
     /// <summary>Counts the leaders that were elected from outside the ISR. Runs on the metadata loop.</summary>

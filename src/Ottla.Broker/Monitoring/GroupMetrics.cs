@@ -20,14 +20,25 @@ internal sealed class GroupMetrics : IMetricSource
     /// Reads the coordinator's metrics. If that takes too long, it is overdue and the scrape uses the previous values.
     /// </summary>
     private readonly TimeLimitedCollector<GroupFigures> _collector;
+
+    /// <summary>
+    /// Samples the partitions' high watermarks at each scrape, also from other brokers, and keeps a history of the
+    /// samples.
+    /// </summary>
     private readonly EndOffsetCollector _endOffsets;
 
     /// <summary>Estimates how long each group's oldest unconsumed record has been waiting.</summary>
-    private readonly TimeLagEstimator _unconsumedRecords;
-    private readonly int _offsetsMax;
+    private readonly TimeLagEstimator _timeLagEstimator;
+    private readonly int _reportedOffsetsMax;
 
     /// <summary>The coordinator's metrics from the last refresh. Empty before the first.</summary>
-    private GroupFigures _snapshot = new(new Dictionary<(GroupKind, string), int>(), 0, 0, 0, []);
+    private GroupFigures _snapshot = new(
+        new Dictionary<(GroupKind, string), int>(),
+        Offsets: 0,
+        Partitions: 0,
+        Loading: 0,
+        Committed: []
+    );
     private CommittedOffset[] _committed = [];
 
     public GroupMetrics(
@@ -39,9 +50,9 @@ internal sealed class GroupMetrics : IMetricSource
     )
     {
         _endOffsets = new EndOffsetCollector(lookups, cluster, time);
-        _offsetsMax = offsetsMax;
-        _unconsumedRecords = new(_endOffsets, lookups, time);
-        _collector = new(_snapshot, () => groups.Figures(_offsetsMax), time);
+        _reportedOffsetsMax = offsetsMax;
+        _timeLagEstimator = new TimeLagEstimator(_endOffsets, lookups, time);
+        _collector = new(_snapshot, () => groups.Figures(_reportedOffsetsMax), time);
         Metrics = [.. CreateCoordinatorMetrics(groups), .. CreateLagMetrics()];
     }
 
@@ -131,7 +142,7 @@ internal sealed class GroupMetrics : IMetricSource
             Metric.Gauge(
                 "kafka_consumergroup_lag_seconds",
                 "How long a group's oldest unconsumed record has been waiting, in seconds.",
-                SamplePerPartition(committed => _unconsumedRecords.AgeMsOf(committed) / 1000d)
+                SamplePerPartition(committed => _timeLagEstimator.AgeMsOf(committed) / 1000d)
             ),
             Metric.Gauge(
                 "kafka_consumergroup_current_offset",
@@ -194,7 +205,7 @@ internal sealed class GroupMetrics : IMetricSource
         // Some clients commit -1 for a partition that they have not read. A negative offset means that there is none.
         _committed = [.. _snapshot.Committed.Where(static committed => committed.Offset >= 0)];
         await _endOffsets.Refresh(_committed, cancellation).ConfigureAwait(false);
-        await _unconsumedRecords.Refresh(_committed, cancellation).ConfigureAwait(false);
+        await _timeLagEstimator.Refresh(_committed, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Counts the classic groups in a state, or all of them if the state is null.</summary>
@@ -228,8 +239,8 @@ internal sealed class GroupMetrics : IMetricSource
     }
 
     private double? LagOf(CommittedOffset committed) =>
-        _endOffsets.FindHistory(new(committed.Topic, committed.Partition)) is { } end
-            ? Math.Max(0, end.LatestOffset - committed.Offset)
+        _endOffsets.FindHistory(new(committed.Topic, committed.Partition)) is { } history
+            ? Math.Max(0, history.LatestOffset - committed.Offset)
             : null;
 
     private Action<ISamples> SamplePerPartition(Func<CommittedOffset, double?> read) =>

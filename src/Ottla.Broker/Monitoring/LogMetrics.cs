@@ -21,14 +21,16 @@ internal sealed class LogMetrics(
     TimeProvider time
 ) : IMetricSource
 {
-    /// <summary>Computes the quantiles of recent flushes. The unit converts microseconds to milliseconds.</summary>
-    private readonly RecentSummary _flushTimeSummary = new(unit: 1000);
+    /// <summary>
+    /// Computes the quantiles of recent flush times, which are recorded in microseconds and reported in milliseconds.
+    /// </summary>
+    private readonly RecentSummary _flushTimeSummary = new(TimeSpan.MicrosecondsPerMillisecond);
 
     public IReadOnlyList<Metric> Metrics =>
         field ??= [
             Metric.Gauge(
                 "kafka_log_logmanager_offlinelogdirectorycount",
-                "Number of offline (failed) log " + "directories.",
+                "Number of offline (failed) log directories.",
                 () => logs.All.Count(static directory => !directory.IsOnline)
             ),
             Metric.Gauge(
@@ -88,7 +90,7 @@ internal sealed class LogMetrics(
             ),
             Metric.Gauge(
                 "kafka_log_logcleanermanager_time_since_last_run_ms",
-                "Time since the log cleaner last checked for logs to " + "compact, in ms.",
+                "Time since the log cleaner last checked for logs to compact, in ms.",
                 () => logs.Cleaner.SinceLastLookMs
             ),
             Metric.Gauge(

@@ -18,7 +18,7 @@ internal sealed class QuorumMetrics : IMetricSource
     private const string SnapshotPrefix = "kafka_server_snapshotemitter_";
     private const string BrokerPrefix = "kafka_server_broker_metadata_metrics_";
 
-    private readonly ControllerService _metadata;
+    private readonly ControllerService _metadataReplica;
     private readonly Func<MetadataImage> _getAppliedImage;
     private readonly bool _hasStaticVoters;
 
@@ -32,13 +32,13 @@ internal sealed class QuorumMetrics : IMetricSource
     /// </summary>
     private QuorumPosition _quorumState = new(
         QuorumRole.Unattached,
-        default,
-        BrokerId.None,
-        Offset.None,
-        Offset.Zero,
-        0,
-        0,
-        BrokerId.None,
+        Epoch: default,
+        Leader: BrokerId.None,
+        HighWatermark: Offset.None,
+        LogEnd: Offset.Zero,
+        Voters: 0,
+        Observers: 0,
+        Vote: BrokerId.None,
         HasDynamicVoters: false
     );
     private MetadataFigures _metadataMetrics = MetadataFigures.None;
@@ -54,7 +54,7 @@ internal sealed class QuorumMetrics : IMetricSource
         TimeProvider time
     )
     {
-        (_metadata, _hasStaticVoters, _getAppliedImage) = (metadata, hasStaticVoters, applied);
+        (_metadataReplica, _hasStaticVoters, _getAppliedImage) = (metadata, hasStaticVoters, applied);
         _collector = new((_quorumState, _metadataMetrics), Collect, time);
         Metrics =
         [
@@ -116,7 +116,7 @@ internal sealed class QuorumMetrics : IMetricSource
             ),
             Metric.Gauge(
                 SnapshotPrefix + "latestsnapshotgeneratedagems",
-                "Time since this node last wrote a metadata snapshot, or since startup if it wrote " + "none, in ms.",
+                "Time since this node last wrote a metadata snapshot, or since startup if it wrote none, in ms.",
                 () => _metadataMetrics.SnapshotAgeMs
             ),
             Metric.Gauge(
@@ -173,7 +173,10 @@ internal sealed class QuorumMetrics : IMetricSource
     }
 
     private async Task<(QuorumPosition, MetadataFigures)> Collect() =>
-        (await _metadata.Position().ConfigureAwait(false), await _metadata.Figures().ConfigureAwait(false));
+        (
+            await _metadataReplica.Position().ConfigureAwait(false),
+            await _metadataReplica.Figures().ConfigureAwait(false)
+        );
 
     private static void AddSupportedLevels(ISamples samples, Func<VersionRange, short> level)
     {

@@ -19,7 +19,7 @@ internal sealed class ReplicaMetrics : IMetricSource
     private const long LateTransactionPaddingMs = 5 * 60_000;
 
     private readonly Partitions _partitions;
-    private readonly int _transactionMsMax;
+    private readonly int _transactionTimeoutMsMax;
     private readonly TimeProvider _time;
     private Counts _counts;
 
@@ -38,7 +38,7 @@ internal sealed class ReplicaMetrics : IMetricSource
         TimeProvider time
     )
     {
-        (_partitions, _transactionMsMax, _time) = (partitions, transactionMsMax, time);
+        (_partitions, _transactionTimeoutMsMax, _time) = (partitions, transactionMsMax, time);
         Metrics =
         [
             Metric.Gauge(Prefix + "partitioncount", "Number of partitions with a replica on this broker.", () =>
@@ -165,7 +165,10 @@ internal sealed class ReplicaMetrics : IMetricSource
     /// </summary>
     private bool HasLateTransaction(Partition partition)
     {
-        var lateBeforeMs = _time.GetUtcNow().ToUnixTimeMilliseconds() - _transactionMsMax - LateTransactionPaddingMs;
+        var lateBeforeMs =
+            _time.GetUtcNow().ToUnixTimeMilliseconds() - _transactionTimeoutMsMax - LateTransactionPaddingMs;
+
+        // The producer state is guarded by the log's writer lock. Hosted is the local log together with that lock.
         if (partition.Hosted is not { } hosted || !partition.WriteMonitor.TryEnterWriterLock(hosted))
             return false;
         try

@@ -16,6 +16,11 @@ internal sealed class RequestMetrics : IMetricSource
 
     private readonly RequestMeter _meter;
     private readonly TimeProvider _time;
+
+    /// <summary>
+    /// The histograms count since startup. Each series keeps earlier counts here, so that its quantiles cover only
+    /// recent requests.
+    /// </summary>
     private readonly Dictionary<(string Metric, string Api), RecentSummary> _summaries = [];
 
     /// <summary>Scratch space that is reused for each series. Scrapes run one at a time.</summary>
@@ -76,7 +81,7 @@ internal sealed class RequestMetrics : IMetricSource
                 "requestbytes",
                 "Request size, in bytes.",
                 static statistics => (statistics.RequestSizes, null),
-                unit: 1
+                divisor: 1
             ),
         ];
     }
@@ -153,21 +158,21 @@ internal sealed class RequestMetrics : IMetricSource
     /// Selects the histograms to merge. `TimesWithoutWait` has the requests that completed without waiting, and `Waits`
     /// the others. Requests that are in neither selected histogram count as 0.
     /// </param>
-    /// <param name="unit">
-    /// Recorded units per reported unit: 1,000 for microseconds that are reported as milliseconds.
+    /// <param name="divisor">
+    /// Converts recorded values to reported ones. Times are recorded in microseconds and reported in milliseconds.
     /// </param>
     private Metric SummaryPerApi(
         string name,
         string help,
         Func<ApiStatistics, (Histogram? One, Histogram? Other)> histograms,
-        double unit = 1000
+        double divisor = TimeSpan.MicrosecondsPerMillisecond
     ) => Metric.Summary(Prefix + name, help, samples =>
         {
             foreach (var (api, statistics) in _apis)
             {
                 MergeHistograms(statistics, histograms);
                 if (!_summaries.TryGetValue((name, api), out var summary))
-                    _summaries.Add((name, api), summary = new RecentSummary(unit));
+                    _summaries.Add((name, api), summary = new RecentSummary(divisor));
                 samples.Add(summary.Read(_merged, _time), new Label("request", api));
             }
         });

@@ -60,11 +60,13 @@ internal sealed class TimeLagEstimator
     {
         _refreshCount++;
         var previous = _laggingOffsets;
-        var lagging = offsets.Select(Position.Of).Where(IsBelowKnownEndOffset).Distinct();
-        _laggingOffsets = lagging.ToDictionary(
+        var laggingPositions = offsets.Select(Position.Of).Where(IsBelowKnownEndOffset).Distinct();
+        _laggingOffsets = laggingPositions.ToDictionary(
             position => position,
-            position => previous.GetValueOrDefault(position) ?? new() { RefreshNumber = _refreshCount }
+            position => previous.GetValueOrDefault(position) ?? new LagState { RefreshNumber = _refreshCount }
         );
+
+        // The collector calls StartLookups.
         await _firstRecords.Refresh(cancellation).ConfigureAwait(false);
     }
 
@@ -175,12 +177,13 @@ internal sealed class TimeLagEstimator
             if (found is not { } batch)
                 return null;
             if (!batch.IsMarker || markers == SkippedMarkersMax)
-                return new(offset, batch.TimestampMs);
+                return new FirstRecord(offset, batch.TimestampMs);
         }
 
         return new FirstRecord(end, TimestampMs: null);
     }
 
+    /// <summary>A committed offset without its group, so that groups at the same offset share one lookup.</summary>
     private readonly record struct Position(TopicPartition Partition, long Offset)
     {
         public static Position Of(CommittedOffset committed) =>

@@ -23,6 +23,9 @@ namespace Ottla.Broker.Net;
 /// request besides the SASL requests. Every failure closes the connection, so requests that were pipelined behind a
 /// failed login never run. An expired session is closed at its next request, as in Kafka.
 /// </remarks>
+/// <param name="endpoints">
+/// The listener's APIs. An endpoint has the supported versions, the parser and the handler of one API.
+/// </param>
 internal sealed class Authentication(
     ListenerSecurity security,
     IByteStream stream,
@@ -45,7 +48,7 @@ internal sealed class Authentication(
     private ISaslServer? _saslServer;
 
     /// <summary>Whether a SASL login has succeeded. It stays true during a re-authentication.</summary>
-    private bool _isLoggedIn;
+    private bool _hasLoggedIn;
     private long _loggedInAt;
     private long? _reauthenticatedAt;
 
@@ -161,10 +164,10 @@ internal sealed class Authentication(
     {
         if (_stage == Stage.HeaderlessExchange)
         {
-            var bare = await AdvanceExchange(frame.ToArray(), responses).ConfigureAwait(false);
-            if (bare.ErrorCode == ErrorCode.None)
-                responses.AddWithoutHeader(bare.AuthBytes);
-            return bare.ErrorCode == ErrorCode.None;
+            var headerlessResponse = await AdvanceExchange(frame.ToArray(), responses).ConfigureAwait(false);
+            if (headerlessResponse.ErrorCode == ErrorCode.None)
+                responses.AddWithoutHeader(headerlessResponse.AuthBytes);
+            return headerlessResponse.ErrorCode == ErrorCode.None;
         }
 
         var header = ParseRequestIntoContext(frame, out var endpoint);
@@ -172,7 +175,7 @@ internal sealed class Authentication(
         {
             if (context.Request is SaslHandshakeRequest handshake)
                 return Handshake(handshake, header, responses);
-            if (_isLoggedIn)
+            if (_hasLoggedIn)
                 return Fail(
                     MechanismName,
                     "the session has expired, and the client did not re-authenticate",
@@ -229,7 +232,7 @@ internal sealed class Authentication(
     /// </summary>
     private bool Handshake(SaslHandshakeRequest request, RequestHeader header, ResponseBuffer responses)
     {
-        if (_isLoggedIn && request.Mechanism != _mechanism!.Name)
+        if (_hasLoggedIn && request.Mechanism != _mechanism!.Name)
             return Fail(MechanismName, "the client changed the mechanism to re-authenticate", context.Principal.Name);
         var response = new SaslHandshakeResponse
         {
@@ -247,7 +250,7 @@ internal sealed class Authentication(
 
         _saslServer = _mechanism.CreateServer();
         _stage = header.ApiVersion == 0 ? Stage.HeaderlessExchange : Stage.Exchange;
-        if (!_isLoggedIn)
+        if (!_hasLoggedIn)
             return true;
         _reauthenticatedAt = _time.GetTimestamp();
         StartDeadline();
@@ -275,6 +278,9 @@ internal sealed class Authentication(
         catch (SaslException failure)
         {
             Fail(MechanismName, failure.Detail ?? failure.Message, failure.User);
+
+            // Only the failure is delayed (connection.failed.authentication.delay.ms), so earlier responses are sent
+            // first.
             await responses.Flush().ConfigureAwait(false);
             await Task.Delay(security.FailureDelay, _time, context.Stopping).ConfigureAwait(false);
             return new()
@@ -288,7 +294,7 @@ internal sealed class Authentication(
     private void CompleteLogin(Principal principal, long? expiresAtMs)
     {
         var previousPrincipal = context.Principal;
-        if (_isLoggedIn && (principal.Type, principal.Name) != (previousPrincipal.Type, previousPrincipal.Name))
+        if (_hasLoggedIn && (principal.Type, principal.Name) != (previousPrincipal.Type, previousPrincipal.Name))
         {
             throw new SaslException(
                 $"Cannot change principals during re-authentication from {previousPrincipal.Type}.{previousPrincipal.Name}: {principal.Type}.{principal.Name}"
@@ -306,11 +312,11 @@ internal sealed class Authentication(
             ? Math.Clamp(expiry - security.Environment.UnixMs, 1, effectiveLimitMs)
             : limitMs;
         context.Principal = principal;
-        if (!_isLoggedIn)
+        if (!_hasLoggedIn)
             AssignToUser(MechanismName);
-        security.RecordLogin(_isLoggedIn ? LoginOutcome.Reauthenticated : LoginOutcome.Succeeded);
+        security.RecordLogin(_hasLoggedIn ? LoginOutcome.Reauthenticated : LoginOutcome.Succeeded);
         _loggedInAt = _time.GetTimestamp();
-        _isLoggedIn = true;
+        _hasLoggedIn = true;
         _stage = Stage.Done;
 
         ReleaseLoginResources();
@@ -346,7 +352,7 @@ internal sealed class Authentication(
     /// </summary>
     private bool Fail(string method, string reason, string? user = null)
     {
-        security.RecordLogin(_isLoggedIn ? LoginOutcome.ReauthenticationFailed : LoginOutcome.Failed);
+        security.RecordLogin(_hasLoggedIn ? LoginOutcome.ReauthenticationFailed : LoginOutcome.Failed);
         security.Log.ReportFailedLogin(user, context.ToAuditSource(), method, reason);
         var source = context.ToIncidentSource();
         if (user is not null)
@@ -359,13 +365,11 @@ internal sealed class Authentication(
         return false;
     }
 
-    private static void Respond(ResponseBuffer responses, RequestHeader header, IMessage response) =>
-        responses.Add(
-            header.CorrelationId,
-            HeaderVersions.OfResponse(header.ApiKey, header.ApiVersion) > 0,
-            header.ApiVersion,
-            response
-        );
+    private static void Respond(ResponseBuffer responses, RequestHeader header, IMessage response)
+    {
+        var hasFlexibleHeader = HeaderVersions.OfResponse(header.ApiKey, header.ApiVersion) > 0;
+        responses.Add(header.CorrelationId, hasFlexibleHeader, header.ApiVersion, response);
+    }
 
     private static string? SubjectOf(X509Certificate2 certificate)
     {

@@ -37,6 +37,11 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
 
     /// <summary>Limits the number of uses that all open connections track together.</summary>
     private readonly ConnectionTopics.Budget _openUseBudget = new(OpenUsesMax);
+
+    /// <summary>
+    /// The client port of each open connection. A connection reuses one <see cref="RequestContext"/> for all its
+    /// requests, so that object identifies it.
+    /// </summary>
     private readonly Dictionary<RequestContext, int> _openConnectionPorts = [];
 
     /// <summary>
@@ -56,7 +61,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     /// <summary>Starts tracking a connection's topics, until it closes.</summary>
     public void Open(RequestContext connection, int port)
     {
-        connection.TopicUsage = new(_openUseBudget, NowMs);
+        connection.TopicUsage = new ConnectionTopics(_openUseBudget, NowMs);
         var openedMs = NowMs();
         connection.Closed += () => Close(connection, openedMs);
         lock (_lock)
@@ -93,7 +98,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
             warnings.Add($"Broker {broker} lists only the {RowsMax} most recent of {rows.Count} rows.");
         if (now < _incompleteUntilMs || open.Any(connection => connection.Key.TopicUsage!.IsIncomplete))
             warnings.Add($"Broker {broker} has more clients and topics than it tracks, so some are missing.");
-        return new([.. rows.Take(RowsMax)], [.. warnings]);
+        return new ClientReport([.. rows.Take(RowsMax)], [.. warnings]);
 
         bool IsShown(string name) => (topic is null || name == topic) && mayDescribe(name);
     }

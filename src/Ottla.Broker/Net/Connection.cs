@@ -28,6 +28,8 @@ namespace Ottla.Broker.Net;
 internal sealed class Connection
 {
     private readonly IByteStream _stream;
+
+    /// <summary>The listener's request handlers, by API key.</summary>
     private readonly Endpoints _endpoints;
     private readonly RequestContext _context;
     private readonly ConnectionLimits _limits;
@@ -65,8 +67,8 @@ internal sealed class Connection
             limits.Memory,
             context.Timer is { } requestTimer ? requestTimer.RecordError : null
         );
-        _pipeline = new(_responseBuffer, stream, CloseIfStoppingAndIdle);
-        _dispatcher = new(endpoints, context, _responseBuffer, _pipeline, time, log);
+        _pipeline = new ResponsePipeline(_responseBuffer, stream, CloseIfStoppingAndIdle);
+        _dispatcher = new RequestDispatcher(endpoints, context, _responseBuffer, _pipeline, time, log);
         context.MayPipeline = stream is not IUnpipelinedStream;
     }
 
@@ -83,7 +85,10 @@ internal sealed class Connection
     /// <summary>Null on a PLAINTEXT listener.</summary>
     public ListenerSecurity? Security { get; init; }
 
-    /// <summary>Null on a PLAINTEXT listener.</summary>
+    /// <summary>
+    /// This connection's place in the limits on pending logins and on connections per user. Null on a PLAINTEXT
+    /// listener.
+    /// </summary>
     public ConnectionSlot? Slot { get; init; }
 
     /// <inheritdoc cref="RequestContext.Software"/>
@@ -226,6 +231,7 @@ internal sealed class Connection
 
     private async Task ReadRequests(FrameReader frames, Authentication? login)
     {
+        // Frames have a lower size limit during a login. It is null once the client has authenticated.
         frames.LoginBytesMax = login?.LoginBytesMax;
         while (true)
         {
@@ -246,7 +252,8 @@ internal sealed class Connection
             if (frames.HasNoBufferedBytes)
             {
                 var received = await frames.Receive().ConfigureAwait(false);
-                if (!frames.Advance(received))
+                var isEndOfStream = !frames.Advance(received);
+                if (isEndOfStream)
                     return;
             }
 

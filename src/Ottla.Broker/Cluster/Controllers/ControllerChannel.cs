@@ -32,8 +32,8 @@ namespace Ottla.Broker.Cluster.Controllers;
 /// </remarks>
 internal sealed partial class ControllerChannel : IDisposable
 {
-    private const int RetryMs = 20;
-    private const int RetryMsMax = 1_000;
+    private const int RetryBackoffMs = 20;
+    private const int RetryBackoffMsMax = 1_000;
 
     /// <summary>
     /// How long to keep waiting for a former leader. It is short because a live one reports the loss of leadership
@@ -53,6 +53,8 @@ internal sealed partial class ControllerChannel : IDisposable
     /// </summary>
     private readonly ControllerOutageTracker _outageTracker;
     private readonly Lock _gate = new();
+
+    /// <summary>The connection to the last remote controller that was tried. It reconnects on demand.</summary>
     private NodeLink? _link;
     private bool _isDisposed;
 
@@ -80,8 +82,8 @@ internal sealed partial class ControllerChannel : IDisposable
             PoolsAnswers = false,
             ConnectTimeoutMs = AttemptTimeoutMs,
             RequestTimeoutMs = AttemptTimeoutMs,
-            ReconnectBackoffMs = RetryMs,
-            ReconnectBackoffMaxMs = RetryMsMax,
+            ReconnectBackoffMs = RetryBackoffMs,
+            ReconnectBackoffMaxMs = RetryBackoffMsMax,
         };
         _outageTracker = new ControllerOutageTracker(purpose, configuredControllers);
     }
@@ -195,12 +197,13 @@ internal sealed partial class ControllerChannel : IDisposable
             ? local.Send(api, buildRequest, _options.ClientId).AsTask().WaitAsync(linkedCancellation.Token)
             : SendToRemote(controller, api, buildRequest, remainingMs, linkedCancellation.Token);
 
-        // Keep waiting while the leader is unchanged or merely unknown, because the controller may still respond.
-        var currentLeader = controller;
-        while (!attempt.IsCompleted && (currentLeader is null || currentLeader == controller))
+        // Keep waiting while the active controller is unchanged or merely unknown (null), because the request may still
+        // get a response.
+        var currentController = controller;
+        while (!attempt.IsCompleted && (currentController is null || currentController == controller))
         {
-            await Task.WhenAny(attempt, _activeController.WaitForChange(currentLeader)).ConfigureAwait(false);
-            currentLeader = _activeController.Current;
+            await Task.WhenAny(attempt, _activeController.WaitForChange(currentController)).ConfigureAwait(false);
+            currentController = _activeController.Current;
         }
 
         // If the attempt is still pending, another controller is active. Abandon it, after a grace period if allowed.
@@ -280,7 +283,7 @@ internal sealed partial class ControllerChannel : IDisposable
     {
         using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var pause = deadline.Pause(
-            Backoff.After(failures, RetryMs, RetryMsMax, _platform.Random),
+            Backoff.After(failures, RetryBackoffMs, RetryBackoffMsMax, _platform.Random),
             linkedCancellation.Token
         );
         await Task.WhenAny(pause, _activeController.WaitForChange(lastTried)).ConfigureAwait(false);

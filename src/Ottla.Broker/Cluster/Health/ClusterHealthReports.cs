@@ -18,6 +18,7 @@ internal sealed record Diagnosis(DemotionState State, IReadOnlyList<Uuid> Direct
 /// Brokers send health reports with their heartbeats. A witness is a node whose report lists another broker as
 /// unresponsive. <see cref="HealthLevel.Suspect"/> is weak evidence of a fault, and <see cref="HealthLevel.Sick"/> is
 /// enough to act on.
+/// A <see cref="HealthView"/> is the committed metadata: the broker registrations and the health settings.
 /// </remarks>
 /// <param name="reportAgeMsMax">An older report does not count: its sender may be frozen itself.</param>
 internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
@@ -44,7 +45,7 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
 
     /// <param name="report">Null from a broker that sends none, such as Apache Kafka.</param>
     public void RecordHeartbeat(BrokerId id, BrokerEpoch epoch, HealthReport? report, long now) =>
-        _heartbeats[id] = new(epoch, report, now, IsRecent: true);
+        _heartbeats[id] = new Heartbeat(epoch, report, now, IsRecent: true);
 
     /// <summary>
     /// Removes the heartbeats of past broker epochs, and marks old heartbeats as no longer recent. Must be called with
@@ -96,8 +97,9 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
 
     private Diagnosis? DiagnoseUnresponsiveness(BrokerRegistration broker, HealthView view)
     {
-        // The broker can opt out of early fencing. Its last report counts at any age, because an unresponsive broker
-        // may send no new one.
+        // Acting on an unresponsive broker before its session expires (early fencing) can be disabled on the controller
+        // or on that broker. The broker's last report counts at any age, because an unresponsive broker may send no new
+        // one.
         if (!view.Settings.FencesEarly || LastReportOf(broker.Id) is { AllowsFencing: false })
             return null;
         var witnesses = FindWitnesses(broker, HealthLevel.Sick, view);
@@ -197,7 +199,7 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
 
     /// <summary>
     /// Creates a diagnosis for the whole broker if all its disks are faulty, and otherwise for the faulty log
-    /// directories.
+    /// directories. Returns null if the broker's registration lists none of those directories.
     /// </summary>
     private static Diagnosis? CreateDiskDiagnosis(
         DemotionState state,

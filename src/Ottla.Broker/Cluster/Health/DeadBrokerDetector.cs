@@ -137,6 +137,8 @@ internal sealed class DeadBrokerDetector(BrokerId self)
     /// <summary>Checks conditions (1) to (4) of the class remarks. The caller checks the grace period.</summary>
     private bool IsConfirmedDead(BrokerEvidence broker)
     {
+        // RefusedSinceMs covers (1) and (4), because a heartbeat resets it. IsConnected covers (3), and the loop below
+        // covers (2).
         if (broker.Id == self || broker.RefusedSinceMs is null || broker.IsConnected)
             return false;
         var witnesses = 0;
@@ -185,6 +187,9 @@ internal sealed class DeadBrokerDetector(BrokerId self)
         /// <summary>Whether a heartbeat has arrived since this node became leader.</summary>
         public bool HasSentHeartbeat { get; set; }
 
+        /// <summary>
+        /// Identifies the connection of the last heartbeat, and is canceled when that connection closes.
+        /// </summary>
         public CancellationToken? HeartbeatConnection { get; set; }
 
         /// <summary>

@@ -93,7 +93,10 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
         return next;
     }
 
-    /// <summary>False for a demotion that has ended but is still stored.</summary>
+    /// <summary>
+    /// False for a demotion that has ended. <c>Demotions.Stored</c> still lists it, but <c>Demotions.Of</c> does not
+    /// return it.
+    /// </summary>
     private static bool IsInEffect(Demotion stored, HealthView view) =>
         view.Demotions.Of(stored.Broker.Value) is not null;
 
@@ -124,19 +127,16 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
     {
         timers.HealthySinceMs = now;
         var current = view.Demotions.Of(broker.Id.Value);
+        // The broker is also removed from ISRs at once, unless the controller's or its own settings forbid that.
         var shrinksIsr = view.Settings.ShrinksIsrEarly && (reports.RecentReportOf(broker.Id)?.AllowsIsrShrink ?? true);
         var directories = DirectoriesToDemote(current, diagnosis, now - timers.SameDirectoriesSinceMs);
-        if (
-            current is not null
-            && current.State == diagnosis.State
-            && directories.ToHashSet().SetEquals(current.Directories)
-        )
+        if (current is not null && HasStateAndDirectories(current, diagnosis.State, directories))
         {
             // The demotion is unchanged, so it is only applied again periodically.
             if (now - timers.LastAppliedMs < ReapplyIntervalMs)
                 return null;
             timers.LastAppliedMs = now;
-            return new(current, shrinksIsr, Event: null);
+            return new HealthAction.StoreDemotion(current, shrinksIsr, Event: null);
         }
 
         if (diagnosis.State == DemotionState.SlowDisk && now - timers.DiagnosedSinceMs < ConfirmationMs)
@@ -156,6 +156,12 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
         };
         return new HealthAction.StoreDemotion(demotion, shrinksIsr, new HealthEvent(kind, demotion.AlertMessage));
     }
+
+    private static bool HasStateAndDirectories(
+        Demotion demotion,
+        DemotionState state,
+        IReadOnlyList<Uuid> directories
+    ) => demotion.State == state && directories.ToHashSet().SetEquals(demotion.Directories);
 
     /// <summary>
     /// Returns the diagnosed directories, plus the demoted directories that are still in their hold-down period. For
@@ -206,7 +212,14 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
 
         var hasRecovered = current.State == DemotionState.Unreachable ? isReachable : isHealthy;
         return hasRecovered
-            ? new(current with { State = DemotionState.Recovering }, ShrinksIsr: false, Event: null)
+            ? new HealthAction.StoreDemotion(
+                current with
+                {
+                    State = DemotionState.Recovering,
+                },
+                ShrinksIsr: false,
+                Event: null
+            )
             : null;
     }
 
@@ -217,20 +230,24 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
             return null;
         Invariant.That(demotion.State == DemotionState.Recovering);
         var text = $"Broker {demotion.Broker} is no longer demoted: it has been healthy for {healthyMs / 1000} s.";
-        return new(
-            demotion with
-            {
-                State = DemotionState.Ended,
-            },
+        var ended = demotion with { State = DemotionState.Ended };
+        return new HealthAction.StoreDemotion(
+            ended,
             ShrinksIsr: false,
-            new(HealthEventKind.Restored, text)
+            new HealthEvent(HealthEventKind.Restored, text)
         );
     }
 
-    private BrokerTimers GetOrAddTimers(BrokerId broker, long now) =>
-        _timers.TryGetValue(broker, out var timers)
-            ? timers
-            : _timers[broker] = new() { HealthySinceMs = now, LastDemotedMs = now };
+    private BrokerTimers GetOrAddTimers(BrokerId broker, long now)
+    {
+        if (!_timers.TryGetValue(broker, out var timers))
+        {
+            timers = new BrokerTimers { HealthySinceMs = now, LastDemotedMs = now };
+            _timers[broker] = timers;
+        }
+
+        return timers;
+    }
 
     private sealed class BrokerTimers
     {

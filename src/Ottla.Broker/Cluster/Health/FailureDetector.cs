@@ -58,8 +58,15 @@ internal sealed class FailureDetector
     /// <summary>Detects that this broker reaches no other node.</summary>
     private readonly IsolationDetector _isolation;
 
-    /// <summary>The committed metadata, with the demotions and health settings that it contains.</summary>
+    /// <summary>
+    /// The committed metadata, with the demotions and health settings that it contains. In the settings' names, "early"
+    /// means before the corresponding Kafka timeout has expired.
+    /// </summary>
     private HealthView _view = new(MetadataImage.Empty, Demotions.None, HealthSettings.Disabled);
+
+    /// <summary>
+    /// The demotions and slow followers that were last passed to this broker's partitions for their ISR decisions.
+    /// </summary>
     private ReplicaHealthSnapshot _publishedReplicaHealth = ReplicaHealthSnapshot.None;
     private ReadOnlyMemory<byte> _lastSentProbeResults = ProbeResultsTag.Empty;
     private IReadOnlyList<ProbeTarget> _brokerTargets = [];
@@ -69,22 +76,22 @@ internal sealed class FailureDetector
     private DemotionPlanner? _demotionPlanner;
 
     /// <summary>Whether the planner's inputs may have changed since it last ran.</summary>
-    private bool _isPlanDue;
+    private bool _isDemotionPlanningDue;
     private bool _isDemotionWriteInFlight;
     private bool _controllerSupportsDemotions = true;
     private bool _isMetadataStale;
-    private long _planNotBeforeMs;
+    private long _demotionPlanningNotBeforeMs;
 
     public FailureDetector(BrokerId self, StaticConfig staticConfig, int heartbeatIntervalMs, int sessionTimeoutMs)
     {
         (_self, _staticConfig) = (self, staticConfig);
         _reportAgeMsMax = (long)heartbeatIntervalMs + HeartbeatDelayMs;
-        _deadBrokers = new(self);
-        _slowFollowers = new(self);
-        _voluntaryFencing = new(self, staticConfig);
-        _reports = new(self, _reportAgeMsMax);
-        _resignation = new(self, _disks, _reports);
-        _isolation = new(self, staticConfig, sessionTimeoutMs);
+        _deadBrokers = new DeadBrokerDetector(self);
+        _slowFollowers = new SlowFollowerDetector(self);
+        _voluntaryFencing = new VoluntaryFencing(self, staticConfig);
+        _reports = new ClusterHealthReports(self, _reportAgeMsMax);
+        _resignation = new ResignationPolicy(self, _disks, _reports);
+        _isolation = new IsolationDetector(self, staticConfig, sessionTimeoutMs);
     }
 
     /// <summary>
@@ -113,7 +120,7 @@ internal sealed class FailureDetector
     public void OnMetadataCommitted(MetadataImage image, Func<BrokerRegistration, ProbeTarget?> targetOf, long now)
     {
         var before = _view;
-        _view = new(
+        _view = new HealthView(
             image,
             before.Demotions.UpdatedFor(image),
             HealthSettings.Of(_staticConfig, image.Configs.Of(ConfigResource.DefaultBroker))
@@ -123,7 +130,7 @@ internal sealed class FailureDetector
         if (_view.Demotions == before.Demotions && _view.Settings == before.Settings)
             return;
 
-        _isPlanDue = true;
+        _isDemotionPlanningDue = true;
         _deadBrokers.SetBrokers([.. _view.MonitoredBrokers.Select(broker => (broker.Id, broker.Epoch))]);
         _brokerTargets =
         [
@@ -144,7 +151,7 @@ internal sealed class FailureDetector
         _demotionPlanner = isActiveController
             ? new DemotionPlanner(_reports, recoveryFromMs: now + _reportAgeMsMax)
             : null;
-        _isPlanDue = true;
+        _isDemotionPlanningDue = true;
         _resignation.OnQuorumChanged();
         _remoteQuorumLeader = leader;
         UpdateProbeTargets(now);
@@ -195,7 +202,7 @@ internal sealed class FailureDetector
         // heartbeats wait for the next tick.
         var reportsSilentPeer = heartbeat.Report is { SilentPeers.Count: > 0 };
         if (reportsSilentPeer || heartbeat.Report?.WorstDiskLevel == HealthLevel.Sick)
-            _isPlanDue = true;
+            _isDemotionPlanningDue = true;
         return _deadBrokers.OnHeartbeat(
             heartbeat.Broker,
             heartbeat.Epoch,
@@ -233,7 +240,7 @@ internal sealed class FailureDetector
         {
             OnProbeInput(new ProbeInput.Paused(), now);
             _slowFollowers.DiscardEvidence();
-            _planNotBeforeMs = now + PlanDelayAfterPauseMs;
+            _demotionPlanningNotBeforeMs = now + PlanDelayAfterPauseMs;
         }
 
         var peers = _probes.GetLatencies(now);
@@ -244,7 +251,7 @@ internal sealed class FailureDetector
             _actions.Add(change);
         CheckQuorumLeader(peers, now);
         UpdateOwnHealthAndQueueReport(peers, now);
-        _isPlanDue = true;
+        _isDemotionPlanningDue = true;
     }
 
     /// <summary>Returns the actions that result from the inputs since the last call.</summary>
@@ -257,10 +264,10 @@ internal sealed class FailureDetector
             var text =
                 $"Broker {id} (epoch {epoch}) is dead: its connections closed and its address refuses new ones. "
                 + "Fencing it without waiting for its session to expire";
-            _actions.Add(new HealthAction.FenceDead(id, epoch, new(HealthEventKind.Dead, text)));
+            _actions.Add(new HealthAction.FenceDead(id, epoch, new HealthEvent(HealthEventKind.Dead, text)));
         }
 
-        if (_isPlanDue && !_isDemotionWriteInFlight && now >= _planNotBeforeMs)
+        if (_isDemotionPlanningDue && !_isDemotionWriteInFlight && now >= _demotionPlanningNotBeforeMs)
             PlanDemotion(now);
         var replicaHealth = new ReplicaHealthSnapshot(
             CurrentDemotions,
@@ -281,7 +288,7 @@ internal sealed class FailureDetector
 
     private void PlanDemotion(long now)
     {
-        _isPlanDue = false;
+        _isDemotionPlanningDue = false;
         if (_demotionPlanner?.NextAction(_view, now) is not { } change)
             return;
         _isDemotionWriteInFlight = true;
@@ -299,7 +306,7 @@ internal sealed class FailureDetector
     private void StopTicks(long now)
     {
         NextTickMs = long.MaxValue;
-        _planNotBeforeMs = now;
+        _demotionPlanningNotBeforeMs = now;
         if (_isolation.EndIsolation() is { } ended)
             _actions.Add(ended);
         _disks.Reset();
@@ -321,6 +328,7 @@ internal sealed class FailureDetector
         var pendingApply = _metadataStall.ObserveProgress(samples.AppliedOffset, _view.Image.Provenance.EndOffset, now);
         _disks.Observe(samples, pendingApply);
         var hasSickDisk = _disks.Reports.Any(disk => disk.Level == HealthLevel.Sick);
+        // A broker with a stalled metadata log cannot learn of a new controller, so its heartbeats search for one.
         if (_metadataStall.Observe(samples, hasSickDisk, now) is { } controllerSearchStep)
             _actions.Add(controllerSearchStep);
 
@@ -351,7 +359,7 @@ internal sealed class FailureDetector
     {
         var isSilent = peers.Exists(peer => peer.Target == _remoteQuorumLeader && peer.Level == HealthLevel.Sick);
         if (isSilent && _view.Settings.ReplacesQuorumLeaderEarly)
-            _actions.Add(new HealthAction.QuorumLeaderSilent(new((int)_remoteQuorumLeader!.Epoch)));
+            _actions.Add(new HealthAction.QuorumLeaderSilent(new LeaderEpoch((int)_remoteQuorumLeader!.Epoch)));
         var isActiveController = _demotionPlanner is not null;
         if (isActiveController && _resignation.Decide(_view, now) is { } resigned)
             _actions.Add(new HealthAction.ResignFromQuorum(resigned));

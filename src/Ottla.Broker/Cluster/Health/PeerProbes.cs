@@ -26,6 +26,7 @@ internal abstract record ProbeInput
     /// </summary>
     public sealed record Responded(ProbeTarget Target, int ThrottleMs) : ProbeInput;
 
+    /// <summary>The periodic signal to ping each connected peer.</summary>
     public sealed record PingsDue : ProbeInput;
 
     /// <summary>
@@ -33,6 +34,7 @@ internal abstract record ProbeInput
     /// </summary>
     public sealed record Paused : ProbeInput;
 
+    /// <summary><see cref="PeerProbes.Deadline"/> was reached, so a connection attempt is due.</summary>
     public sealed record TimePassed : ProbeInput;
 }
 
@@ -162,6 +164,7 @@ internal sealed class PeerProbes
                 PingAll(now);
                 break;
             case ProbeInput.Paused:
+                // This process could not receive responses during its pause, so the waits start again.
                 foreach (var peer in _peers.Where(state => state.WaitingSinceMs is not null))
                     peer.WaitingSinceMs = now;
                 break;
@@ -243,13 +246,13 @@ internal sealed class PeerProbes
 
         // Any failure other than these, such as a rejected login or a connection limit, comes from the peer's process
         // and ends its silence. A refused connection does not, because the operating system refuses it.
-        var isSilence =
+        var isWithoutResponseFromProcess =
             failure
             is LinkFailure.TimedOut
                 or LinkFailure.Unreachable
                 or LinkFailure.Refused
                 or LinkFailure.UnknownName;
-        if (!isSilence)
+        if (!isWithoutResponseFromProcess)
             peer.WaitingSinceMs = null;
         switch (failure)
         {

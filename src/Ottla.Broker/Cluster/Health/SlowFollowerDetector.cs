@@ -44,11 +44,11 @@ internal sealed class SlowFollowerDetector(BrokerId self)
             // A broker that was never reached has no entry, and gets the default value: no wait and no round-trip time.
             var peer = peers.Find(peer => peer.Target.Role == ProcessRole.Broker && peer.Target.Id == follower.Id);
             var isDemoted =
-                view.Demotions.Of(follower.Group.Broker)?.AppliesToDirectory(follower.Group.Directory) == true;
-            // If early fencing is disabled, a follower that does not respond to pings is left to Kafka's usual
-            // timeouts.
+                view.Demotions.Of(follower.Location.Broker)?.AppliesToDirectory(follower.Location.Directory) == true;
+            // If fencing before the session timeout (FencesEarly) is disabled, a follower that does not respond to
+            // pings is left to Kafka's usual timeouts.
             var waitsForSessionTimeout = peer.Level != HealthLevel.Healthy && !view.Settings.FencesEarly;
-            if (isDemoted || waitsForSessionTimeout || !view.Image.Cluster.IsActive(follower.Group.Broker))
+            if (isDemoted || waitsForSessionTimeout || !view.Image.Cluster.IsActive(follower.Location.Broker))
             {
                 // The controller has demoted the follower, or it is no longer active. That supersedes this broker's own
                 // exclusion.
@@ -63,7 +63,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
             // explains it.
             var isSameRack = view.Broker(follower.Id)!.Rack == view.Broker(self)?.Rack;
             var networkDelayMs = RoundTripsPerFetch * (isSameRack ? peer.BestRoundTripMs : peer.RoundTripMs);
-            follower.Tracker.Observe(SampleOf(follower, samplesByBroker[follower.Group.Broker]), networkDelayMs);
+            follower.Tracker.Observe(SampleOf(follower, samplesByBroker[follower.Location.Broker]), networkDelayMs);
             if (follower.Tracker.Level == HealthLevel.Sick)
                 follower.HoldDown.RecordFault(now);
         }
@@ -84,7 +84,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
             if (!hasRecovered)
                 continue;
             follower.HoldDown.End(now);
-            yield return new(
+            yield return new HealthEvent(
                 HealthEventKind.Restored,
                 $"Broker {follower.Id} is no longer demoted as a follower of broker {self}."
             );
@@ -101,9 +101,13 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         outlier.Alert =
             $"Broker {outlier.Id} was demoted as a follower of broker {self}: {fault}; the others take {othersMs} ms.";
         outlier.HoldDown.Begin(now);
-        yield return new(HealthEventKind.SlowFollower, outlier.Alert);
+        yield return new HealthEvent(HealthEventKind.SlowFollower, outlier.Alert);
     }
 
+    /// <summary>
+    /// Forgets the measured latencies, but keeps the exclusions. Called after a pause of this process, which makes
+    /// every follower look slow.
+    /// </summary>
     public void DiscardEvidence()
     {
         foreach (var follower in _followers)
@@ -118,13 +122,13 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     private void UpdateFollowerList(IReadOnlyList<FollowerSample> samples, HealthView view)
     {
         _followers.RemoveAll(follower => view.Broker(follower.Id)?.Epoch != follower.Epoch);
-        foreach (var (group, _, _) in samples)
+        foreach (var (location, _, _) in samples)
         {
-            if (view.Broker(new BrokerId(group.Broker)) is not { } broker)
+            if (view.Broker(new BrokerId(location.Broker)) is not { } broker)
                 continue;
 
-            if (!_followers.Exists(follower => follower.Group == group))
-                _followers.Add(new Follower(group, broker.Epoch));
+            if (!_followers.Exists(follower => follower.Location == location))
+                _followers.Add(new Follower(location, broker.Epoch));
         }
     }
 
@@ -135,11 +139,11 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     private static LatencySample SampleOf(Follower follower, IEnumerable<FollowerSample> brokerSamples)
     {
         var merged = default(LatencySample);
-        foreach (var (group, isInSync, fetches) in brokerSamples)
+        foreach (var (location, isInSync, fetches) in brokerSamples)
         {
             // A replica outside the ISR delays no producer, so its latency counts only while it is excluded, to show
             // whether it has recovered.
-            var isEvidence = group == follower.Group && (isInSync || follower.IsExcluded);
+            var isEvidence = location == follower.Location && (isInSync || follower.IsExcluded);
             // Other samples contribute only their size, and no latency.
             merged = merged.Merge(
                 isEvidence ? fetches : new LatencySample(CompletedMs: null, PendingMs: 0, fetches.Bytes)
@@ -172,9 +176,9 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         _followers.Where(other => other.Id != follower.Id).Max(other => other.Tracker.LatencyMs);
 
     /// <summary>One log directory of a follower, in one broker epoch.</summary>
-    private sealed record Follower(FollowerDirectory Group, BrokerEpoch Epoch)
+    private sealed record Follower(FollowerDirectory Location, BrokerEpoch Epoch)
     {
-        public BrokerId Id => new(Group.Broker);
+        public BrokerId Id => new(Location.Broker);
 
         public LatencyTracker Tracker { get; } = new(LatencyLimits.Follower);
 
@@ -189,7 +193,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
 
         public FollowerExclusion Exclusion =>
             Tracker.Level == HealthLevel.Sick
-                ? new(Group, FollowerHealthState.Sick, Alert)
-                : new(Group, FollowerHealthState.InHoldDown, $"{Alert} It is recovering.");
+                ? new(Location, FollowerHealthState.Sick, Alert)
+                : new(Location, FollowerHealthState.InHoldDown, $"{Alert} It is recovering.");
     }
 }

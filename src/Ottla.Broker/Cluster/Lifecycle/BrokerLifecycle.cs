@@ -34,7 +34,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     /// The initial retry backoff. It doubles up to half the session timeout, so that one lost request never expires the
     /// session.
     /// </summary>
-    private const int RetryMs = 100;
+    private const int RetryBackoffMs = 100;
 
     /// <summary>
     /// The heartbeat interval during controlled shutdown. It is short because leaders move within milliseconds and
@@ -68,6 +68,11 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     /// brokers early.
     /// </summary>
     private ReadOnlyMemory<byte> _probeResults = ProbeResultsTag.Empty;
+
+    /// <summary>
+    /// The failure detector's latest report on this broker's disks and peers, which heartbeats carry. It can also
+    /// request fencing, for example for a hung disk. Null before the first report.
+    /// </summary>
     private LifecycleInput.HealthChanged? _health;
     private Stage _stage = Stage.NotStarted;
 
@@ -81,7 +86,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     private int _consecutiveFailures;
 
     /// <summary>How many of the offline directories the last heartbeat listed.</summary>
-    private int _offlineSentCount;
+    private int _offlineDirectoriesSentCount;
     private long _registrationStartedMs;
     private long _stopRequestedMs;
     private long _lastResponseMs;
@@ -241,7 +246,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _stage = Stage.Registered;
                 _consecutiveFailures = 0;
                 _nextRequestMs = now;
-                _offlineSentCount = 0;
+                _offlineDirectoriesSentCount = 0;
                 _outputs.Add(new LifecycleOutput.EpochAssigned(epoch));
                 if (_hasWarnedOfSlowRegistration)
                     _outputs.Add(
@@ -308,7 +313,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         _consecutiveFailures = 0;
         // The list of offline directories only grows, so its first entries are those that this heartbeat reported.
         _unreportedDirectoryFailures.RemoveAll(waiting =>
-            _offlineDirectories.IndexOf(waiting.Directory) < _offlineSentCount
+            _offlineDirectories.IndexOf(waiting.Directory) < _offlineDirectoriesSentCount
         );
         if (IsFenced != response.IsFenced)
         {
@@ -349,7 +354,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     private void ScheduleRetry(string reason, long now)
     {
         _consecutiveFailures++;
-        var backoffMs = ExponentialDelay.After(_consecutiveFailures, RetryMs, settings.SessionTimeoutMs / 2);
+        var backoffMs = ExponentialDelay.After(_consecutiveFailures, RetryBackoffMs, settings.SessionTimeoutMs / 2);
         _nextRequestMs = now + Math.Max(1, backoffMs);
         var warnAfterMs = Math.Min(settings.RegistrationTimeoutMs, settings.SessionTimeoutMs);
         if (_stage == Stage.Registering && !_hasWarnedOfSlowRegistration && now - _registrationStartedMs >= warnAfterMs)
@@ -377,10 +382,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             return;
         }
 
-        if (
-            _stage == Stage.Stopping
-            && (now - _stopRequestedMs >= ShutdownTimeoutMs || now >= ShutdownSilenceDeadlineMs)
-        )
+        if (HasShutdownTimedOut(now))
         {
             var cause =
                 now >= ShutdownSilenceDeadlineMs
@@ -395,6 +397,14 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             return;
         }
 
+        SendRequestIfDue(now);
+    }
+
+    private bool HasShutdownTimedOut(long now) =>
+        _stage == Stage.Stopping && (now - _stopRequestedMs >= ShutdownTimeoutMs || now >= ShutdownSilenceDeadlineMs);
+
+    private void SendRequestIfDue(long now)
+    {
         // An urgent change skips the heartbeat interval, but not a retry backoff. If a request is in flight, the change
         // is sent right after its response.
         var isDue = now >= _nextRequestMs || (_hasUrgentChange && _consecutiveFailures == 0);
@@ -429,7 +439,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
 
     private void SendHeartbeat()
     {
-        _offlineSentCount = _offlineDirectories.Count;
+        _offlineDirectoriesSentCount = _offlineDirectories.Count;
         List<UnknownTag> tags = [new(ProbeResultsTag.Tag, _probeResults)];
         if (_health is not null)
             tags.Add(_health.Report.ToTag());

@@ -164,6 +164,10 @@ internal sealed partial class BrokerMembership : IDisposable
         Post(new LifecycleInput.TimePassed());
     }
 
+    /// <summary>
+    /// Queues one step of the state machine on the event loop, which then performs the step's actions and sets the
+    /// timer.
+    /// </summary>
     private void Post(LifecycleInput input) =>
         _loop.Post(() =>
         {
@@ -203,6 +207,7 @@ internal sealed partial class BrokerMembership : IDisposable
                 _shutdownAllowed.TrySetResult();
                 break;
             case LifecycleOutput.FatalError(var reason):
+                // No more heartbeats follow, so Stop must not wait for the controller's permission.
                 _shutdownAllowed.TrySetResult();
                 _onFatalError(reason);
                 break;
