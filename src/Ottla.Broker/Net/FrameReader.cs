@@ -46,12 +46,16 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
 
     /// <summary>The buffer of the current frame if it does not fit into the small one.</summary>
     private byte[]? _largeBuffer;
+
+    /// <summary>The part of <see cref="LoginMemory"/> that a large frame holds before authentication.</summary>
     private ConnectionLease? _loginLease;
 
     /// <summary>
     /// Held if the frame uses its user's overflow allowance instead of waiting for the shared request memory.
     /// </summary>
     private IDisposable? _overflowLease;
+
+    // The range of the small buffer that has been received, but not yet returned as a frame.
     private int _unreadStart;
     private int _unreadEnd;
 
@@ -69,6 +73,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// The largest frame that this client has sent completely. See <see cref="NextLargeBufferSize"/>.
     /// </summary>
     private int _largestFrameBytes;
+
+    /// <summary>The request memory that is reserved for the growth of the current large frame, or 0.</summary>
     private long _reservedBytes;
 
     /// <summary>Whether this is the one connection whose frame may exceed a request's share of the memory.</summary>
@@ -103,6 +109,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
 
     private int UnreadBytes => _unreadEnd - _unreadStart;
 
+    // RequestMemory uses these four members from its timer thread, to disconnect a slow sender that holds up others.
     string IIncomingRequest.RemoteHost => stream.RemoteHost;
 
     long IIncomingRequest.ExpectedBytes => Volatile.Read(ref _expectedBytes);
@@ -140,7 +147,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                     return await ReadLargeFrame(length).ConfigureAwait(false);
             }
 
-            if (!Advance(await Receive().ConfigureAwait(false)))
+            var isPeerOpen = Advance(await Receive().ConfigureAwait(false));
+            if (!isPeerOpen)
                 return false;
         }
     }
@@ -179,7 +187,8 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     {
         while (UnreadBytes < LengthBytes + sizeof(short))
         {
-            if (!Advance(await Receive().ConfigureAwait(false)))
+            var isPeerOpen = Advance(await Receive().ConfigureAwait(false));
+            if (!isPeerOpen)
                 return null;
         }
 
@@ -208,6 +217,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// </summary>
     public void Release()
     {
+        // Debug builds overwrite the frame, so that tests notice any use after its release.
         if (_smallFrameBytes > 0)
             FrameMemory.Poison(_smallBuffer.AsSpan(_unreadStart - _smallFrameBytes, _smallFrameBytes));
         _smallFrameBytes = 0;
@@ -254,6 +264,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
         {
             // The start of the frame has already arrived in the small buffer, and moves to the large one.
             var filled = UnreadBytes - LengthBytes;
+
             await GrowLargeBuffer(
                     Math.Min(length, InitialLargeBufferBytes),
                     _smallBuffer.AsMemory(_unreadStart + LengthBytes, filled)

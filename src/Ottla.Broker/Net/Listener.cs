@@ -37,6 +37,8 @@ internal sealed partial class Listener : IDisposable
 
     private readonly IServerSocket _socket;
     private readonly string _name;
+
+    /// <summary>The request handlers of the APIs that this listener serves.</summary>
     private readonly Endpoints _endpoints;
     private readonly ConnectionLimits _limits;
     private readonly ConnectionAdmission _admission;
@@ -54,7 +56,7 @@ internal sealed partial class Listener : IDisposable
     private readonly CancellationToken _stopping;
     private readonly SharedTable<long, (Connection Connection, Task Serving)> _connections = new();
     private readonly ITimer _idleSweepTimer;
-    private readonly Action<Exception> _fault;
+    private readonly Action<Exception> _onFatalError;
     private readonly Lock _trafficLock = new();
     private WireTraffic _trafficOfClosedConnections;
     private Task _acceptLoop = Task.CompletedTask;
@@ -83,9 +85,9 @@ internal sealed partial class Listener : IDisposable
             admission,
             quotas
         );
-        (_time, _fault, _stopping) = (time, fault, stopping);
+        (_time, _onFatalError, _stopping) = (time, fault, stopping);
         _log = logs.CreateLogger(nameof(Listener));
-        _pendingLogins = new(admission.PendingLoginsMax);
+        _pendingLogins = new ConnectionBudget(admission.PendingLoginsMax);
         _malformedRequests = new MalformedRequestLog(time, _log);
         _refusalLogLimiter = new SparseLog(time, RefusalLogInterval);
         // A connection is idle if two sweeps find it unchanged, so sweep several times per idle timeout.
@@ -109,7 +111,9 @@ internal sealed partial class Listener : IDisposable
     /// <summary>Null if the node has none.</summary>
     public NodeAuthorizer? Authorizer { get; init; }
 
-    /// <summary>Null on a controller's listener.</summary>
+    /// <summary>
+    /// Tracks the connected clients and their errors (incidents) for diagnostics. Null on a controller's listener.
+    /// </summary>
     public ClientRegistry? Clients { get; init; }
 
     public int Port => _socket.Port;
@@ -119,7 +123,7 @@ internal sealed partial class Listener : IDisposable
     /// <summary>The number of open connections.</summary>
     public int ConnectionCount => _connections.Count;
 
-    public IEnumerable<Connection> OpenConnections => _connections.Values.Select(static served => served.Connection);
+    public IEnumerable<Connection> OpenConnections => _connections.Values.Select(static entry => entry.Connection);
 
     /// <summary>The traffic of all connections since startup.</summary>
     public WireTraffic Traffic
@@ -205,7 +209,7 @@ internal sealed partial class Listener : IDisposable
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _fault(fault);
+            _onFatalError(fault);
         }
     }
 
@@ -225,12 +229,19 @@ internal sealed partial class Listener : IDisposable
             return;
         }
 
+        Refuse(stream, refusal, delayMs);
+    }
+
+    /// <summary>Reports why a connection is refused, and closes it, after the delay if there is one.</summary>
+    private void Refuse(IByteStream stream, string refusal, int delayMs)
+    {
         var source = new IncidentSource(Principal.Anonymous.ToString(), stream.RemoteHost, ClientId: "");
         Clients?.Incidents.Record(source, new IncidentCause(IncidentKind.RefusedConnection, _name), refusal);
-        if (_refusalLogLimiter.MaySay(out var suppressed))
+        var shouldLog = _refusalLogLimiter.MaySay(out var suppressed);
+        if (shouldLog)
             LogRefused(_log, stream.RemoteHost, refusal, suppressed);
         if (delayMs > 0 && _delayedCloses < DelayedClosesMax)
-            Unawaited.Watch(CloseLater(stream, delayMs), _fault);
+            Unawaited.Watch(CloseLater(stream, delayMs), _onFatalError);
         else
             stream.Dispose();
     }
@@ -299,7 +310,7 @@ internal sealed partial class Listener : IDisposable
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _fault(fault);
+            _onFatalError(fault);
         }
         finally
         {

@@ -164,7 +164,7 @@ internal sealed class RequestContext : IDisposable
     /// <summary>Returns whether the operation is allowed, and records a denial.</summary>
     public bool Authorize(Operation operation, ResourceType type, string name = AclRule.ClusterName)
     {
-        if (Access?.Authorize(operation, type, name, ApiKey) ?? true)
+        if (Access is not { } access || access.Authorize(operation, type, name, ApiKey))
             return true;
 
         var cause = new IncidentCause(
@@ -174,7 +174,7 @@ internal sealed class RequestContext : IDisposable
             (AclResourceType)type,
             name
         );
-        RecordIncident(cause, Access!.Explain(operation, type, name));
+        RecordIncident(cause, access.Explain(operation, type, name));
         return false;
     }
 
@@ -186,12 +186,17 @@ internal sealed class RequestContext : IDisposable
     public int AuthorizedOperationsOn(ResourceType type, string name = AclRule.ClusterName) =>
         AuthorizedOperations.Of(Access, type, name);
 
+    /// <summary>
+    /// Identifies the client in an incident, which is an error that is kept for `ottla doctor`. The client chooses
+    /// these texts, so they are truncated and their control characters are replaced.
+    /// </summary>
     public IncidentSource ToIncidentSource() =>
         new(Printable.Of(Principal.ToString()), ClientHost, Printable.Of(ClientId ?? ""));
 
     public void RecordIncident(IncidentCause cause, string? detail = null) =>
         Incidents?.Record(ToIncidentSource(), cause, detail);
 
+    /// <summary>Records the errors in a response as incidents of this client.</summary>
     public void RecordErrors(ApiKey api, IMessage request, IMessage response, ErrorCode firstError)
     {
         // A waiting request ends with an error when its client disconnects or the node stops. That error is no fault of
@@ -245,6 +250,7 @@ internal sealed class RequestContext : IDisposable
     /// tools show them.
     /// </summary>
     public Caller ToCoordinatorCaller() =>
+        // IsOneOfMany tells the coordinator that this thread has other connections to serve in its polling round.
         new(ClientId ?? "", _formattedHost ??= "/" + ClientHost, ApiVersion, ApiKey, IsOneOfMany: Turn is not null)
         {
             MayDescribeTopic = Access?.MayDescribeTopic,

@@ -16,11 +16,17 @@ namespace Ottla.Broker.Net;
 /// pipeline, which sends it later.
 /// </summary>
 /// <remarks>
-/// If a handler throws or its response cannot be encoded, the client gets UNKNOWN_SERVER_ERROR, or is disconnected if
-/// the API has no field for that. Only a broken invariant affects other connections.
+/// <para>
+/// An <see cref="Endpoint"/> is the parser and handler of one API. If a handler throws or its response cannot be
+/// encoded, the client gets UNKNOWN_SERVER_ERROR, or is disconnected if the API has no field for that. Only a broken
+/// invariant affects other connections.
+/// </para>
+/// <para>
 /// While a handler is in progress, other threads may write to the response buffer in two cases. An early response is
-/// the error that <see cref="Interrupt"/> sends in place of a stuck handler's response. A probe sends the first byte of
-/// the response in advance, to find out whether a peer that has closed its sending side still reads.
+/// the error that <see cref="Interrupt"/> sends in place of the response of a handler that is stuck, for example on a
+/// hung disk. A probe sends the first byte of the response in advance, to find out whether a peer that has closed its
+/// sending side still reads. That byte is known, because it is the top byte of the response's length.
+/// </para>
 /// </remarks>
 internal sealed partial class RequestDispatcher(
     Endpoints endpoints,
@@ -31,6 +37,9 @@ internal sealed partial class RequestDispatcher(
     ILogger log
 )
 {
+    /// <summary>In place of a start timestamp: there is no request quota, so the handler is not timed.</summary>
+    private const long NotTimed = 0;
+
     /// <summary>Ensures that either the handler or an interrupting thread responds, but never both.</summary>
     private readonly EarlyResponseGate _earlyResponseGate = new();
     private RequestHeader _currentHeader;
@@ -61,8 +70,8 @@ internal sealed partial class RequestDispatcher(
     /// </summary>
     public ValueTask Dispatch(ReadOnlyMemory<byte> frame)
     {
-        // A start timestamp of 0 means that there is no request quota, so the time is not measured.
-        var startTimestamp = context.Quotas?.HasQuota(QuotaKind.RequestTime) == true ? time.GetTimestamp() : 0;
+        var hasRequestQuota = context.Quotas?.HasQuota(QuotaKind.RequestTime) == true;
+        var startTimestamp = hasRequestQuota ? time.GetTimestamp() : NotTimed;
         if (ParseIntoContext(frame) is not { } endpoint)
         {
             // The client's ApiVersions version is too new, so report the supported versions.
@@ -88,7 +97,7 @@ internal sealed partial class RequestDispatcher(
             _earlyResponseGate.Allow(context.Request!);
             var handling = endpoint.Run(context);
             // Only the handler's synchronous part counts toward the request quota, not its waits.
-            if (startTimestamp != 0)
+            if (startTimestamp != NotTimed)
                 busyTime = time.GetElapsedTime(startTimestamp);
             if (!handling.IsCompleted)
                 await PrepareToWait().ConfigureAwait(false);
@@ -96,7 +105,7 @@ internal sealed partial class RequestDispatcher(
         }
         catch (Exception fault) when (IsInternalError(fault))
         {
-            result = new(LogAndBuildErrorResponse(endpoint, fault));
+            result = new HandlerResult(LogAndBuildErrorResponse(endpoint, fault));
         }
         finally
         {
@@ -105,7 +114,7 @@ internal sealed partial class RequestDispatcher(
 
         if (_startedEarlyResponse is not null)
             throw new IOException("The request got an early response");
-        ApplyQuotas(result.Response, startTimestamp == 0 ? null : busyTime);
+        ApplyQuotas(result.Response, startTimestamp == NotTimed ? null : busyTime);
         await QueueResponse(endpoint, result).ConfigureAwait(false);
     }
 
@@ -120,6 +129,7 @@ internal sealed partial class RequestDispatcher(
         if (_startedEarlyResponse is not null)
             return;
 
+        // A busy pipeline owns the buffer, and flushes it itself.
         if (pipeline.IsIdle)
             _sendFailure = await FlushEarlierResponses().ConfigureAwait(false);
         if (_sendFailure is null)
@@ -144,7 +154,7 @@ internal sealed partial class RequestDispatcher(
         {
             Invariant.That(context.MayPipeline && result.Response is not null);
             _sendFailure?.Throw();
-            pipeline.Add(new(_currentHeader, result.Response, result.Commit, context));
+            pipeline.Add(new PendingResponse(_currentHeader, result.Response, result.Commit, context));
             return;
         }
 

@@ -86,6 +86,8 @@ internal sealed partial class RequestMemory : IDisposable
     private readonly ITimer _slowSenderTimer;
     private readonly ITimer _garbageCollectionTimer;
     private readonly LargeBufferPool _largeBuffers;
+
+    /// <summary>Divides the extra memory of <see cref="TryBeginInOverflow"/> among the users.</summary>
     private readonly FairShare _overflowAllowances;
     private IIncomingRequest? _oversizeSlotOwner;
 
@@ -109,7 +111,7 @@ internal sealed partial class RequestMemory : IDisposable
     public RequestMemory(long bytesMax, TimeProvider time, ILogger log)
     {
         (_bytesMax, _log) = (bytesMax, log);
-        _overflowAllowances = new(bytesMax / 4);
+        _overflowAllowances = new FairShare(bytesMax / 4);
         _largeBuffers = new LargeBufferPool(Math.Min(bytesMax, PooledLargeBytesMax));
         _slowSenderTimer = time.CreateTimer(
             static memory => ((RequestMemory)memory!).AbortSlowestIfBlocking(),
@@ -125,6 +127,7 @@ internal sealed partial class RequestMemory : IDisposable
         );
     }
 
+    /// <summary>The node's other memory limits. This class only carries them to the connections.</summary>
     public MemoryBudget Budget { get; init; } = MemoryBudget.Unlimited;
 
     /// <summary>The limit on the total bytes of large requests.</summary>
@@ -257,6 +260,7 @@ internal sealed partial class RequestMemory : IDisposable
             return;
         }
 
+        // Debug builds overwrite the buffer, so that tests notice any use after its return.
         FrameMemory.Poison(buffer);
         if (!_largeBuffers.TryKeep(buffer))
         {
@@ -426,6 +430,7 @@ internal sealed partial class RequestMemory : IDisposable
         if (dropped < CollectAfterBytes)
             return;
         Interlocked.Exchange(ref _droppedBytes, 0);
+        // This runs the collection, unless it would pause an application that embeds the node.
         ProcessMemory.GiveBackIfOwnProcess();
     }
 

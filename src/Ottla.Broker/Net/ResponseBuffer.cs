@@ -29,7 +29,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     private const int KeptBytesMax = 2 * FlushThresholdBytes;
 
     /// <summary>The first byte of the length of every response below 16 MiB.</summary>
-    private static readonly byte[] _firstByte = [0];
+    private static readonly byte[] _probeByte = [0];
 
     /// <summary>The first noteworthy error in the response that is being encoded.</summary>
     private ErrorCode _firstError;
@@ -38,7 +38,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// The send of the next response's first byte that ProbeHalfClosedPeer has started, or null. Flush must then skip
     /// that byte.
     /// </summary>
-    private Task? _firstByteSend;
+    private Task? _probeSend;
 
     public bool IsFull => Writer.TotalLength >= FlushThresholdBytes;
 
@@ -48,7 +48,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     public (long Count, long Bytes) Total { get; private set; }
 
     private MessageWriter Writer =>
-        field ??= new() { OnError = OnErrorEncoded, CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes };
+        field ??= new MessageWriter { OnError = OnErrorEncoded, CopiesRecordsUpTo = memory.Budget.CopiedRecordBytes };
 
     /// <returns>The response's first error that is not part of normal operation, or None.</returns>
     public ErrorCode Add(in RequestHeader request, IMessage response)
@@ -64,6 +64,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// <returns>The response's size on the wire.</returns>
     public int Add(int correlationId, bool flexibleHeader, short version, IMessage response)
     {
+        // The mark is a position in the buffer, whereas TotalLength also counts the bytes of the splices.
         var mark = Writer.Mark;
         var before = Writer.TotalLength;
         try
@@ -98,7 +99,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     public void ProbeHalfClosedPeer()
     {
         if (!stream.PeerGone.IsCancellationRequested)
-            _firstByteSend ??= SendFirstByte();
+            _probeSend ??= SendProbeByte();
     }
 
     public async ValueTask Flush()
@@ -108,16 +109,17 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         try
         {
             var sent = 0;
-            if (_firstByteSend is { } probe)
+            if (_probeSend is { } probe)
             {
-                _firstByteSend = null;
+                _probeSend = null;
                 await probe.ConfigureAwait(false);
                 // The probe has already sent a 0 as the first byte, which is wrong for a response of 16 MiB or more.
-                if (!Writer.WrittenSpan.StartsWith(_firstByte))
+                if (!Writer.WrittenSpan.StartsWith(_probeByte))
                     throw new IOException("The response is too large for a half-closed socket");
-                sent = _firstByte.Length;
+                sent = _probeByte.Length;
             }
 
+            // Alternate between the buffer and the files. `more` lets the system combine these parts into full packets.
             for (var i = 0; i < Writer.Splices.Count; i++)
             {
                 var splice = Writer.Splices[i];
@@ -149,11 +151,11 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
             _firstError = error;
     }
 
-    private async Task SendFirstByte()
+    private async Task SendProbeByte()
     {
         try
         {
-            await stream.Send(_firstByte).ConfigureAwait(false);
+            await stream.Send(_probeByte).ConfigureAwait(false);
         }
         catch (IOException)
         {
@@ -173,6 +175,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         }
         catch (IOException fault) when (fault is not (ConnectionLostException or EndOfStreamException))
         {
+            // Reading the file has failed, so report the disk error to the partition that owns the range.
             range.Failed(fault);
             throw;
         }

@@ -133,7 +133,7 @@ internal sealed class DonorClient(
     /// The requester's last leader epoch. If given, the donor reports a divergence if that epoch ends before the offset
     /// in its own log.
     /// </param>
-    /// <param name="read">
+    /// <param name="mode">
     /// Sent as a tagged field that only Ottla understands. It can request uncommitted records too, or a check of the
     /// donor's segment.
     /// </param>
@@ -141,14 +141,14 @@ internal sealed class DonorClient(
         Partition partition,
         int broker,
         Offset from,
-        RepairFetchMode read,
+        RepairFetchMode mode,
         LeaderEpoch? lastEpoch = null
     )
     {
         var waitedMs = 0;
         while (true)
         {
-            var (reply, throttleMs) = await FetchOnce(partition, broker, from, read, lastEpoch).ConfigureAwait(false);
+            var (reply, throttleMs) = await FetchOnce(partition, broker, from, mode, lastEpoch).ConfigureAwait(false);
             var pauseMs = Math.Min(throttleMs, ThrottledMsMax);
             if (pauseMs > 0)
                 await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time, stopping).ConfigureAwait(false);
@@ -183,7 +183,7 @@ internal sealed class DonorClient(
         Partition partition,
         int broker,
         Offset from,
-        RepairFetchMode read,
+        RepairFetchMode mode,
         LeaderEpoch? lastEpoch
     )
     {
@@ -200,17 +200,19 @@ internal sealed class DonorClient(
             MinBytes = 1,
             MaxBytes = FetchBytes,
             Topics = [new() { TopicId = partition.Topic.Id, Partitions = [requested] }],
-            UnknownTags = [RepairTags.WriteFetchMode(read)],
+            UnknownTags = [RepairTags.WriteFetchMode(mode)],
         };
         if (LinkTo(broker) is not { } link)
-            return (new(broker, ErrorCode.BrokerNotAvailable), 0);
+            return (new DonorReply(broker, ErrorCode.BrokerNotAvailable), ThrottleMs: 0);
+
         using var response = await link.Send(NodeApis.Fetch, request, TimeoutMs, stopping).ConfigureAwait(false);
         if (!response.HasMessage)
-            return (new(broker, ErrorCode.BrokerNotAvailable), 0);
+            return (new DonorReply(broker, ErrorCode.BrokerNotAvailable), ThrottleMs: 0);
+
         var throttleMs = response.Message.ThrottleTimeMs;
         // A throttled consumer gets a response without partitions.
         if (response.Message.Responses is not [{ Partitions: [var data] }])
-            return (new(broker, ErrorCode.ThrottlingQuotaExceeded), throttleMs);
+            return (new DonorReply(broker, ErrorCode.ThrottlingQuotaExceeded), throttleMs);
 
         var reply = new DonorReply(broker, data.ErrorCode)
         {

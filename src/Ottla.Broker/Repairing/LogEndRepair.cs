@@ -90,7 +90,8 @@ internal sealed class LogEndRepair(
                     donors.DonorIdsFor(partition).Select(id => CompareWithDonor(partition, id, position, lostEnd))
                 )
                 .ConfigureAwait(false);
-            var mayLeadWithoutDonors = lostEnd is null || position.LogEnd >= lostEnd.To || IsLossAccepted(partition);
+            var hasAllFormerRecords = lostEnd is null || position.LogEnd >= lostEnd.To;
+            var mayLeadWithoutDonors = hasAllFormerRecords || IsLossAccepted(partition);
             if (await TryCatchUp(replica, position, donorLogs, mayLeadWithoutDonors).ConfigureAwait(false))
                 continue;
 
@@ -110,8 +111,10 @@ internal sealed class LogEndRepair(
                     Obstacle: DonorReply.JoinUnusableReasons(awaitedDonors.Select(donorLog => donorLog.Reply))
                 );
 
+            // `flush.messages` applies to the copied records too.
             if (partition.Follower.FlushIfDue() is { } flushed)
                 await flushed.ConfigureAwait(false);
+            // If a hung write holds the lock, the partition still needs this repair, and the caller attempts it again.
             await disk.Run(() => hosted.TryRunUnderWriterLock(() => CompleteRepair(replica, hosted, donorLogs)))
                 .ConfigureAwait(false);
             return RepairResult.AttemptFinished;
@@ -165,10 +168,10 @@ internal sealed class LogEndRepair(
     /// </summary>
     private bool IsWorthRetrying(Partition partition, DonorLog donorLog, FollowerPosition localPosition)
     {
-        var mayRecover =
+        var mayRespondLater =
             !donors.IsOffline(partition, donorLog.Reply.Broker)
             && donorLog.Reply.Error != ErrorCode.TopicAuthorizationFailed;
-        return mayRecover && (donorLog.Bounds.End > localPosition.LogEnd || localPosition.LogEnd == Offset.Zero);
+        return mayRespondLater && (donorLog.Bounds.End > localPosition.LogEnd || localPosition.LogEnd == Offset.Zero);
     }
 
     /// <summary>
@@ -236,8 +239,8 @@ internal sealed class LogEndRepair(
         var isLonger = bounds.End > localPosition.LogEnd;
 
         // If the extent of the loss is unknown, the local log is an older copy. Even a shorter donor can then be newer.
-        var isOlderCopy = lostEnd is { IsKnown: false };
-        var needsComparison = isLonger || isOlderCopy;
+        var isLocalLogOutdated = lostEnd is { IsKnown: false };
+        var needsComparison = isLonger || isLocalLogOutdated;
         var startsAfterLocalEnd = bounds.Start > localPosition.LogEnd;
         if (startsAfterLocalEnd || !needsComparison)
             return new DonorLog(new DonorReply(broker, ErrorCode.None), bounds, MayHaveMore: isLonger);
@@ -247,9 +250,9 @@ internal sealed class LogEndRepair(
             .ConfigureAwait(false);
         var extendsLocalLog = reply.Divergence is null && reply.Error != ErrorCode.OffsetOutOfRange;
         // An Apache Kafka donor does not report its last epoch, so the longer log counts as the newer one.
-        var isNewer = reply.LogStatus is { } notice ? notice.LastEpoch > localPosition.LastEpoch : isLonger;
-        var isNewerAndDivergent = isOlderCopy && isNewer && reply.Divergence is not null;
-        return new(reply, bounds, MayHaveMore: isLonger && extendsLocalLog)
+        var isNewer = reply.LogStatus is { } status ? status.LastEpoch > localPosition.LastEpoch : isLonger;
+        var isNewerAndDivergent = isLocalLogOutdated && isNewer && reply.Divergence is not null;
+        return new DonorLog(reply, bounds, MayHaveMore: isLonger && extendsLocalLog)
         {
             IsNewerAndDivergent = isNewerAndDivergent,
         };
@@ -344,14 +347,14 @@ internal sealed class LogEndRepair(
         LocalReplica replica,
         FollowerPosition localPosition,
         int broker,
-        RepairFetchMode read
+        RepairFetchMode mode
     )
     {
         var hasGrown = false;
         while (true)
         {
             var reply = await donors
-                .Fetch(replica.Partition, broker, localPosition.LogEnd, read, localPosition.LastEpoch)
+                .Fetch(replica.Partition, broker, localPosition.LogEnd, mode, localPosition.LastEpoch)
                 .ConfigureAwait(false);
             if (reply.Records.IsEmpty)
                 return hasGrown;

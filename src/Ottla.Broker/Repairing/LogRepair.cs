@@ -26,6 +26,10 @@ namespace Ottla.Broker.Repairing;
 internal sealed class LogRepair(RepairContext context)
 {
     private readonly Dictionary<Segment, SegmentPatch> _patches = [];
+
+    /// <summary>
+    /// The refetch in progress, or null. It fetches the records, and a <see cref="SegmentRefetch"/> writes them.
+    /// </summary>
     private DonorSegmentFetcher? _refetch;
     private int _refetchCount;
 
@@ -92,7 +96,7 @@ internal sealed class LogRepair(RepairContext context)
 
     /// <summary>
     /// Works on each damaged segment in turn. Returns at once if a repair pauses, and otherwise returns the first
-    /// obstacle, if any.
+    /// obstacle, if any. An obstacle is the reason why a repair must wait, worded for the operator.
     /// </summary>
     private async Task<RepairResult> RepairSegments()
     {
@@ -101,7 +105,7 @@ internal sealed class LogRepair(RepairContext context)
         foreach (var segment in DamagedSegments.Where(segment => !segment.IsDeleted))
         {
             if (!_patches.TryGetValue(segment, out var patch))
-                _patches[segment] = patch = new(context, segment);
+                _patches[segment] = patch = new SegmentPatch(context, segment);
 
             // A patch can give up records that no replica has, which leaves a gap in the log. That requires knowing
             // which transactions are open at the gap. They are unknown after a damaged segment, so only the first
@@ -125,19 +129,19 @@ internal sealed class LogRepair(RepairContext context)
     private async Task<RepairResult> HandleFailedPatch(Segment segment, SegmentPatch patch)
     {
         var log = context.Log.State;
-        var segmentRefetch = await context
+        var refetchWriter = await context
             .DiskLoop.Call(() => new SegmentRefetch(context.Hosted, log, segment))
             .ConfigureAwait(false);
-        var replies = await FetchFromAllDonors(new(segmentRefetch.NextOffset)).ConfigureAwait(false);
-        var completeReplicas = Array.FindAll(replies, reply =>
-            IsHealthy(reply) && reply.HighWatermark.Value >= segmentRefetch.End
+        var replies = await FetchFromAllDonors(new Offset(refetchWriter.NextOffset)).ConfigureAwait(false);
+        var eligibleDonors = Array.FindAll(replies, reply =>
+            IsHealthy(reply) && reply.HighWatermark.Value >= refetchWriter.End
         );
-        if (completeReplicas.Length > 0)
+        if (eligibleDonors.Length > 0)
         {
             // Rotate through the donors, so that a failed refetch is followed by one from the next replica.
-            var donor = completeReplicas[_refetchCount % completeReplicas.Length].Broker;
+            var donor = eligibleDonors[_refetchCount % eligibleDonors.Length].Broker;
             _refetchCount++;
-            _refetch = new(context, segmentRefetch, donor);
+            _refetch = new DonorSegmentFetcher(context, refetchWriter, donor);
             return RepairResult.ContinueAtOnce;
         }
 

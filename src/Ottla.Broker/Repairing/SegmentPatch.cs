@@ -19,7 +19,7 @@ namespace Ottla.Broker.Repairing;
 internal sealed class SegmentPatch(RepairContext context, Segment segment)
 {
     /// <summary>Decides whether records that no donor has supplied may be given up.</summary>
-    private readonly RecordLossVerifier _lossCheck = new(context);
+    private readonly RecordLossVerifier _lossVerifier = new(context);
 
     /// <summary>Moves the log start offset past damaged records.</summary>
     private readonly LogStartOffsetRepair _logStartRepair = new(context.Hosted, context.Log.State);
@@ -28,7 +28,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// <summary>
     /// Writes the repaired copy of the segment. It holds the progress between attempts, and is null if there is none.
     /// </summary>
-    private SegmentRepair? _segmentWriter;
+    private SegmentRepair? _repair;
 
     /// <summary>The result of reading the corrupt bytes a second time. Null before that read.</summary>
     private RecheckOutcome? _recheckOutcome;
@@ -62,28 +62,28 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </param>
     public async Task<RepairResult> Run(bool mayGiveUpRecords)
     {
-        if (_segmentWriter?.IsStale == true)
+        if (_repair?.IsStale == true)
             await Release().ConfigureAwait(false);
-        _segmentWriter ??= await context.DiskLoop.Call(CreateSegmentWriter).ConfigureAwait(false);
-        var result = await FetchRanges(_segmentWriter, mayGiveUpRecords).ConfigureAwait(false);
-        result ??= await InstallPatch(_segmentWriter).ConfigureAwait(false);
+        _repair ??= await context.DiskLoop.Call(CreateRepair).ConfigureAwait(false);
+        var result = await FetchRanges(_repair, mayGiveUpRecords).ConfigureAwait(false);
+        result ??= await InstallPatch(_repair).ConfigureAwait(false);
         // A repair that has copied nothing has no progress to keep for the next attempt.
-        if (_segmentWriter?.CopiedBytes == 0)
+        if (_repair?.CopiedBytes == 0)
             await Release().ConfigureAwait(false);
         return result;
     }
 
     public async Task Release()
     {
-        if (_segmentWriter is not { } repair)
+        if (_repair is not { } repair)
             return;
 
-        _segmentWriter = null;
+        _repair = null;
         _usedDonors.Clear();
         await context.DiskLoop.Call(repair.Dispose).ConfigureAwait(false);
     }
 
-    private SegmentRepair CreateSegmentWriter() => new(context.Hosted, context.Log.State, segment, NeedsProof);
+    private SegmentRepair CreateRepair() => new(context.Hosted, context.Log.State, segment, NeedsProof);
 
     /// <summary>
     /// Rotates the donors by one for each patch that could not be proven, so that the next patch starts with a
@@ -104,6 +104,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     {
         var brokers = GetDonorsInFetchOrder();
         List<DonorReply> unusableReplies = [];
+        // PendingCopy is the damaged range that is being filled, with the next offset that it needs.
         while (repair.PendingCopy is { } copy)
         {
             var haveAllDonorsFailed = unusableReplies.Count == brokers.Length;
@@ -128,6 +129,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             )
                 return new RepairResult(Obstacle: RepairContext.NoSpaceMessage);
 
+            // Two replicas share their history if both are in sync, so that their committed records are known to match.
             var records = reply.AsRecords(context.SharesHistory(broker, copy.Range.To));
             var isAppended = await context.DiskLoop.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false);
             if (!isAppended)
@@ -152,7 +154,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </summary>
     private async Task<RepairResult> InstallPatch(SegmentRepair repair)
     {
-        if (!await CheckSpaceOrRelease(repair, furtherBytes: 0).ConfigureAwait(false))
+        if (!await CheckSpaceOrRelease(repair, additionalBytes: 0).ConfigureAwait(false))
             return new RepairResult(Obstacle: RepairContext.NoSpaceMessage);
 
         var sources = string.Join(" and ", _usedDonors.Select(broker => $"broker {broker}"));
@@ -169,9 +171,9 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// Returns whether the disk has space for the rest of the repair. If not, it deletes the partial copy to free that
     /// space.
     /// </summary>
-    private async Task<bool> CheckSpaceOrRelease(SegmentRepair repair, int furtherBytes)
+    private async Task<bool> CheckSpaceOrRelease(SegmentRepair repair, int additionalBytes)
     {
-        if (await context.DiskLoop.Call(() => repair.HasSpace(furtherBytes)).ConfigureAwait(false))
+        if (await context.DiskLoop.Call(() => repair.HasSpace(additionalBytes)).ConfigureAwait(false))
             return true;
 
         await Release().ConfigureAwait(false);
@@ -196,7 +198,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         if (await context.DiskLoop.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment)).ConfigureAwait(false))
             return RepairResult.ContinueAtOnce;
 
-        var decision = await _lossCheck.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
+        var decision = await _lossVerifier.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
         if (decision.Obstacle is not null)
             return new RepairResult(Obstacle: decision.Obstacle);
         if (!isRemoteContentKnown && !context.IsLossAccepted)

@@ -69,10 +69,16 @@ internal sealed class AlterPartitionManager(
             if (_isStopped)
                 return;
             if (_queuedProposals.TryAdd(partition, proposal))
+            {
                 _arrivalOrder.Enqueue(partition);
-            // A retried proposal can arrive after its successor, and must not replace it.
-            else if (proposal.PartitionEpoch >= _queuedProposals[partition].PartitionEpoch)
-                _queuedProposals[partition] = proposal;
+            }
+            else
+            {
+                // A retried proposal can arrive after its successor, and must not replace it.
+                var isOutdated = proposal.PartitionEpoch < _queuedProposals[partition].PartitionEpoch;
+                if (!isOutdated)
+                    _queuedProposals[partition] = proposal;
+            }
             if (_isSending)
                 return;
             _isSending = true;
@@ -180,7 +186,7 @@ internal sealed class AlterPartitionManager(
             else if (results.TryGetValue((partition.Topic.Id, partition.Name.Partition), out var found))
                 result = new AlterPartitionResult(
                     found.ErrorCode,
-                    new(found.LeaderEpoch),
+                    new LeaderEpoch(found.LeaderEpoch),
                     found.PartitionEpoch,
                     [.. found.Isr],
                     found.LeaderRecoveryState
@@ -240,6 +246,7 @@ internal sealed class AlterPartitionManager(
                 LeaderEpoch = proposal.LeaderEpoch.Value,
                 PartitionEpoch = proposal.PartitionEpoch,
                 LeaderRecoveryState = proposal.LeaderRecoveryState,
+                // A request to give up the leadership is sent as a tagged field of Ottla's own.
                 UnknownTags = proposal.Withdrawal?.Write(),
             };
             for (var i = 0; i < proposal.Isr.Length; i++)

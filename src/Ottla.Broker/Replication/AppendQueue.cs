@@ -55,7 +55,7 @@ internal sealed class AppendQueue
 
         try
         {
-            outcome = _partition.Append(new(ref batch), wantsAllReplicas);
+            outcome = _partition.Append(new Span<PendingBatch>(ref batch), wantsAllReplicas);
             return true;
         }
         finally
@@ -79,7 +79,7 @@ internal sealed class AppendQueue
         var append = new QueuedAppend(batch, wantsAllReplicas);
         lock (_gate)
         {
-            if (TryRefuse(append))
+            if (TryRefuseAsNonLeader(append))
                 return append;
             _waiting.Add(append);
             if (_hasAppender)
@@ -110,15 +110,15 @@ internal sealed class AppendQueue
     public void RefuseWaiting()
     {
         lock (_gate)
-            _waiting.RemoveAll(TryRefuse);
+            _waiting.RemoveAll(TryRefuseAsNonLeader);
     }
 
     /// <summary>
     /// Completes the append with an error and returns true if this broker does not lead the partition.
     /// </summary>
-    private bool TryRefuse(QueuedAppend append)
+    private bool TryRefuseAsNonLeader(QueuedAppend append)
     {
-        if (_partition.RefuseIfNotLeader(new(in append.Batch)) is not { } refusal)
+        if (_partition.RefuseIfNotLeader(new ReadOnlySpan<PendingBatch>(in append.Batch)) is not { } refusal)
             return false;
         append.Complete(refusal, append.Batch, fault: null);
         return true;

@@ -25,6 +25,9 @@ namespace Ottla.Broker.Replication;
 /// </remarks>
 internal sealed class InSyncReplicas
 {
+    /// <summary>
+    /// The leader recovery state RECOVERED (KIP-704). An unclean election leaves the leader RECOVERING.
+    /// </summary>
     private const sbyte Recovered = 0;
 
     private readonly int _self;
@@ -34,7 +37,7 @@ internal sealed class InSyncReplicas
     private sbyte _recoveryState;
 
     /// <summary>False after the controller has rejected a proposal as outdated, until newer metadata arrives.</summary>
-    private bool _mayPropose = true;
+    private bool _isMetadataCurrent = true;
     private Offset _leaderEndOffset;
 
     public InSyncReplicas(BrokerId self, PartitionRegistration registration, Offset epochStart, long nowMs)
@@ -72,7 +75,10 @@ internal sealed class InSyncReplicas
     /// <summary>The proposal whose outcome is not known yet.</summary>
     public IsrProposal? PendingProposal { get; private set; }
 
-    /// <summary>The number of leadership checks begun in this epoch (<see cref="BeginLeadershipCheck"/>).</summary>
+    /// <summary>
+    /// The number of leadership checks begun in this epoch, which is also the number of the latest one. A check proves
+    /// that this broker still leads, by waiting for a new fetch from each ISR member.
+    /// </summary>
     public long LeadershipCheckCount { get; private set; }
 
     /// <summary>
@@ -304,7 +310,7 @@ internal sealed class InSyncReplicas
             or ErrorCode.NotLeaderOrFollower:
                 // The controller has a newer state, which may include this proposal. Keep it in the maximal ISR until
                 // the metadata arrives.
-                _mayPropose = false;
+                _isMetadataCurrent = false;
                 return false;
             default:
                 return true;
@@ -324,7 +330,7 @@ internal sealed class InSyncReplicas
 
     private IsrHealthRules HealthRules => new(FollowerHealth);
 
-    private bool CanPropose => PendingProposal is null && _mayPropose;
+    private bool CanPropose => PendingProposal is null && _isMetadataCurrent;
 
     /// <summary>Whether an ISR member has both caught up and confirmed the leadership checks in time.</summary>
     private bool IsKeepingUp(int broker, Offset leaderEnd, long nowMs, long lagMaxMs)
@@ -374,7 +380,7 @@ internal sealed class InSyncReplicas
             FindFollower(broker)?.OnRemovedFromIsr();
         (_isr, _partitionEpoch, _recoveryState) = (isr, partitionEpoch, recoveryState);
         PendingProposal = null;
-        _mayPropose = true;
+        _isMetadataCurrent = true;
     }
 
     private IsrProposal Propose(int[] isr, BrokerEpoch leaderBrokerEpoch)

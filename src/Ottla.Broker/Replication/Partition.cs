@@ -42,7 +42,7 @@ internal sealed class Partition : IRangeOwner
     private readonly ReplicaContext _context;
     private volatile PartitionRegistration? _registration;
     private volatile HostedLog? _hostedLog;
-    private AppendQueue? _appends;
+    private AppendQueue? _appendQueue;
 
     /// <summary>
     /// The batches that were rejected with a retriable error, which their producers' later batches must not overtake.
@@ -75,10 +75,10 @@ internal sealed class Partition : IRangeOwner
     public Partition(HostedTopic topic, TopicPartition name, ReplicaContext context)
     {
         (Topic, Name, _context) = (topic, name, context);
-        Leader = new(this, context);
-        WriteMonitor = new(this, context);
-        PageCache = new(this, context);
-        TombstoneGuard = new(this, context.Self);
+        Leader = new PartitionLeader(this, context);
+        WriteMonitor = new PartitionWriteMonitor(this, context);
+        PageCache = new PartitionCache(this, context);
+        TombstoneGuard = new TombstoneRemovalGuard(this, context.Self);
     }
 
     /// <summary>Raised without a lock whenever consumers may be able to read more.</summary>
@@ -117,7 +117,7 @@ internal sealed class Partition : IRangeOwner
 
     /// <summary>Created on first use. If two threads race, both get the same instance.</summary>
     public AppendQueue AppendQueue =>
-        _appends ?? Interlocked.CompareExchange(ref _appends, new(this), null) ?? _appends;
+        _appendQueue ?? Interlocked.CompareExchange(ref _appendQueue, new(this), null) ?? _appendQueue;
 
     /// <summary>Null before the log is opened, and after the partition has left this broker.</summary>
     public LogDirectory? Directory => _hostedLog?.Directory;
@@ -125,7 +125,10 @@ internal sealed class Partition : IRangeOwner
     /// <summary>Null once the partition has left this broker.</summary>
     public PartitionRegistration? Registration => _registration;
 
-    /// <summary>Null while its directory is offline, or before it was opened.</summary>
+    /// <summary>
+    /// The log inside <see cref="Hosted"/>. Null while its directory is offline, or before it was opened.
+    /// </summary>
+    /// <remarks>`Place` pairs the log with its directory, because a move between directories replaces both.</remarks>
     public PartitionLog? Log => _hostedLog?.Place is { Directory.IsOnline: true, Log: var log } ? log : null;
 
     /// <summary>
@@ -418,7 +421,7 @@ internal sealed class Partition : IRangeOwner
     private void FailWaitingRequests()
     {
         Leader.FailWaits(ErrorCode.NotLeaderOrFollower);
-        _appends?.RefuseWaiting();
+        _appendQueue?.RefuseWaiting();
     }
 
     /// <summary>
@@ -536,6 +539,7 @@ internal sealed class Partition : IRangeOwner
             return notLeader;
         if (_isLeadershipSuspended && origin == AppendOrigin.Client)
             return RefuseAndRemember(batches, ErrorCode.NotLeaderOrFollower);
+        // The producer has nothing to wait for, unless acks=all or a flush replaces this task below.
         var committed = OffsetWaits.Completed;
         bool highWatermarkAdvanced,
             needsFlush;
@@ -568,13 +572,13 @@ internal sealed class Partition : IRangeOwner
             if (needsFlush)
                 Leader.AddPendingFlush();
             highWatermarkAdvanced = Leader.AdvanceHighWatermark(hosted, log);
-            var respondsOnPollingThread = origin == AppendOrigin.Client && TurnForFetches(hosted) is not null;
+            var resumeOnNetworkThread = origin == AppendOrigin.Client && TurnForFetches(hosted) is not null;
             // Add the wait under the lock, so that waits are queued in offset order.
             if (wantsAllReplicas)
             {
                 var end = EndOffsetOf(batches);
                 if (end > hosted.HighWatermark)
-                    committed = Leader.AddCommitWait(end, respondsOnPollingThread);
+                    committed = Leader.AddCommitWait(end, resumeOnNetworkThread);
             }
         }
 
@@ -621,6 +625,8 @@ internal sealed class Partition : IRangeOwner
             var isLatestEpoch = found == log.LatestEpoch;
             var isRequesterAhead = requesterEnd is { } requested && requested > end;
             var continuesInLatestEpoch = isLatestEpoch && found == epoch && !isRequesterAhead;
+
+            // WitnessedEpoch is the epoch whose end offset was verified last.
             var isAlreadyVerified = !isLatestEpoch && found != LeaderEpoch.None && found == log.WitnessedEpoch;
             if (continuesInLatestEpoch || isAlreadyVerified || _hostedLog is not { } hosted)
                 return (ErrorCode.None, found, end);

@@ -77,7 +77,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             if (partition.Log is not { } log)
                 return new FollowerOutcome(ErrorCode.KafkaStorageError, Position: default);
             if (!IsFollowerIn(command.Epoch))
-                return new(ErrorCode.NotLeaderOrFollower, CapHighWatermarkAndGetPosition(hosted, log));
+                return new FollowerOutcome(ErrorCode.NotLeaderOrFollower, CapHighWatermarkAndGetPosition(hosted, log));
             highWatermarkBefore = partition.HighWatermark;
             var error = ErrorCode.None;
             try
@@ -93,7 +93,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
                     error = ErrorCode.UnknownServerError;
             }
 
-            outcome = new(error, CapHighWatermarkAndGetPosition(hosted, log));
+            outcome = new FollowerOutcome(error, CapHighWatermarkAndGetPosition(hosted, log));
         }
 
         if (command.Records.Length > 0 && outcome.Error == ErrorCode.None)
@@ -177,7 +177,10 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         }
     }
 
-    /// <summary>Returns the offset from which this log may differ from the leader's (KIP-279).</summary>
+    /// <summary>
+    /// Returns the offset from which this log may differ from the leader's (KIP-279). For example, if epoch 5 ends at
+    /// offset 100 here and at 90 on the leader, the result is 90.
+    /// </summary>
     private static Offset DivergenceOffset(PartitionLog log, LeaderEpoch divergingEpoch, Offset leaderEpochEnd)
     {
         var (localEpoch, localEpochEnd) = log.EndOffsetFor(divergingEpoch);

@@ -11,11 +11,19 @@ namespace Ottla.Broker.Replication;
 /// What a broker keeps while it leads a partition: the ISR, the high watermark, and the requests that wait for it.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Any thread. The <see cref="InSyncReplicas"/> instance serves as a lock. It is taken either alone or inside the log's
 /// writer lock, so a follower's fetch never waits for a write. A partition with only one replica has no such instance,
 /// and its high watermark is the end of its log.
+/// </para>
+/// <para>
 /// Leadership begins only under the writer lock. The leadership of a replicated partition can end at any time, even
 /// during a write.
+/// </para>
+/// <para>
+/// <see cref="Partition.Hosted"/> holds the writer lock and the high watermark, and is null once the partition has left
+/// this broker. <see cref="Partition.Log"/> holds the records, and is also null while its directory is offline.
+/// </para>
 /// </remarks>
 internal sealed class PartitionLeader(Partition partition, ReplicaContext context) : IFollowerHealth
 {
@@ -76,10 +84,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         get
         {
-            if (_isrState is { } replicas)
+            if (_isrState is { } isrState)
             {
-                lock (replicas)
-                    return replicas.Isr.ToArray();
+                lock (isrState)
+                    return isrState.Isr.ToArray();
             }
 
             return partition.IsLeader ? partition.Registration?.Isr ?? [] : [];
@@ -91,10 +99,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// offset (KIP-207).
     /// </summary>
     public bool KnowsHighWatermark =>
-        _isrState is not { } replicas || partition.HighWatermark.Value >= replicas.EpochStartOffset;
+        _isrState is not { } isrState || partition.HighWatermark.Value >= isrState.EpochStartOffset;
 
     public bool IsUnderMinIsr =>
-        _isrState is { } replicas && replicas.IsUnderMinIsr(partition.Topic.Policy.MinInsyncReplicas);
+        _isrState is { } isrState && isrState.IsUnderMinIsr(partition.Topic.Policy.MinInsyncReplicas);
 
     /// <summary>
     /// Records a follower's fetch, which can advance the high watermark and expand the ISR. Returns
@@ -102,21 +110,21 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public ErrorCode RecordFollowerFetch(in FollowerFetch fetch)
     {
-        if (_isrState is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (_isrState is not { } isrState || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
         var registeredEpoch = context.ActiveBrokerEpochOf(fetch.Broker);
         bool highWatermarkAdvanced;
         IsrProposal? proposal;
-        lock (replicas)
+        lock (isrState)
         {
             // The leader or its epoch changed before the lock was taken.
-            if (_isrState != replicas)
+            if (_isrState != isrState)
                 return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
-            var error = replicas.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, context.NowMs);
+            var error = isrState.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, context.NowMs);
             if (error != ErrorCode.None)
                 return error;
-            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, replicas);
-            proposal = replicas.MaybeExpandIsr(
+            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, isrState);
+            proposal = isrState.MaybeExpandIsr(
                 fetch.Broker,
                 context.ActiveBrokerEpochOf(context.Self.Value),
                 registeredEpoch,
@@ -135,10 +143,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>Records the size of a fetch response to a follower, for the failure detector.</summary>
     public void RecordBytesSent(int broker, int bytes)
     {
-        if (bytes < RecordedBytesMin || _isrState is not { } replicas)
+        if (bytes < RecordedBytesMin || _isrState is not { } isrState)
             return;
-        lock (replicas)
-            replicas.RecordSent(broker, bytes);
+        lock (isrState)
+            isrState.RecordSent(broker, bytes);
     }
 
     /// <summary>
@@ -160,10 +168,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>Whether a follower's next fetch would change nothing here.</summary>
     public bool IsFollowerUpToDate(int broker)
     {
-        if (_isrState is not { } replicas)
+        if (_isrState is not { } isrState)
             return false;
-        lock (replicas)
-            return replicas.IsUpToDate(broker);
+        lock (isrState)
+            return isrState.IsUpToDate(broker);
     }
 
     /// <summary>
@@ -172,19 +180,19 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public void CheckIsr()
     {
-        if (_isrState is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (_isrState is not { } isrState || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return;
         bool highWatermarkAdvanced;
         IsrProposal? proposal;
-        lock (replicas)
+        lock (isrState)
         {
-            if (_isrState != replicas)
+            if (_isrState != isrState)
                 return;
             var ownEpoch = context.ActiveBrokerEpochOf(context.Self.Value);
-            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, replicas);
+            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, isrState);
             // After an unclean election, the first proposal reports that the leader has recovered (KIP-704).
-            proposal = replicas.MaybeProposeRecovered(ownEpoch)
-                ?? replicas.MaybeShrinkIsr(ownEpoch, log.LogEndOffset, context.NowMs, context.LagTimeMaxMs);
+            proposal = isrState.MaybeProposeRecovered(ownEpoch)
+                ?? isrState.MaybeShrinkIsr(ownEpoch, log.LogEndOffset, context.NowMs, context.LagTimeMaxMs);
         }
 
         if (proposal is not null)
@@ -199,16 +207,16 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         if (result.Error != ErrorCode.None)
             context.IsrChangeCounters.RecordFailedUpdate();
-        if (_isrState is not { } replicas || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (_isrState is not { } isrState || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return;
         bool highWatermarkAdvanced,
             shouldRetry;
-        lock (replicas)
+        lock (isrState)
         {
-            if (_isrState != replicas)
+            if (_isrState != isrState)
                 return;
-            shouldRetry = replicas.HandleAlterPartitionResult(proposal, result);
-            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, replicas);
+            shouldRetry = isrState.HandleAlterPartitionResult(proposal, result);
+            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, isrState);
         }
 
         if (shouldRetry)
@@ -221,13 +229,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     public List<(BrokerId Broker, Offset LogEnd)> ReadableFollowers(Offset offset)
     {
         var readable = new List<(BrokerId, Offset)>();
-        if (_isrState is not { } replicas)
+        if (_isrState is not { } isrState)
             return readable;
-        lock (replicas)
+        lock (isrState)
         {
-            foreach (var follower in replicas.Followers)
+            foreach (var follower in isrState.Followers)
             {
-                if (replicas.Isr.Contains(follower.Broker) && replicas.HasOffset(follower.Broker, offset))
+                if (isrState.Isr.Contains(follower.Broker) && isrState.HasOffset(follower.Broker, offset))
                     readable.Add((new(follower.Broker), follower.LogEnd));
             }
         }
@@ -261,6 +269,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 if (error != ErrorCode.None)
                     return error;
                 start = log.LogStartOffset;
+
+                // Have the checkpoint written soon, so that a crash does not bring the deleted records back.
                 hosted.Directory.HasNewLogStarts = true;
             }
             catch (IOException fault)
@@ -285,10 +295,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         {
             if (partition.Log is not { } log)
                 return Offset.None;
-            if (_isrState is not { } replicas)
+            if (_isrState is not { } isrState)
                 return log.LogStartOffset;
-            lock (replicas)
-                return replicas.LowWatermark(log.LogStartOffset, broker =>
+            lock (isrState)
+                return isrState.LowWatermark(log.LogStartOffset, broker =>
                     context.ActiveBrokerEpochOf(broker) != BrokerEpoch.None
                 );
         }
@@ -308,7 +318,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             && onlyMember == context.Self.Value;
         if (isSoleReplica)
         {
-            // This only discards the ISR state of an earlier leadership. A sole replica leads without it.
+            // A sole replica leads without ISR state.
             Resign();
             IsSoleReplica = true;
             return null;
@@ -318,14 +328,14 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             return proposal;
         // Replace the state of any earlier leadership.
         Resign();
-        var replicas = new InSyncReplicas(context.Self, registration, log.LogEndOffset, context.NowMs)
+        var isrState = new InSyncReplicas(context.Self, registration, log.LogEndOffset, context.NowMs)
         {
             FollowerHealth = this,
         };
-        var recoveryProposal = replicas.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
-        _commitWaits ??= new();
-        _deleteRecordsWaits ??= new();
-        _isrState = replicas;
+        var recoveryProposal = isrState.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
+        _commitWaits ??= new OffsetWaits();
+        _deleteRecordsWaits ??= new OffsetWaits();
+        _isrState = isrState;
         return recoveryProposal;
     }
 
@@ -335,12 +345,12 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     public bool TryUpdateWithinEpoch(PartitionRegistration registration, out IsrProposal? proposal)
     {
         proposal = null;
-        if (_isrState is not { } replicas || replicas.LeaderEpoch != registration.LeaderEpoch)
+        if (_isrState is not { } isrState || isrState.LeaderEpoch != registration.LeaderEpoch)
             return false;
-        lock (replicas)
+        lock (isrState)
         {
-            replicas.ApplyRegistration(registration, context.NowMs);
-            proposal = replicas.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
+            isrState.ApplyRegistration(registration, context.NowMs);
+            proposal = isrState.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
             return true;
         }
     }
@@ -358,11 +368,11 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public bool TryResignBefore(LeaderEpoch epoch)
     {
-        if (_isrState is not { } replicas || replicas.LeaderEpoch >= epoch)
+        if (_isrState is not { } isrState || isrState.LeaderEpoch >= epoch)
             return false;
-        lock (replicas)
+        lock (isrState)
         {
-            if (_isrState != replicas)
+            if (_isrState != isrState)
                 return false;
             _isrState = null;
         }
@@ -381,10 +391,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </remarks>
     public bool AdvanceHighWatermark(HostedLog hosted, PartitionLog log)
     {
-        if (_isrState is { } replicas)
+        if (_isrState is { } isrState)
         {
-            lock (replicas)
-                return _isrState == replicas && TryAdvanceHighWatermark(hosted, log, replicas);
+            lock (isrState)
+                return _isrState == isrState && TryAdvanceHighWatermark(hosted, log, isrState);
         }
 
         if (!IsSoleReplica || hosted.HighWatermark == log.LogEndOffset)
@@ -395,14 +405,14 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
 
     /// <summary>
     /// Acts on the followers' progress: completes the leadership checks that their fetches confirm, and advances the
-    /// high watermark. Returns true if it moved. The caller must hold the lock on <paramref name="replicas"/>.
+    /// high watermark. Returns true if it moved. The caller must hold the lock on <paramref name="isrState"/>.
     /// </summary>
-    private bool TryAdvanceHighWatermark(HostedLog hosted, PartitionLog log, InSyncReplicas replicas)
+    private bool TryAdvanceHighWatermark(HostedLog hosted, PartitionLog log, InSyncReplicas isrState)
     {
-        _leadershipChecks?.CompleteConfirmed(replicas);
+        _leadershipChecks?.CompleteConfirmed(isrState);
         var before = hosted.HighWatermark;
         _brokerEpochIfIsrEligible ??= BrokerEpochIfIsrEligible;
-        var updated = replicas.ComputeHighWatermark(
+        var updated = isrState.ComputeHighWatermark(
             before,
             log.LogEndOffset,
             partition.Topic.Policy.MinInsyncReplicas,
@@ -433,6 +443,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     private void OnHighWatermarkAdvanced(HostedLog hosted)
     {
         CompleteCommittedWaits();
+        // If possible, this network thread completes the fetches at the end of its polling round, which saves waking
+        // another thread.
         partition.WaitingFetches.Wake(FetchSignal.HighWatermark, partition.TurnForFetches(hosted));
     }
 
@@ -466,22 +478,22 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// it. The caller must hold the writer lock.
     /// </summary>
     /// <remarks>
-    /// With <paramref name="resumesInTurn"/>, the waiter continues at the end of a network thread's polling round,
-    /// which saves waking another thread.
+    /// With <paramref name="resumeOnNetworkThread"/>, the waiter continues at the end of a network thread's polling
+    /// round, which saves waking another thread.
     /// </remarks>
-    public Task<ErrorCode> AddCommitWait(Offset end, bool resumesInTurn = false) =>
-        AddWait(_commitWaits, end, resumesInTurn);
+    public Task<ErrorCode> AddCommitWait(Offset end, bool resumeOnNetworkThread = false) =>
+        AddWait(_commitWaits, end, resumeOnNetworkThread);
 
     /// <summary>
     /// Adds a wait and checks the leadership under one lock. A wait that outlived the leadership could be completed by
     /// another leader's records.
     /// </summary>
-    private Task<ErrorCode> AddWait(OffsetWaits? waits, Offset end, bool resumesInTurn = false)
+    private Task<ErrorCode> AddWait(OffsetWaits? waits, Offset end, bool resumeOnNetworkThread = false)
     {
-        if (_isrState is not { } replicas)
+        if (_isrState is not { } isrState)
             return OffsetWaits.NotLeader;
-        lock (replicas)
-            return _isrState == replicas ? waits!.WaitUntil(end, resumesInTurn) : OffsetWaits.NotLeader;
+        lock (isrState)
+            return _isrState == isrState ? waits!.WaitUntil(end, resumeOnNetworkThread) : OffsetWaits.NotLeader;
     }
 
     /// <summary>
@@ -495,6 +507,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         var flushed = await Flush(hosted).ConfigureAwait(false);
         var outcome = flushed == ErrorCode.None ? committed : Task.FromResult(flushed);
+        // Always yield, so that the producer's request does not continue on the flush thread and delay other flushes.
         return await outcome.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
     }
 
@@ -506,8 +519,12 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         // Time the flush for the failure detector only if the partition is replicated. The detector compares brokers,
         // and no other broker makes the flushes of a sole replica.
         ErrorCode flushed;
-        using (IsSoleReplica ? default : hosted.Directory.Flushes.Begin())
-            flushed = await context.Flushes.Flush(hosted.Place).ConfigureAwait(false);
+        var flushTimer = IsSoleReplica ? default : hosted.Directory.Flushes.Begin();
+        using (flushTimer)
+        {
+            var logAndDirectory = hosted.Place;
+            flushed = await context.Flushes.Flush(logAndDirectory).ConfigureAwait(false);
+        }
         Interlocked.Decrement(ref _pendingFlushes);
         // This also advances the high watermark, which the flush was holding back.
         CheckIsr();

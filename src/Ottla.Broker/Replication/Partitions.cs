@@ -187,7 +187,9 @@ internal sealed partial class Partitions(
 
         // A change of the import state also goes first: once a mirror or restore has ended its import, a new leader
         // must accept no more of its batches.
-        if (policy.MinInsyncReplicas > topic.Policy.MinInsyncReplicas || policy.Import != topic.Policy.Import)
+        var changesImportState = policy.Import != topic.Policy.Import;
+        var raisesMinIsr = policy.MinInsyncReplicas > topic.Policy.MinInsyncReplicas;
+        if (raisesMinIsr || changesImportState)
             topic.Apply(policy);
     }
 
@@ -230,7 +232,8 @@ internal sealed partial class Partitions(
     {
         var assignedDirectory = registration.DirectoryOf(context.Self.Value);
 
-        // A new partition stays new until its log has been created.
+        // The log of an existing partition may be in an offline directory, and must then not be created again. A new
+        // partition has no such log. It stays new until its log has been created.
         isNew |= _missingLogs.GetValueOrDefault(name);
 
         // A reserved ID, such as UNASSIGNED or LOST, names no real directory.

@@ -56,7 +56,8 @@ internal sealed class TopicPolicy
         (ValidatesKeySchemas, ValidatesValueSchemas) = (settings.ValidatesKeySchemas, settings.ValidatesValueSchemas);
         HasDeletionProtection = settings.HasDeletionProtection;
         (KeySubjects, ValueSubjects) = (settings.KeySubjects, settings.ValueSubjects);
-        IsCompactedOnly = settings.IsCompacted && !settings.IsDeleted;
+        var hasDeleteCleanupPolicy = settings.IsDeleted;
+        IsCompactedOnly = settings.IsCompacted && !hasDeleteCleanupPolicy;
         Import = settings.Import;
 
         Log = CreateLogSettings(settings, producerIdExpirationMs, decompressedBytesMax, hasRemoteStorage, usesReserve);

@@ -113,7 +113,7 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
             if (saslListener is not null && step.ExpiresAtMs is { } expiresAtMs)
                 lifetimeMs = Math.Min(lifetimeMs, expiresAtMs - saslListener.Environment.UnixMs);
             source = source with { Principal = step.Principal.ToString() };
-            return new(AccessOf(step.Principal, source), TimeSpan.FromMilliseconds(lifetimeMs))
+            return new RegistryLogin(AccessOf(step.Principal, source), TimeSpan.FromMilliseconds(lifetimeMs))
             {
                 User = step.Principal.Name,
                 Audit = security.Audit is { } audit ? new(source, audit.Write) : null,
@@ -135,6 +135,8 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
     /// </summary>
     private void RequireCertificate(ListenerSecurity saslListener, X509Certificate2? certificate)
     {
+        // The registry's TLS handshake has verified the certificate. That suffices if the SASL listener trusts every
+        // certificate that the registry trusts.
         if (certificate is not null && security.RegistryTls!.Tls!.Current.TrustsNoMoreThan(saslListener.Tls!.Current))
             return;
         throw new SaslException(

@@ -40,6 +40,7 @@ internal sealed class SchemaTopic(
     /// <summary>A hung leader is replaced within this time, and the request is then sent to the new one.</summary>
     private const int TimeoutMs = 10_000;
 
+    /// <summary>Whether the topic exists, and whether this broker leads its partition.</summary>
     public TopicPlace Place
     {
         get
@@ -93,7 +94,12 @@ internal sealed class SchemaTopic(
         var committedEnd = highWatermark.Value.Value;
         // There is nothing new: return a chunk without records.
         if (start >= committedEnd)
-            return new(partition.Topic.Id, default, Math.Min(start, log.LogEndOffset.Value), committedEnd);
+            return new TopicChunk(
+                partition.Topic.Id,
+                Batches: default,
+                Next: Math.Min(start, log.LogEndOffset.Value),
+                committedEnd
+            );
         try
         {
             var slice = log.Read(new Offset(start), ReadBytesMax, highWatermark, atLeastOneBatch: true);
@@ -108,7 +114,7 @@ internal sealed class SchemaTopic(
             var bytesRead = range?.ReadInto(bytes) ?? 0;
             if (bytesRead != bytes.Length)
                 throw StoreError(ErrorCode.OffsetNotAvailable);
-            return new(partition.Topic.Id, bytes, slice.NextOffset.Value, committedEnd);
+            return new TopicChunk(partition.Topic.Id, bytes, slice.NextOffset.Value, committedEnd);
         }
         catch (IOException fault)
         {
@@ -186,6 +192,7 @@ internal sealed class SchemaTopic(
         // so the log has further records that are not committed yet.
         if (appended.Error == ErrorCode.OffsetOutOfRange)
             throw new StoreException($"{Name}-0 has records that are not replicated yet");
+        // The partition can reject the whole append, and the log can reject the individual batch.
         var appendError = appended.Error == ErrorCode.None ? pending.Error : appended.Error;
         if (appendError != ErrorCode.None)
             throw StoreError(appendError);

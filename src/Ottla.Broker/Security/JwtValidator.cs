@@ -38,6 +38,8 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
     private readonly SecurityEnvironment _environment;
     private readonly string? _issuer;
     private readonly string[] _audiences;
+
+    /// <summary>Reads the user and the groups from a token's claims, and checks that they may log in.</summary>
     private readonly IdentityClaims _identity;
     private readonly long _skewSeconds;
 
@@ -57,7 +59,7 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
         properties.BuiltInClass(Prefix + "jwt.validator.class", "DefaultJwtValidator", "BrokerJwtValidator");
         _issuer = properties.Text(Prefix + "expected.issuer");
         _audiences = properties.List(Prefix + "expected.audience");
-        _identity = new(properties);
+        _identity = new IdentityClaims(properties);
         _skewSeconds = properties.Number(Prefix + "clock.skew.seconds", 30);
         if (properties.Text(SigningKeys.UrlConfigName) is null)
         {
@@ -73,7 +75,7 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
 
         RequireExpectedClaim("audience", _audiences.Length > 0);
         RequireExpectedClaim("issuer", _issuer is not null);
-        Keys = new(properties, module, log);
+        Keys = new SigningKeys(properties, module, log);
 
         void RequireExpectedClaim(string claim, bool isSet)
         {
@@ -181,7 +183,10 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
             return TokenVerdict.Invalid(reason);
         // The cap keeps a huge exp claim from overflowing later arithmetic.
         var expiryMs = (long)Math.Min(expirySeconds * 1000, long.MaxValue / 2);
-        return new(_identity.UserOf(claims), expiryMs, null) { Groups = _identity.GroupsOf(claims) };
+        return new TokenVerdict(_identity.UserOf(claims), expiryMs, Problem: null)
+        {
+            Groups = _identity.GroupsOf(claims),
+        };
 
         JsonElement? Claim(string name) =>
             claims.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null ? value : null;

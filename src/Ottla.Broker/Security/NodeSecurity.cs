@@ -39,17 +39,22 @@ internal sealed partial class NodeSecurity : IDisposable
     private NodeSecurity(BrokerSettings settings, BrokerHost host)
     {
         _config = settings.Config;
+
+        // LendsThreads is true for the usual scheduler, which uses the thread pool. Otherwise, as in a simulation,
+        // there is one worker.
+        var runsOnThreadPool = host.Loops.LendsThreads;
+        var cryptoWorkerCount = runsOnThreadPool ? CryptoWorkers.DefaultCount : 1;
         _environment = host.SecurityOf(settings) with
         {
             Random = host.SecureRandom,
-            Workers = new(host.Loops, host.Loops.LendsThreads ? CryptoWorkers.DefaultCount : 1),
+            Workers = new CryptoWorkers(host.Loops, cryptoWorkerCount),
         };
         if (AuditSettings.IsEnabled(_config.Static))
-            Audit = new(settings.NodeId.Value, AuditSettings.FileOf(_config.Static), host);
-        _log = new(host.Logs, host.Time, Audit);
-        Certificates = new(host.Time, _log.Authentication);
+            Audit = new AuditLog(settings.NodeId.Value, AuditSettings.FileOf(_config.Static), host);
+        _log = new SecurityLog(host.Logs, host.Time, Audit);
+        Certificates = new CertificateWatcher(host.Time, _log.Authentication);
         TokenSecret = DelegationTokenSecret.Of(_config.Static);
-        _saslParts = new(
+        _saslParts = new SaslServerParts(
             new ScramAccounts(() => CommittedImage(), TokenSecret, _environment),
             CreateAndRegisterJwtValidator,
             JavaPattern.Translate
@@ -60,10 +65,12 @@ internal sealed partial class NodeSecurity : IDisposable
             DecoyKey = () => Encoding.UTF8.GetBytes(ClusterId),
         };
         if (AuthorizerCheck.IsConfigured(_config.Static))
-            Authorizer = new(_config.Static, _log);
-        ToBrokers = new(host.Transport, host.Time, host.Random, host.Fault);
+            Authorizer = new NodeAuthorizer(_config.Static, _log);
+        var onFatalError = host.Fault;
+        ToBrokers = new NetworkPlatform(host.Transport, host.Time, host.Random, onFatalError);
 
-        // Controller connections use the clock that never jumps, because a false timeout would fence the node.
+        // A host whose clock can jump provides a second, steady clock. Controller connections use it, because a false
+        // timeout would fence the node.
         ToControllers = ToBrokers with { Time = host.MembershipTime ?? host.Time };
     }
 
@@ -204,6 +211,8 @@ internal sealed partial class NodeSecurity : IDisposable
             Certificates.ReloadAndLog(listener, () =>
             {
                 tls.Reload(PropertiesOf(listener, settings.Config));
+
+                // True means that the certificates were replaced, which Reload always does unless it throws.
                 return true;
             });
         }
@@ -241,7 +250,6 @@ internal sealed partial class NodeSecurity : IDisposable
                 LogNoRevocation(_log.Authentication, option);
         }
 
-        // Revoked is set if a certificate revocation list (CRL) file is configured.
         if (_environment.Revoked is not null)
             Certificates.Watch(new RevocationFile(PropertiesOf("", _config), _log.Authentication));
         foreach (var listener in node.Listeners)
@@ -254,7 +262,13 @@ internal sealed partial class NodeSecurity : IDisposable
         if (node.Registry.UsesTls)
         {
             const string name = RegistrySettings.ListenerName;
-            RegistryTls = new(name, SecurityProtocol.Ssl, PropertiesOf(name, _config), _saslParts, _log);
+            RegistryTls = new ListenerSecurity(
+                name,
+                SecurityProtocol.Ssl,
+                PropertiesOf(name, _config),
+                _saslParts,
+                _log
+            );
             Certificates.Watch(name, RegistryTls.Tls!);
         }
 
@@ -285,7 +299,9 @@ internal sealed partial class NodeSecurity : IDisposable
                     "sasl.mechanism.inter.broker.protocol"
                 ),
             };
-        CheckClientAuthKeyUsage(hasPeers: Math.Max(node.Voters.Count, node.BootstrapServers.Count) > 1);
+        // This check must come last, because CreateClientSecurity marks the stores that are used between nodes.
+        var hasPeers = node.Voters.Count > 1 || node.BootstrapServers.Count > 1;
+        CheckClientAuthKeyUsage(hasPeers);
     }
 
     private void WarnOfUnusedSettings(NodeSettings node)
@@ -313,8 +329,9 @@ internal sealed partial class NodeSecurity : IDisposable
     {
         foreach (var (listener, tls) in Certificates.TlsByListener)
         {
-            // Only a listener that nodes use between them, and that requests client certificates, is affected.
-            if (tls.ClientAuthBetweenNodes is null or ClientAuth.None || tls.Current.IsValidForClients)
+            var isUsedBetweenNodes = tls.ClientAuthBetweenNodes is not null;
+            var peersRequestCertificate = isUsedBetweenNodes && tls.ClientAuthBetweenNodes != ClientAuth.None;
+            if (!peersRequestCertificate || tls.Current.IsValidForClients)
                 continue;
             var failure = tls.Current.Properties.Invalid(
                 KeyStoreLoader.KeyStoreLocation,
@@ -341,7 +358,7 @@ internal sealed partial class NodeSecurity : IDisposable
         ReloadableTls? tls = localListener?.Tls;
         if (tls is null && ListenerSecurity.UsesTls(protocol))
         {
-            tls = new(properties, isServer: false);
+            tls = new ReloadableTls(properties, isServer: false);
             Certificates.Watch(listener, tls);
         }
 
@@ -368,11 +385,12 @@ internal sealed partial class NodeSecurity : IDisposable
         }
 
         var failureLogLimiter = new SparseLog(_environment.Time, TimeSpan.FromSeconds(10));
-        return new(tls is null ? null : () => tls.Current, sasl)
+        return new ClientSecurity(tls is null ? null : () => tls.Current, sasl)
         {
             Failed = reason =>
             {
-                if (failureLogLimiter.MaySay(out var suppressed))
+                var shouldLog = failureLogLimiter.MaySay(out var suppressed);
+                if (shouldLog)
                     LogPeerFailure(_log.Authentication, listener, reason, suppressed);
             },
         };
@@ -382,7 +400,8 @@ internal sealed partial class NodeSecurity : IDisposable
     {
         var validator = new JwtValidator(properties, module, _log.Authentication);
         _jwtValidators.Add(validator);
-        if (validator.Keys is null)
+        var acceptsUnsignedTokens = validator.Keys is null;
+        if (acceptsUnsignedTokens)
             LogUnsigned(_log.Authentication, properties.PrefixedName("*"));
         return validator;
     }

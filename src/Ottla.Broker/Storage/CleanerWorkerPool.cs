@@ -85,7 +85,7 @@ internal sealed class CleanerWorkerPool : IDisposable
     /// Whether this worker may begin a cleaning. Only the first `log.cleaner.threads` workers that no hung disk blocks
     /// may; the others are spares.
     /// </summary>
-    private bool MayBegin(int workerIndex)
+    private bool MayBeginCleaning(int workerIndex)
     {
         lock (_lock)
         {
@@ -116,7 +116,7 @@ internal sealed class CleanerWorkerPool : IDisposable
         {
             _owner = owner;
             _index = number;
-            _sliceStopwatch = new(owner._time, stalledMax: 1);
+            _sliceStopwatch = new DiskActivity(owner._time, stalledMax: 1);
             _loop = new EventLoop($"log-cleaner-{number}", owner._fault, owner._loops);
             _wakeTimer = owner._time.CreateTimer(
                 static worker => ((Worker)worker!).Wake(),
@@ -137,6 +137,8 @@ internal sealed class CleanerWorkerPool : IDisposable
                 .Run(() =>
                 {
                     EndCleaning();
+
+                    // Run needs a result, which is not used.
                     return true;
                 })
                 .ConfigureAwait(false);
@@ -154,7 +156,7 @@ internal sealed class CleanerWorkerPool : IDisposable
             if (_owner._stopped)
                 return;
             using var timed = _sliceStopwatch.Begin();
-            if (_cleaning is null && _owner.MayBegin(_index))
+            if (_cleaning is null && _owner.MayBeginCleaning(_index))
                 _cleaning = _owner._cleaner.Begin();
             if (_cleaning is null)
             {

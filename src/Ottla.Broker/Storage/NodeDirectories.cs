@@ -65,7 +65,8 @@ internal sealed class NodeDirectories : IDisposable
             if (unwritable.GetValueOrDefault(metadataDir) is { } denied)
                 throw UnwritableDirectoryError(metadataDir, denied);
             var properties = MetaPropertiesEnsemble.Load(host.Files, paths, metadataDir, unwritable);
-            if (properties.ClusterId is null && formatIfNeeded)
+            var isUnformatted = properties.ClusterId is null;
+            if (isUnformatted && formatIfNeeded)
             {
                 if (unwritable.Count > 0)
                 {
@@ -296,8 +297,16 @@ internal sealed class NodeDirectories : IDisposable
     /// The disk space that a directory keeps in reserve for when its disk is full. The metadata log and the partitions
     /// in one directory share it.
     /// </summary>
-    private DiskReserve GetOrCreateReserve(string path, BrokerHost host) =>
-        _reserves.GetValueOrDefault(path) ?? (_reserves[path] = new(host.Files, path, host.DiskReserveBytes));
+    private DiskReserve GetOrCreateReserve(string path, BrokerHost host)
+    {
+        if (!_reserves.TryGetValue(path, out var reserve))
+        {
+            reserve = new DiskReserve(host.Files, path, host.DiskReserveBytes);
+            _reserves[path] = reserve;
+        }
+
+        return reserve;
+    }
 
     /// <summary>The paths of log.dirs with their ids; the zero id where there is none.</summary>
     private IEnumerable<(string Path, Uuid Id)> PathsWithIds()

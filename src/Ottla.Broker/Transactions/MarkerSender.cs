@@ -183,7 +183,7 @@ internal sealed class MarkerSender(
                 (
                     marker.Command,
                     marker.Partitions,
-                    Outcome: Task.WhenAll(writer.Write(WriteOf(marker.Command), marker.Partitions))
+                    Outcome: Task.WhenAll(writer.Write(ToMarkerWrite(marker.Command), marker.Partitions))
                 )
             )
             .ToList();
@@ -197,7 +197,7 @@ internal sealed class MarkerSender(
         return (command, partition) => errorsByPartition[(command, partition)];
     }
 
-    private static TransactionalWrite WriteOf(MarkerCommand command) =>
+    private static TransactionalWrite ToMarkerWrite(MarkerCommand command) =>
         new(
             command.Producer,
             command.Epoch,

@@ -109,7 +109,7 @@ internal sealed class TransactionVerifier(
         if (statePartition is not { HasLeader: true })
             return Task.FromResult(AddPartitionsOperations.Response.Of(ErrorCode.CoordinatorNotAvailable));
         if (statePartition.Leader != cluster.Self.Value)
-            return SendToBroker(new(statePartition.Leader), request, addsPartitions, cancellation);
+            return SendToBroker(new BrokerId(statePartition.Leader), request, addsPartitions, cancellation);
         // The broker itself is the caller, so there is no client ID or host.
         var caller = new Caller("", "", AddPartitionsToTxnRequest.Versions.Max, ApiKey.AddPartitionsToTxn);
         return addsPartitions

@@ -157,7 +157,12 @@ internal sealed class CoordinatorLog(
             if (range.ReadInto(bytes) != bytes.Length)
                 throw new IOException($"{log.Partition} ends at offset {from}, before its log end offset {logEnd}");
         }
-        return new(ErrorCode.None, ParseBatches(log, bytes), slice.NextOffset, WhenCommittedIfAtEnd(slice.NextOffset));
+        return new LogRead(
+            ErrorCode.None,
+            ParseBatches(log, bytes),
+            slice.NextOffset,
+            WhenCommittedIfAtEnd(slice.NextOffset)
+        );
 
         // A load also reads uncommitted records, so its last read returns a task for their commit.
         Task<ErrorCode>? WhenCommittedIfAtEnd(Offset readUpTo) =>
@@ -240,6 +245,9 @@ internal sealed class CoordinatorLog(
         return new LogBatch(header.BaseOffset, producer, Marker: null, records);
     }
 
+    /// <summary>
+    /// Parses a control batch. The result's Marker is true for a commit, false for an abort, and otherwise null.
+    /// </summary>
     private static LogBatch ParseMarker(in BatchHeader header, ReadOnlySpan<byte> bytes)
     {
         using var opened = BatchRecords.Open(bytes);

@@ -24,11 +24,19 @@ internal interface IFetchLoop
 /// Passes the records of a fetch response to their logs, so that a slow log does not delay the other partitions.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Each partition of a response becomes a command, such as an append or a truncation. Normally the fetch loop applies
-/// the commands itself. If a log is known to be slow, its records are copied and appended
-/// on a thread of its log directory. The partition is suspended meanwhile, which means that fetches leave it out.
-/// A run is one execution of the fetch loop. If a run needs more than 100 ms for a response, a watchdog timer starts a
-/// new run for the other partitions. The old run ends when its blocked append returns.
+/// the commands itself.
+/// </para>
+/// <para>
+/// If a log is known to be slow, its records are copied and appended on a thread of its log directory. The partition is
+/// suspended meanwhile, which means that fetches leave it out.
+/// </para>
+/// <para>
+/// A log can also stall without warning. A run is one task that executes the fetch loop, normally for the fetcher's
+/// whole life. If a run needs more than 100 ms for a response, a watchdog timer starts a new run for the other
+/// partitions. The old run ends when its blocked append returns.
+/// </para>
 /// </remarks>
 internal sealed class FetchResponseApplier : IAsyncDisposable
 {
@@ -43,7 +51,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan _flushLimit = TimeSpan.FromMilliseconds(1_500);
 
-    private readonly IFetchLoop _fetcher;
+    private readonly IFetchLoop _fetchLoop;
     private readonly FollowerStateMachine _stateMachine;
     private readonly FetcherContext _context;
     private readonly int _leaderId;
@@ -63,7 +71,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         CancellationToken stopping
     )
     {
-        (_fetcher, _stateMachine, _leaderId, _context, _stopping) = (loop, stateMachine, leader, context, stopping);
+        (_fetchLoop, _stateMachine, _leaderId, _context, _stopping) = (loop, stateMachine, leader, context, stopping);
         _watchdog = context.Platform.Time.CreateTimer(
             _ => ReplaceStalledRun(),
             null,
@@ -78,7 +86,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     public void Start()
     {
         lock (_stateMachine)
-            TrackUntilDisposal(_fetcher.Run(flushing: null));
+            TrackUntilDisposal(_fetchLoop.Run(flushing: null));
     }
 
     /// <summary>Waits for all runs and appends. The fetcher must be stopping.</summary>
@@ -116,7 +124,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
             var isOnNetworkThread = Turn.Current is not null;
             if (mayBlock && isOnNetworkThread)
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            var flushed = _fetcher.Apply(command, run.BatchBuffer)?.Follower.FlushIfDue();
+            var flushed = _fetchLoop.Apply(command, run.BatchBuffer)?.Follower.FlushIfDue();
             if (TryCompleteCommand(run, command, flushed))
                 continue;
 
@@ -172,6 +180,9 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Continues on the thread pool after a flush, so that the caller's next work does not delay other flushes.
+    /// </summary>
     private static async Task AwaitAndLeaveFlushThread(Task flushed)
     {
         await flushed.ConfigureAwait(false);
@@ -202,7 +213,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         {
             while (run.Commands.TryDequeue(out var command))
             {
-                var partition = _fetcher.Find(command.Key);
+                var partition = _fetchLoop.Find(command.Key);
                 var isKnownToBeSlow =
                     command.Action == FollowerAction.StartAfterRemote || partition?.WriteMonitor.IsSlow == true;
                 if (!isKnownToBeSlow)
@@ -237,7 +248,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
                 _stateMachine.Suspend(current);
             while (blockedRun.Commands.TryDequeue(out var command))
                 RunOutsideFetchLoop(command);
-            TrackUntilDisposal(_fetcher.Run(blockedRun.PendingFlushes));
+            TrackUntilDisposal(_fetchLoop.Run(blockedRun.PendingFlushes));
         }
     }
 
@@ -247,7 +258,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     /// </summary>
     private void RunOutsideFetchLoop(FollowerCommand command)
     {
-        if (_fetcher.Find(command.Key) is not { } partition)
+        if (_fetchLoop.Find(command.Key) is not { } partition)
             return;
         _stateMachine.Suspend(command);
         if (_copiedBytes >= CopiedBytesMax)
@@ -273,8 +284,10 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     /// </summary>
     private async Task StartAfterRemote(Partition partition, FollowerCommand command)
     {
-        // Leaves the caller's lock.
+        // Continue on another thread, because the caller holds the state machine's lock.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+
+        // The prefix describes the part of the log that is in remote storage. Without it, retry after a backoff.
         var prefix = await partition.Remote!.LoadPrefix(new(_leaderId), command.Epoch, _stopping).ConfigureAwait(false);
         if (prefix is not null)
         {
@@ -285,18 +298,18 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         lock (_stateMachine)
         {
             _stateMachine.Resume(command, _context.NowMs + _context.Limits.BackoffMs);
-            _fetcher.Wake();
+            _fetchLoop.Wake();
         }
     }
 
     private async Task ApplyOnDiskThread(Partition partition, FollowerCommand command)
     {
-        // Leaves the caller's lock.
+        // Continue on another thread, because the caller holds the state machine's lock.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var applied = new TaskCompletionSource<Task?>(TaskCreationOptions.RunContinuationsAsynchronously);
         partition.WriteMonitor.PostToDiskThread(() =>
         {
-            var stillFollowed = _fetcher.Apply(command, new PendingBatch[FetchLoopRun.BatchesPerAppendMax]);
+            var stillFollowed = _fetchLoop.Apply(command, new PendingBatch[FetchLoopRun.BatchesPerAppendMax]);
             var flush = stillFollowed?.Follower.FlushIfDue();
             applied.SetResult(flush);
         });
@@ -313,7 +326,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         lock (_stateMachine)
         {
             _stateMachine.Resume(command, notBeforeMs: 0);
-            _fetcher.Wake();
+            _fetchLoop.Wake();
         }
     }
 

@@ -88,7 +88,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         )
             return;
         if (partition is null)
-            _followed.Add(key, partition = new(key));
+            _followed.Add(key, partition = new FollowedPartition(key));
         partition.Follow(epoch, position);
         MarkChanged(partition);
     }
@@ -184,6 +184,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         }
 
         _sessionId = response.SessionId;
+        // The session epoch wraps around to 1, because 0 would start a new session.
         var nextEpoch = _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
         // Session ID 0 means that the leader keeps no session, so the next fetch is a full one too.
         _sessionEpoch = response.SessionId == 0 ? InitialSessionEpoch : nextEpoch;
@@ -245,7 +246,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     public void Suspend(in FollowerCommand command)
     {
         _suspendedCount++;
-        PauseUntil(command, UntilResumed);
+        DelayUntil(command, UntilResumed);
     }
 
     /// <summary>
@@ -257,7 +258,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         _suspendedCount--;
         var isStillSuspended = _followed.GetValueOrDefault(command.Key)?.NotBeforeMs == UntilResumed;
         if (isStillSuspended)
-            PauseUntil(command, notBeforeMs);
+            DelayUntil(command, notBeforeMs);
     }
 
     /// <summary>Updates the partition with the result of a command.</summary>
@@ -286,6 +287,9 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 MarkChanged(partition);
                 break;
             case ErrorCode.KafkaStorageError or ErrorCode.NotLeaderOrFollower:
+
+                // The local log is offline, or this broker's role has changed. Only a new call of Follow resumes
+                // fetching.
                 partition.Stop();
                 MarkChanged(partition);
                 break;
@@ -295,7 +299,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         }
     }
 
-    private void PauseUntil(in FollowerCommand command, long untilMs)
+    private void DelayUntil(in FollowerCommand command, long untilMs)
     {
         if (_followed.GetValueOrDefault(command.Key) is not { } partition || partition.Epoch != command.Epoch)
             return;
@@ -330,7 +334,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 MarkChanged(partition);
                 return null;
             default:
-                // HasFailed becomes true only after repeated errors. Report that change once.
+                // Report the error once, when it becomes persistent.
                 var wasFailingPersistently = partition.HasFailed;
                 BackOff(partition, data.ErrorCode, nowMs);
                 if (partition.HasFailed && !wasFailingPersistently)

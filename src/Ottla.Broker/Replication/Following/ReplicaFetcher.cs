@@ -49,8 +49,8 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             ThrottledForMs = ThrottledForMs,
             OnPersistentError = (key, error) => LogFetchError(_partitions[key].Name, error),
         };
-        _link = new(address, context);
-        _responseApplier = new(this, _stateMachine, leader, context, _stopping.Token);
+        _link = new LeaderLink(address, context);
+        _responseApplier = new FetchResponseApplier(this, _stateMachine, leader, context, _stopping.Token);
         _responseApplier.Start();
     }
 
@@ -147,6 +147,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     /// </summary>
     async Task IFetchLoop.Run(List<PendingFlush>? flushing)
     {
+        // Continue on another thread, because the caller holds the state machine's lock.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
@@ -200,7 +201,8 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             await RecoverOutOfRange(outOfRange, run).ConfigureAwait(false);
         else if (request is null)
             await WaitForWakeOrTimeout(woken, dueMs - _context.NowMs).ConfigureAwait(false);
-        // A tagged field in full fetches reports that this follower could deduplicate retries of pipelined batches.
+        // If this follower becomes the leader, producers retry their pipelined batches here. A tagged field in full
+        // fetches tells the current leader that this broker could deduplicate those retries.
         if (request is not null)
             PipeliningSupport.Announce(request);
         return request;
@@ -272,6 +274,8 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         // A follower's append returns this error if the local disk is full, which its log directory has already logged.
         if (outcome.Error == ErrorCode.UnknownServerError)
             return;
+        var leaderHasRemovedTombstones = command.RemovalNotice.RemovedBelowOffset > Offset.Zero;
+        var isLogEmpty = outcome.Position.LogEnd == outcome.Position.LogStart;
         if (outcome.Error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError))
         {
             var error = outcome.Error.ProtocolName();
@@ -286,10 +290,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             if (outcome.Error == ErrorCode.None)
                 LogStartedAfterRemote(_context.Log, partition.Name, prefix.End);
         }
-        else if (
-            command.RemovalNotice.RemovedBelowOffset > Offset.Zero
-            && outcome.Position.LogEnd == outcome.Position.LogStart
-        )
+        else if (leaderHasRemovedTombstones && isLogEmpty)
         {
             // The log was emptied, because the leader has removed tombstones or markers that this replica had not
             // fetched.
@@ -392,7 +393,10 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             if (!topicIdsByName.TryGetValue(topic.Name, out var id))
                 continue;
             foreach (var partition in topic.Partitions)
-                found[new(id, partition.PartitionIndex)] = (partition.ErrorCode, new(partition.Offset));
+                found[new FollowKey(id, partition.PartitionIndex)] = (
+                    partition.ErrorCode,
+                    new Offset(partition.Offset)
+                );
         }
 
         return found;

@@ -151,10 +151,13 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     private ReplicaFetcher GetOrCreateFetcher(Partition partition, int leaderId, ClusterImage cluster)
     {
         if (!_fetchersByLeader.TryGetValue(leaderId, out var leader))
-            _fetchersByLeader.Add(
-                leaderId,
-                leader = new(AddressOf(leaderId, cluster)!.Value, new ReplicaFetcher?[FetcherCount])
-            );
+        {
+            // Update has checked that the leader has an address. Each fetcher is created when it gets its first
+            // partition.
+            var address = AddressOf(leaderId, cluster)!.Value;
+            leader = new LeaderFetchers(address, new ReplicaFetcher?[FetcherCount]);
+            _fetchersByLeader.Add(leaderId, leader);
+        }
 
         // The hash is the same in every process and on every node.
         var hash = (uint)(partition.Topic.Id.Low ^ partition.Topic.Id.High) * 31 + (uint)partition.Name.Partition;

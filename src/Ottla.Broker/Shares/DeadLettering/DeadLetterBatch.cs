@@ -78,7 +78,7 @@ internal sealed class DeadLetterBatch(
     private bool AddLettersForNextSourceBatch(in InFlightRange range)
     {
         // A limit of one byte reads exactly one batch.
-        var slice = source.ReadToEnd(new(LastProcessedOffset + 1), 1, atLeastOneBatch: true);
+        var slice = source.ReadToEnd(new Offset(LastProcessedOffset + 1), 1, atLeastOneBatch: true);
         AwaitsRepair = slice.Error == ErrorCode.KafkaStorageError;
         if (AwaitsRepair)
             return false;

@@ -97,7 +97,8 @@ internal sealed partial class DeadLetterWriter(
         // ends.
         if (!error.IsRetriable() && error != ErrorCode.PolicyViolation)
             return SkipAndLog(key, source, name, ranges, lastOffset, $"it rejected them with {error.ProtocolName()}");
-        if (_delayWarningLimiter.MaySay(out var suppressed))
+        var shouldLog = _delayWarningLimiter.MaySay(out var suppressed);
+        if (shouldLog)
             LogDelayed(log, Quote.Of(key.Group), source.Name, name, error.ProtocolName(), suppressed);
         return null;
     }
@@ -177,7 +178,7 @@ internal sealed partial class DeadLetterWriter(
             return ErrorCode.LeaderNotAvailable;
         if (leader == cluster.Self.Value)
             return await AppendLocally(topic.Name, index, batch).ConfigureAwait(false);
-        if (links.GetLink(new(leader)) is not { } link)
+        if (links.GetLink(new BrokerId(leader)) is not { } link)
             return ErrorCode.LeaderNotAvailable;
         var request = new ProduceRequest
         {
@@ -193,6 +194,7 @@ internal sealed partial class DeadLetterWriter(
                 },
             ],
         };
+        // Wait longer than the request's own timeout, so that the leader can report that timeout.
         using var response = await link.Send(NodeApis.Produce, request, 2 * ProduceTimeoutMs).ConfigureAwait(false);
         return response.HasMessage && response.Message.Responses is [{ PartitionResponses: [var result] }]
             ? result.ErrorCode

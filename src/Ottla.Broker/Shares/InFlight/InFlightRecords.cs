@@ -17,6 +17,10 @@ namespace Ottla.Broker.Shares.InFlight;
 /// </remarks>
 internal sealed partial class InFlightRecords
 {
+    /// <summary>
+    /// The records from the start offset on, as ranges of consecutive offsets that share one state. After a change, the
+    /// start offset advances past the complete ranges at the front.
+    /// </summary>
     private readonly InFlightRanges _ranges;
 
     /// <param name="startOffset">The stored start offset.</param>
@@ -247,6 +251,8 @@ internal sealed partial class InFlightRecords
             return;
         }
 
+        // FirstDeliverySize is kept, because later deliveries take ever smaller parts of it to isolate a failing
+        // record.
         var delayMs = settings.RetryDelayMs(acquiredRange.DeliveryCount);
         PutAndMarkChanged(
             acquiredRange.WithState(DeliveryState.Available) with
@@ -306,21 +312,21 @@ internal sealed partial class InFlightRecords
         }
     }
 
-    private void PutAndMarkChanged(InFlightRange piece)
+    private void PutAndMarkChanged(InFlightRange range)
     {
         HasChanges = true;
-        Put(piece);
+        Put(range);
     }
 
     /// <summary>
     /// Sets the state in memory without causing a write to the share coordinator, which stores neither locks nor due
     /// times.
     /// </summary>
-    private void Put(InFlightRange piece)
+    private void Put(InFlightRange range)
     {
-        _ranges.Put(piece);
-        if (piece.DueMs != 0)
-            NextDueMs = Math.Min(NextDueMs, piece.DueMs);
+        _ranges.Put(range);
+        if (range.DueMs != 0)
+            NextDueMs = Math.Min(NextDueMs, range.DueMs);
     }
 
     private List<InFlightRange> FindRanges(Func<InFlightRange, bool> matches)

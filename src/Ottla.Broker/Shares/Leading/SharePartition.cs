@@ -141,7 +141,7 @@ internal sealed class SharePartition(
     )
     {
         Acquisition acquisition = default;
-        bool needsFlush;
+        bool needsPersist;
         lock (_gate)
         {
             if (
@@ -158,7 +158,7 @@ internal sealed class SharePartition(
                 var emptyReads = 0;
                 while (emptyReads < EmptyReadsMax)
                 {
-                    var isDone = _reader!.TryCompleteAcquisition(
+                    var outcome = _reader!.ReadAndAcquire(
                         log,
                         request,
                         maxBytes,
@@ -166,7 +166,7 @@ internal sealed class SharePartition(
                         settings,
                         out acquisition
                     );
-                    if (isDone)
+                    if (outcome == ShareReadOutcome.Done)
                         break;
 
                     // The read only skipped offsets without deliverable records, so read again.
@@ -180,15 +180,15 @@ internal sealed class SharePartition(
             }
             catch (IOException fault)
             {
-                acquisition = new(partition.ReportStorageFailure(log, fault, "reading"));
+                acquisition = new Acquisition(partition.ReportStorageFailure(log, fault, "reading"));
             }
 
             ArmTimer();
             var isRetryScheduled = _writeRetryAtMs != 0;
-            needsFlush = _records.HasChanges && !_statePersister.IsWriting && !isRetryScheduled;
+            needsPersist = _records.HasChanges && !_statePersister.IsWriting && !isRetryScheduled;
         }
 
-        if (needsFlush)
+        if (needsPersist)
             Unawaited.Watch(PersistChanges().AsTask(), services.Fault);
         return acquisition;
     }
@@ -376,7 +376,7 @@ internal sealed class SharePartition(
         lock (_gate)
         {
             _records = new InFlightRecords(stored.StartOffset, stored.Ranges, services.SettingsOf(key.Group));
-            _reader = new(partition, _records, services);
+            _reader = new ShareReader(partition, _records, services);
             _statePersister.SetLoaded(stored);
             _isReadingState = false;
             WakeWaitersAndArmTimer();
@@ -395,7 +395,9 @@ internal sealed class SharePartition(
         long confirmedStartOffset;
         lock (_gate)
             confirmedStartOffset = _statePersister.ConfirmedStartOffset;
-        var stored = await services.Store.Execute(new(ShareStateAction.ReadSummary, key)).ConfigureAwait(false);
+        var stored = await services
+            .Store.Execute(new ShareStateOperation(ShareStateAction.ReadSummary, key))
+            .ConfigureAwait(false);
         lock (_gate)
         {
             // Without a reset, the stored start offset is between the last confirmed one and the one in memory, because
@@ -424,9 +426,9 @@ internal sealed class SharePartition(
         List<InFlightRange> ranges;
         lock (_gate)
             ranges = _records!.PendingDeadLetters();
-        var flushError = await PersistChanges().ConfigureAwait(false);
+        var persistError = await PersistChanges().ConfigureAwait(false);
         long? lastWrittenOffset = null;
-        if (flushError == ErrorCode.None)
+        if (persistError == ErrorCode.None)
             lastWrittenOffset = await services
                 .DeadLetters.Write(key, partition, ranges, services.SettingsOf(key.Group))
                 .ConfigureAwait(false);

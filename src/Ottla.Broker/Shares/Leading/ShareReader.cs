@@ -22,6 +22,16 @@ internal readonly record struct Acquisition(
     List<ShareFetchResponse.AcquiredRecords>? Ranges = null
 );
 
+/// <summary>Whether an acquisition needs another read of the log.</summary>
+internal enum ShareReadOutcome
+{
+    /// <summary>Records were acquired, none can be acquired now, or the read has failed.</summary>
+    Done,
+
+    /// <summary>The read only moved past offsets without deliverable records.</summary>
+    ReadAgain,
+}
+
 /// <summary>Finds a share partition's next records in the local log or in remote storage, and acquires them.</summary>
 /// <remarks>
 /// The caller must hold the share partition's lock. Only batch headers are read from the local log, and the response
@@ -41,7 +51,12 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
             return 0;
         try
         {
-            var slice = log.Read(new(from), enoughBytes, new HighWatermark(new(readableEnd)), atLeastOneBatch: true);
+            var slice = log.Read(
+                new Offset(from),
+                enoughBytes,
+                new HighWatermark(new(readableEnd)),
+                atLeastOneBatch: true
+            );
             using (slice.Records)
             {
                 // After an error, or if the read stopped before the readable end, waiting would not help.
@@ -63,11 +78,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         settings.IsReadCommitted ? partition.LastStableOffset(log).Value.Value : partition.HighWatermark.Value.Value;
 
     /// <summary>Reads the batches at the next acquirable offsets, and acquires their records.</summary>
-    /// <returns>
-    /// False if the read only moved past offsets without deliverable records, so the caller should try again. True
-    /// otherwise, even if nothing was acquired.
-    /// </returns>
-    public bool TryCompleteAcquisition(
+    public ShareReadOutcome ReadAndAcquire(
         PartitionLog log,
         in AcquireRequest request,
         int maxBytes,
@@ -80,14 +91,14 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         records.DiscardBefore(log.LogStartOffset.Value);
         var readableEnd = ReadableEndOffset(log, settings);
         if (records.NextRangeToRead(request.MaxRecords, readableEnd, settings) is not { } next)
-            return true;
+            return ShareReadOutcome.Done;
         var (from, through) = next;
 
         // The read ends with the batch that contains this offset.
         _headerListing.Through = new(through);
         partition.PageCache.NoteRead(new Offset(from));
         var slice = log.ReadBatches(
-            new(from),
+            new Offset(from),
             maxBytes,
             new(readableEnd),
             atLeastOneBatch,
@@ -97,7 +108,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         );
         // The log start has moved meanwhile. The next attempt discards the deleted offsets.
         if (slice.Error == ErrorCode.OffsetOutOfRange && from < log.LogStartOffset.Value)
-            return false;
+            return ShareReadOutcome.ReadAgain;
         // The offset is only in remote storage.
         if (slice.Error == ErrorCode.OffsetOutOfRange && from < log.LocalLogStartOffset.Value)
         {
@@ -105,42 +116,42 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
                 log,
                 new(new Offset(from), maxBytes, new Offset(readableEnd), atLeastOneBatch, settings.IsReadCommitted)
             );
-            return TryAcquireRemote(remote, request, from, settings, out acquisition);
+            return AcquireRemote(remote, request, from, settings, out acquisition);
         }
 
         if (slice.Records is not { } file)
         {
             // The offsets below the local log were handled above, so an offset that is out of range means that the log
             // was truncated or closed.
-            acquisition = new(
+            acquisition = new Acquisition(
                 slice.Error == ErrorCode.OffsetOutOfRange
                     ? partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower)
                     : slice.Error
             );
             var hasSkippedHole = TrySkipHole(from, slice.NextOffset.Value);
-            return !hasSkippedHole;
+            return hasSkippedHole ? ShareReadOutcome.ReadAgain : ShareReadOutcome.Done;
         }
 
         if (AcquireFromListedBatches(request, from, aborted, settings) is not { } acquired)
         {
             file.Dispose();
-            return false;
+            return ShareReadOutcome.ReadAgain;
         }
 
         file.Truncate(acquired.Length);
         // The file is read only when the response is sent. The partition then gets any I/O error, and the directory
         // times the read.
         (file.Owner, file.Reads) = (partition, partition.Directory?.Reads);
-        acquisition = new(ErrorCode.None, file, acquired.Ranges);
-        return true;
+        acquisition = new Acquisition(ErrorCode.None, file, acquired.Ranges);
+        return ShareReadOutcome.Done;
     }
 
     /// <summary>
     /// Acquires records that were read from remote storage, with the same result as
-    /// <see cref="TryCompleteAcquisition"/>. If they are still being loaded, it acquires nothing, and their arrival
+    /// <see cref="ReadAndAcquire"/>. If they are still being loaded, it acquires nothing, and their arrival
     /// wakes the waiting fetches.
     /// </summary>
-    private bool TryAcquireRemote(
+    private ShareReadOutcome AcquireRemote(
         in RemoteSlice slice,
         in AcquireRequest request,
         long from,
@@ -152,19 +163,19 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         if (slice.Records is not { } batches)
         {
             var hasSkippedHole = TrySkipHole(from, slice.NextOffset.Value);
-            return !hasSkippedHole;
+            return hasSkippedHole ? ShareReadOutcome.ReadAgain : ShareReadOutcome.Done;
         }
 
         _headerListing.ListFrom(batches.Span);
         if (AcquireFromListedBatches(request, from, slice.Aborted, settings) is not { } acquired)
         {
             batches.Dispose();
-            return false;
+            return ShareReadOutcome.ReadAgain;
         }
 
         batches.Truncate(acquired.Length);
-        acquisition = new(ErrorCode.None, batches, acquired.Ranges);
-        return true;
+        acquisition = new Acquisition(ErrorCode.None, batches, acquired.Ranges);
+        return ShareReadOutcome.Done;
     }
 
     /// <summary>
@@ -180,7 +191,9 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     {
         _batchOffsets.Clear();
         foreach (ref readonly var header in CollectionsMarshal.AsSpan(_headerListing.Headers))
-            _batchOffsets.Add(new(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted)));
+            _batchOffsets.Add(
+                new BatchOffsets(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted))
+            );
         var ranges = records.Acquire(
             request,
             from,

@@ -30,6 +30,9 @@ internal sealed class ShareFetchOperation(
     Func<Uuid, ErrorCode> authorizeTopic
 )
 {
+    /// <summary>
+    /// The acquire mode `record_limit` (KIP-1206), in which MaxRecords is not rounded up to the end of a batch.
+    /// </summary>
     private const sbyte RecordLimitMode = 1;
 
     /// <summary>
@@ -140,7 +143,7 @@ internal sealed class ShareFetchOperation(
             if (_entries[i].SharePartition is not { } attached)
                 continue;
             if (registrations[i].Partition != attached)
-                registrations[i] = new WaiterRegistration(attached, new(waiter));
+                registrations[i] = new WaiterRegistration(attached, new LinkedListNode<FetchWaiter>(waiter));
 
             // A share partition normally wakes one fetch at a time. A fetch that may leave the records untouched is
             // registered as selective, so that another fetch is woken too.

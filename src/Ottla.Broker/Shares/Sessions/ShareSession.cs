@@ -104,6 +104,7 @@ internal sealed class ShareSession
         {
             if (epoch != _nextEpoch)
                 return false;
+            // The epoch wraps around to 1, because 0 would open a new session.
             _nextEpoch = epoch == int.MaxValue ? 1 : epoch + 1;
             return true;
         }
@@ -124,7 +125,7 @@ internal sealed class ShareSession
                         return error;
                 }
 
-                _entries[id] = entry = new(id);
+                _entries[id] = entry = new SessionPartition(id);
             }
 
             if (!entry.IsFetched)

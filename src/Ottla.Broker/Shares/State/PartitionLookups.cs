@@ -72,7 +72,7 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
             .GroupBy(partition => topics.Find(partition)?.Leader ?? PartitionRegistration.NoLeader);
         var found = await Task.WhenAll(
                 byLeader.Select(leaderPartitions =>
-                    ListOffsetsAtLeader(new(leaderPartitions.Key), leaderPartitions, timestamp)
+                    ListOffsetsAtLeader(new BrokerId(leaderPartitions.Key), leaderPartitions, timestamp)
                 )
             )
             .ConfigureAwait(false);
@@ -98,7 +98,7 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
                 return LocalBatchAt(partition, offset);
         }
 
-        if (links.GetLink(new(registration.Leader)) is not { } link)
+        if (links.GetLink(new BrokerId(registration.Leader)) is not { } link)
             return null;
         // A limit of one byte returns exactly one batch.
         var request = new FetchRequest
@@ -137,7 +137,7 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
         var hasFirstRecordTimestamp =
             header.TimestampType == TimestampType.CreateTime && !header.HasDeleteHorizon && header.BaseTimestamp >= 0;
         var timestamp = hasFirstRecordTimestamp ? header.BaseTimestamp : header.MaxTimestamp;
-        return new(timestamp >= 0 ? timestamp : null, header.IsControl);
+        return new FoundBatch(timestamp >= 0 ? timestamp : null, header.IsControl);
     }
 
     private FoundBatch? LocalBatchAt(TopicPartition name, long offset)
@@ -146,7 +146,7 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
             return null;
         try
         {
-            using var records = log.Read(new(offset), 1, partition.HighWatermark, atLeastOneBatch: true).Records;
+            using var records = log.Read(new Offset(offset), 1, partition.HighWatermark, atLeastOneBatch: true).Records;
             Span<byte> header = stackalloc byte[BatchHeader.Size];
             return records is null ? null : ParseBatchHeader(header[..records.ReadInto(header)]);
         }
