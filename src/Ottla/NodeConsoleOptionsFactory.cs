@@ -19,7 +19,7 @@ namespace Ottla;
 /// Decides whether a node serves the console, and with which identity the console connects to the cluster.
 /// </summary>
 /// <remarks>
-/// The web console is an ordinary client and never uses the node's credentials, so the authorizer checks all its
+/// The web console is an ordinary client and never acts as the node's principal, so the authorizer checks all its
 /// requests. It connects either as the Kafka principal that logged in, or with its own identity. The console's own
 /// identity is the one in `ottla.console.client.config`, or else the anonymous user of a PLAINTEXT listener.
 /// </remarks>
@@ -57,7 +57,8 @@ internal sealed class NodeConsoleOptionsFactory(
         var hasOwnIdentity = ownClientOptions is not null || plaintextListener is not null;
 
         // With ottla.console.users=*, all visitors use the console's own identity without a password.
-        var passwordLogin = _node.Console.IsForAnybody && hasOwnIdentity ? null : FindPasswordLogin();
+        var needsNoLogin = _node.Console.IsForAnybody && hasOwnIdentity;
+        var passwordLogin = needsNoLogin ? null : FindPasswordLogin();
         var singleSignOn = FindSingleSignOn();
 
         // Other machines may use the console's own identity only if ottla.console.users allows it.
@@ -68,10 +69,8 @@ internal sealed class NodeConsoleOptionsFactory(
 
         // The console is given this node's metrics address directly. With HTTPS it must discover the address instead,
         // because only the advertised name matches the certificate.
-        var ownMetricsAddress = new NodeAddress(
-            server.Host is "" or "0.0.0.0" or "::" ? "127.0.0.1" : server.Host,
-            server.Port
-        );
+        var listensOnAllAddresses = server.Host is "" or "0.0.0.0" or "::";
+        var ownMetricsAddress = new NodeAddress(listensOnAllAddresses ? "127.0.0.1" : server.Host, server.Port);
         return new ConsoleOptions(
             () => ownClientOptions?.BootstrapServers ?? AddressesOf(plaintextListener),
             new(host.Transport, host.Time, host.Random, host.Fault)
@@ -112,7 +111,7 @@ internal sealed class NodeConsoleOptionsFactory(
         try
         {
             var external = RegistryEndpoint.From(url, _clientProperties.GetValueOrDefault, Environment);
-            return new(() => external);
+            return new ConsoleRegistry(() => external);
         }
         catch (SecurityConfigException invalid)
         {
@@ -128,7 +127,7 @@ internal sealed class NodeConsoleOptionsFactory(
 
         // The URL is known only once the node is up.
         RegistryEndpoint? Endpoint() =>
-            getRunningBroker()?.RegistryUrl is { } url ? new(new Uri(url), authorization, tls) : null;
+            getRunningBroker()?.RegistryUrl is { } url ? new RegistryEndpoint(new Uri(url), authorization, tls) : null;
     }
 
     /// <summary>
@@ -211,10 +210,11 @@ internal sealed class NodeConsoleOptionsFactory(
         };
     }
 
-    /// <summary>
-    /// Returns why a login would bypass the listener's client authentication, or null. The console presents the node's
-    /// certificate for the user, so it must itself require a browser certificate that the listener would trust.
-    /// </summary>
+    /// <summary>Returns why a password login would bypass the listener's mutual TLS, or null if it would not.</summary>
+    /// <remarks>
+    /// For a user who has logged in, SASL determines the principal, but the TLS handshake uses the node's certificate.
+    /// So the console must itself require a browser certificate that the listener would trust.
+    /// </remarks>
     private async Task<string?> WhyPasswordIsNotEnough(string listener)
     {
         var listenerTls = await host.Status.TlsOf(listener);

@@ -76,6 +76,8 @@ internal static partial class Start
             ExitOnFatalError((Exception)fault.ExceptionObject, logs, standardError);
 
         using var stop = new CancellationTokenSource();
+
+        // Disk I/O blocks thread pool threads, so the pool must be able to add threads without delay.
         PoolScheduler.AllowBlocking();
         using var transport = new OsTransport();
         var otlp = new OtlpSettings(Variables.OfProcess());
@@ -114,6 +116,7 @@ internal static partial class Start
 
         void OnStopSignal(PosixSignalContext signal)
         {
+            // Suppress the default termination, so that the node can shut down gracefully.
             signal.Cancel = true;
             exitStatus.TrySetResult(0);
             stop.Cancel();
@@ -209,6 +212,8 @@ internal static partial class Start
         runningBroker = broker;
 
         Banner.Print(log, settings, broker, web, hasConsole: console is not null);
+
+        // Test harnesses for Kafka's container images wait for this log line.
         if (arguments.Container is not null)
             ContainerStart.TellRunning(log, settings.NodeId.Value);
 
@@ -230,8 +235,7 @@ internal static partial class Start
             System.Console.Error.WriteLine(FormatCommand.For(file, settings.Node, failure.ClusterId, ServiceUser));
     }
 
-    /// <param name="settings">The node's settings.</param>
-    /// <param name="files">The file system.</param>
+    /// <summary>Returns standard output, and a rolling log file if `ottla.log.dir` is set.</summary>
     /// <param name="logFileError">Why the log file could not be opened, or null. The node starts without it.</param>
     private static ILogOutput[] CreateLogOutputs(BrokerSettings settings, OsFileSystem files, out string? logFileError)
     {
