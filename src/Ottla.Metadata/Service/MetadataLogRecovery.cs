@@ -2,6 +2,7 @@ using Ottla.Log;
 using Ottla.Metadata.Log;
 using Ottla.Metadata.Quorum;
 using Ottla.Metadata.Snapshots;
+using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Raft.History;
 using Ottla.Runtime.Files;
@@ -35,6 +36,11 @@ internal sealed class MetadataLogRecovery
     private readonly List<string> _damagedSnapshots = [];
     private readonly List<string> _damagedBootstrapFiles = [];
     private readonly LogPoint _intactSnapshotEnd;
+
+    /// <summary>
+    /// The result of reading all segments. If offsets 0-49 are valid, 50-59 are corrupt and 60-99 are valid again, its
+    /// UsableEnd is 50 and its LastValidEnd is 100.
+    /// </summary>
     private readonly SegmentScan _scan;
 
     /// <summary>The node is known to have had all records up to here on its disk.</summary>
@@ -47,11 +53,13 @@ internal sealed class MetadataLogRecovery
         _directory = directory;
         _flushedEndFile = flushed;
         _durableEnd = flushed.FlushedEnd;
-        _snapshotFiles = new(_files, directory);
+        _snapshotFiles = new SnapshotFiles(_files, directory);
+
+        // A bootstrap file holds the initial records of a new cluster. It has two possible locations.
         CheckBootstrapFile(Path.Combine(options.MetadataLogDir, SnapshotName.OldBootstrapFile));
         CheckBootstrapFile(_snapshotFiles.PathOf(SnapshotName.Bootstrap));
         _intactSnapshotEnd = FindIntactSnapshot();
-        _scan = new(_files, directory, _intactSnapshotEnd, _controlRecords);
+        _scan = new SegmentScan(_files, directory, _intactSnapshotEnd, _controlRecords);
 
         // A directory from Apache Kafka has no file that records how far the log was flushed. Valid batches after
         // invalid ones are then the only evidence of damage.
@@ -62,10 +70,13 @@ internal sealed class MetadataLogRecovery
         if (HasGapAfterSnapshot)
         {
             var firstSegmentBaseOffset = _scan.SegmentSizesByBaseOffset.Keys[0];
-            RaiseDurableEnd(_intactSnapshotEnd with { End = new(firstSegmentBaseOffset) });
+            RaiseDurableEnd(_intactSnapshotEnd with { End = new Offset(firstSegmentBaseOffset) });
         }
     }
 
+    /// <summary>
+    /// Whether this node has the controller role. Local is null for a standalone node, which is its own controller.
+    /// </summary>
     private bool IsController => _options.Local?.IsController ?? true;
 
     /// <summary>

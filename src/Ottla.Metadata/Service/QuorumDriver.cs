@@ -85,7 +85,7 @@ internal sealed class QuorumDriver : IDisposable
         _onShutdownComplete = onShutdownComplete;
 
         // Steps run one at a time, so one stalled step is enough for the timer to report the disk as saturated.
-        StepTimer = new(options.Context.Time, stalledMax: 1);
+        StepTimer = new DiskActivity(options.Context.Time, stalledMax: 1);
         _startTimestamp = options.Context.Time.GetTimestamp();
     }
 
@@ -310,6 +310,9 @@ internal sealed class QuorumDriver : IDisposable
         _inputs.Enqueue(new QuorumInput.Appended(_reportedLogEnd, change));
     }
 
+    /// <summary>
+    /// Sends a request to another node. Without a network to peers, it fails like a refused connection.
+    /// </summary>
     private void Send(QuorumOutput.Send send)
     {
         if (_options.Peers is { } peers)
@@ -381,18 +384,20 @@ internal sealed class QuorumDriver : IDisposable
 
     private void RespondToFetchSnapshot(InboundRequest inbound, QuorumAnswer.SnapshotPart part)
     {
-        var filled = LeaderFetchReader.ReadSnapshotPart(
+        var partWithBytes = LeaderFetchReader.ReadSnapshotPart(
             _log,
             part,
             ((QuorumRequest.FetchSnapshot)inbound.Request).MaxBytes
         );
-        if (filled is null)
+
+        // A snapshot's end offset is exclusive, so the last offset that it contains is reported as damaged.
+        if (partWithBytes is null)
             ReplaceDamagedFiles(
                 part.Snapshot.End - 1,
                 $"the snapshot at offset {part.Snapshot.End} is corrupt or missing"
             );
 
-        inbound.Respond(filled ?? part with { Error = ErrorCode.SnapshotNotFound }, WireRecords.Empty);
+        inbound.Respond(partWithBytes ?? part with { Error = ErrorCode.SnapshotNotFound }, WireRecords.Empty);
     }
 
     /// <summary>

@@ -40,7 +40,9 @@ internal sealed class ReplicatedMetadata
 
     private readonly ControllerServiceOptions _options;
     private readonly MetadataLog _log;
-    private readonly SharedLists _lists;
+
+    /// <summary>Interns replica lists, so that partitions with equal lists share one instance.</summary>
+    private readonly SharedLists _replicaListPool;
 
     /// <summary>
     /// The metadata as read from the log up to the high watermark, with the position at which reading continues. It
@@ -61,7 +63,7 @@ internal sealed class ReplicatedMetadata
     /// </summary>
     private MetadataReplay? _startupReplay;
     private MetadataImage _image = MetadataImage.Empty;
-    private LeaderEpoch _epoch;
+    private LeaderEpoch _leaderEpoch;
 
     /// <summary>
     /// The records of a transaction that the previous leader left open. They are kept in case this node resigns before
@@ -81,12 +83,15 @@ internal sealed class ReplicatedMetadata
     {
         _options = options;
         _log = log;
-        _lists = lists;
+        _replicaListPool = lists;
         _committedReplay = loaded.CommittedReplay;
         _startupReplay = loaded.FullReplay;
     }
 
-    /// <summary>The latest committed and published image. Any thread may read it.</summary>
+    /// <summary>
+    /// The latest committed and published image. An image's Provenance is the log position up to which it contains the
+    /// records. Any thread may read it.
+    /// </summary>
     public MetadataImage Image => Volatile.Read(ref _image);
 
     /// <summary>The controller while this node is the leader, otherwise null.</summary>
@@ -112,11 +117,11 @@ internal sealed class ReplicatedMetadata
     /// </summary>
     public void BecomeLeader(LeaderEpoch epoch, EpochOpening opening)
     {
-        Invariant.That(ActiveController is null && epoch > _epoch);
-        _epoch = epoch;
+        Invariant.That(ActiveController is null && epoch > _leaderEpoch);
+        _leaderEpoch = epoch;
         var fullReplay = ReplayToLogEnd();
         var image = fullReplay.BuildImage(out var delta);
-        ActiveController = new Controller(_options.Settings, image, _lists, _options.Random, ElapsedMs)
+        ActiveController = new Controller(_options.Settings, image, _replicaListPool, _options.Random, ElapsedMs)
         {
             Committed = _committedReplay.End.EndOffset,
         };
@@ -154,6 +159,7 @@ internal sealed class ReplicatedMetadata
         _previousLeadersOpenTransaction = null;
     }
 
+    /// <summary>Discards the startup replay, which may contain records that the truncation has removed.</summary>
     public void OnTruncated()
     {
         Invariant.That(ActiveController is null);
@@ -167,7 +173,7 @@ internal sealed class ReplicatedMetadata
     {
         Invariant.That(ActiveController is null);
         _startupReplay = null;
-        var loaded = _log.LoadSnapshot(_lists);
+        var loaded = _log.LoadSnapshot(_replicaListPool);
         Invariant.That(loaded.End.EndOffset >= _committedReplay.End.EndOffset);
         var image = loaded.BuildImage(out _);
         _committedReplay.ContinueFrom(image, transaction: null);
@@ -180,7 +186,7 @@ internal sealed class ReplicatedMetadata
     {
         Invariant.That(ActiveController is not null);
         var now = UnixNowMs();
-        var end = _log.Append(voters, includeKRaftVersion, _epoch, now);
+        var end = _log.Append(voters, includeKRaftVersion, _leaderEpoch, now);
         var delta = ActiveController!.ReplayControl(includeKRaftVersion ? voters.KRaftVersion : null, end, now);
         _pendingCommits.Add(new PendingCommits.Entry(end.EndOffset, delta, ActiveController.Image, Waiter: null));
     }
@@ -257,7 +263,7 @@ internal sealed class ReplicatedMetadata
     private void AppendLeaderChange(EpochOpening opening)
     {
         var now = UnixNowMs();
-        var end = _log.Append(opening, _epoch, now);
+        var end = _log.Append(opening, _leaderEpoch, now);
         var delta = ActiveController!.ReplayControl(opening.VotersToWrite?.KRaftVersion, end, now);
         _pendingCommits.Add(new PendingCommits.Entry(end.EndOffset, delta, ActiveController.Image, Waiter: null));
     }
@@ -274,7 +280,7 @@ internal sealed class ReplicatedMetadata
     {
         if (ActiveController is not { } controller)
         {
-            completion.SetResult(new(ErrorCode.NotController, NotControllerMessage, null));
+            CompleteWithError(completion, ErrorCode.NotController, NotControllerMessage);
             return;
         }
 
@@ -293,33 +299,34 @@ internal sealed class ReplicatedMetadata
             // Reject metadata that would exceed the nodes' memory limits.
             if (controller.Limits.Admit(decision.Records) is { IsOk: false } limitError)
             {
-                completion.SetResult(new(limitError.Code, limitError.Message, null));
+                CompleteWithError(completion, limitError.Code, limitError.Message);
                 return;
             }
 
-            encoded = _log.Encode(decision.Records, decision.IsAtomic, _epoch, now);
+            encoded = _log.Encode(decision.Records, decision.IsAtomic, _leaderEpoch, now);
         }
 #pragma warning disable CA1031 // Nothing has changed yet, and the client gets an error response.
         catch (Exception fault)
 #pragma warning restore CA1031
         {
             ServiceMessages.DecisionFailed(_options.Context.Logger, context, ServiceMessages.Summarize(fault));
-            completion.SetResult(new(ErrorCode.UnknownServerError, ErrorCode.UnknownServerError.UsualMessage(), null));
+            CompleteWithError(completion, ErrorCode.UnknownServerError, ErrorCode.UnknownServerError.UsualMessage());
             return;
         }
 
         if (encoded.Error is { } encodingError)
         {
-            completion.SetResult(new(encodingError.Code, encodingError.Message, null));
+            CompleteWithError(completion, encodingError.Code, encodingError.Message);
             return;
         }
 
         MetadataDelta? delta = null;
         if (decision.Records.Count > 0)
         {
-            if (AppendUnlessDiskFull(encoded, decision.Records.All(MayUseReserve)) is not { } end)
+            var mayUseReserve = decision.Records.All(MayUseReserve);
+            if (AppendUnlessDiskFull(encoded, mayUseReserve) is not { } end)
             {
-                completion.SetResult(new(ErrorCode.KafkaStorageError, DiskFullMessage, null));
+                CompleteWithError(completion, ErrorCode.KafkaStorageError, DiskFullMessage);
                 return;
             }
 
@@ -327,10 +334,16 @@ internal sealed class ReplicatedMetadata
         }
 
         // Even a response without records waits, because it may be based on uncommitted metadata.
-        _pendingCommits.Add(
-            new(controller.NextOffset, delta, controller.Image, new Waiter<TResponse>(completion, decision.Response))
-        );
+        var waiter = new Waiter<TResponse>(completion, decision.Response);
+        _pendingCommits.Add(new PendingCommits.Entry(controller.NextOffset, delta, controller.Image, waiter));
     }
+
+    private static void CompleteWithError<TResponse>(
+        TaskCompletionSource<ControllerAnswer<TResponse>> completion,
+        ErrorCode error,
+        string? message
+    )
+        where TResponse : class => completion.SetResult(new ControllerAnswer<TResponse>(error, message, null));
 
     /// <summary>
     /// Whether the record may use the reserved space on a full disk. That is allowed for records that can free disk
@@ -381,7 +394,7 @@ internal sealed class ReplicatedMetadata
     private void AppendWithoutRequest(MetadataDecision<Done> decision)
     {
         var now = UnixNowMs();
-        var encoded = _log.Encode(decision.Records, decision.IsAtomic, _epoch, now);
+        var encoded = _log.Encode(decision.Records, decision.IsAtomic, _leaderEpoch, now);
         Invariant.That(encoded.Error is null);
         var end = _log.Append(encoded);
         var delta = ActiveController!.Replay(decision.Records, end, now);
@@ -427,6 +440,6 @@ internal sealed class ReplicatedMetadata
     {
         public void Complete() => completion.SetResult(ControllerAnswer<TResponse>.Of(response));
 
-        public void Fail(ErrorCode error, string message) => completion.SetResult(new(error, message, null));
+        public void Fail(ErrorCode error, string message) => CompleteWithError(completion, error, message);
     }
 }
