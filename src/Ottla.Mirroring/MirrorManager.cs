@@ -17,6 +17,10 @@ namespace Ottla.Mirroring;
 internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
 {
     private readonly Destination _destination = new(host);
+
+    /// <summary>
+    /// Serializes Create commands. Other commands are serialized by the mirror's session, which a new mirror lacks.
+    /// </summary>
     private readonly SemaphoreSlim _createLock = new(1);
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, MirrorSession> _sessions = new(StringComparer.Ordinal);
@@ -45,7 +49,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             foreach (var (name, session) in _sessions.ToList())
             {
                 // A session ends if its mirror was deleted or its source settings have changed. In the latter case, the
-                // next loop starts a new one.
+                // second foreach below starts a new one.
                 var hasSameSource =
                     mirrors.GetValueOrDefault(name)?.Definition.HasSameSourceAs(session.InitialMirror.Definition)
                     == true;
@@ -56,7 +60,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             }
 
             foreach (var mirror in mirrors.Values.Where(mirror => !_sessions.ContainsKey(mirror.Name)))
-                _sessions[mirror.Name] = new(mirror, _destination, host);
+                _sessions[mirror.Name] = new MirrorSession(mirror, _destination, host);
         }
     }
 
@@ -65,7 +69,7 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
         // Every broker reports the status of the partitions that it leads. Only the coordinator serves the other
         // actions.
         if (request.Action == MirrorAction.Status)
-            return new() { Partitions = RefreshAndFindSession(request.Name)?.Copier.Status() };
+            return new MirrorResponse { Partitions = RefreshAndFindSession(request.Name)?.Copier.Status() };
         var coordinator = host.CurrentView().Coordinator;
         if (coordinator != host.BrokerId)
             return MirrorResponse.Failed(ErrorCode.NotCoordinator, "The coordinator of mirrors is changing.") with
@@ -83,15 +87,20 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
         }
         catch (Exception failure) when (MirrorHost.IsNonFatal(failure))
         {
-            // A failure without a Kafka error code gets a non-retriable one, so that the client shows the message.
-            var error = (failure as BrokerException)?.Code ?? ErrorCode.PolicyViolation;
-            var hint = error.IsDenial()
-                ? " A mirror acts as the brokers' own principal, which must be in super.users."
-                : "";
-            // An unavailable broker is reported with a retriable code, so that the client repeats the command.
-            var reportedError = error == ErrorCode.BrokerNotAvailable ? ErrorCode.LeaderNotAvailable : error;
-            return MirrorResponse.Failed(reportedError, failure.Message + hint);
+            return ToErrorResponse(failure);
         }
+    }
+
+    private static MirrorResponse ToErrorResponse(Exception failure)
+    {
+        // A failure without a Kafka error code gets a non-retriable one, so that the client shows the message.
+        var error = (failure as BrokerException)?.Code ?? ErrorCode.PolicyViolation;
+        var hint = error.IsDenial()
+            ? " A mirror acts as the brokers' own principal, which must be in super.users."
+            : "";
+        // An unavailable broker is reported with a retriable code, so that the client repeats the command.
+        var reportedError = error == ErrorCode.BrokerNotAvailable ? ErrorCode.LeaderNotAvailable : error;
+        return MirrorResponse.Failed(reportedError, failure.Message + hint);
     }
 
     /// <summary>Ends all sessions. The caller must first wait for all requests to end.</summary>
@@ -105,6 +114,10 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
         _destination.Dispose();
     }
 
+    /// <summary>
+    /// Returns the mirror's session, or null. The definitions are applied first, because a mirror that was just created
+    /// may have no session yet.
+    /// </summary>
     private MirrorSession? RefreshAndFindSession(string? name)
     {
         ApplyDefinitions();
@@ -126,8 +139,10 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             return new PromotionPreview(selection, session, _destination, host).Run(request.IsForced, cancellation);
         // Commands and the periodic sync run one at a time. A forced promotion (a failover, which makes the topics
         // writable without contacting the source) cancels a running sync instead of waiting.
-        var isUrgent = request is { Action: MirrorAction.Promote, IsForced: true };
-        return session is null ? Dispatch(cancellation) : session.RunExclusively(Dispatch, isUrgent, cancellation);
+        var cancelsRunningSync = request is { Action: MirrorAction.Promote, IsForced: true };
+        return session is null
+            ? Dispatch(cancellation)
+            : session.RunExclusively(Dispatch, cancelsRunningSync, cancellation);
 
         Task<MirrorResponse> Dispatch(CancellationToken token) =>
             request.Action switch
@@ -190,6 +205,6 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             .ConfigureAwait(false);
         if (mirrors.Length == 0 && requestedName is not null)
             throw Refusals.UnknownMirror(requestedName);
-        return new() { Mirrors = mirrors };
+        return new MirrorResponse { Mirrors = mirrors };
     }
 }

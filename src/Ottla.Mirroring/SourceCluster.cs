@@ -24,7 +24,8 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
     private const string RegistryUrlName = "schema.registry.url";
 
     /// <summary>
-    /// A short timeout, because every call is repeated in the next sync round, and commands wait for the current round.
+    /// The timeout is short because an operator's command must wait for a running periodic sync. A call that times out
+    /// is repeated by the next sync.
     /// </summary>
     private const int ApiTimeoutMsMax = 10_000;
 
@@ -52,7 +53,7 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
         get
         {
             lock (_gate)
-                return _admin ??= CreateFromProperties(Connect);
+                return _admin ??= CreateFromProperties(CreateAdminClient);
         }
     }
 
@@ -130,11 +131,17 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
     private static BrokerException Invalid(string why) =>
         new(ErrorCode.InvalidConfig, $"The source's properties cannot be used. {why}");
 
-    private AdminClient Connect(Dictionary<string, string> properties)
+    private AdminClient CreateAdminClient(Dictionary<string, string> properties)
     {
         properties.TryAdd("client.id", $"{MirrorHost.ClientId}-{host.BrokerId}");
         var options = ClientOptions.From(new ClientSettings(properties) { SecurityEnvironment = host.Security });
-        return new(options with { ApiTimeoutMs = Math.Min(options.ApiTimeoutMs, ApiTimeoutMsMax) }, host.Platform);
+        return new AdminClient(
+            options with
+            {
+                ApiTimeoutMs = Math.Min(options.ApiTimeoutMs, ApiTimeoutMsMax),
+            },
+            host.Platform
+        );
     }
 
     /// <summary>
@@ -176,6 +183,7 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
             throw Invalid(
                 $"{name} cannot refer to a config provider. Only passwords, keys, certificates and tokens can."
             );
+        // A value that comes back unchanged has not been resolved.
         if (host.ResolveConfigReferences(value) is { } resolved && resolved != value)
             return resolved;
         throw Invalid(

@@ -30,30 +30,23 @@ internal sealed class FailoverGroups(
 )
 {
     /// <summary>The selected topics that are still read-only.</summary>
-    private readonly List<MirroredTopic> _topics = selection.Topics().FindAll(topic => topic.Import.IsImporting);
+    private readonly List<MirroredTopic> _readOnlyTopics = selection
+        .Topics()
+        .FindAll(topic => topic.Import.IsImporting);
 
     /// <summary>
     /// Commits corrected group offsets, unless it is a dry run, and returns the warnings about groups.
     /// </summary>
     public async Task<List<string>> Run(bool isDryRun, CancellationToken cancellation)
     {
-        if (_topics.Count == 0)
+        if (_readOnlyTopics.Count == 0)
             return [];
         try
         {
             var localGroups = await LocalGroups
-                .Read(destination, selection.Mirror, _topics, cancellation)
+                .Read(destination, selection.Mirror, _readOnlyTopics, cancellation)
                 .ConfigureAwait(false);
-            // These groups have an offset that was copied from the source, but this cluster lacks the record at it.
-            var belowLogStart = localGroups
-                .CopiedOffsets.Where(one =>
-                    one.Offset.Offset < localGroups.LogStartOffsets.GetValueOrDefault(one.Offset.Partition)
-                )
-                .Select(one => (one.Group, one.Offset.Partition))
-                .ToList();
-            var atRisk = belowLogStart
-                .Union(sync?.GroupOffsets.GroupsAtRisk ?? [])
-                .Where(one => selection.Matches(one.Partition.Topic));
+            var atRisk = FindGroupsAtRisk(localGroups);
             if (!isDryRun)
                 await localGroups.Commit(OffsetCorrections(localGroups), cancellation).ConfigureAwait(false);
             return
@@ -75,6 +68,25 @@ internal sealed class FailoverGroups(
     }
 
     /// <summary>
+    /// Returns the groups whose copied offset is below this cluster's log start offset, and the groups that the
+    /// periodic copy of group offsets has already found to be at risk.
+    /// </summary>
+    private IEnumerable<(string Group, TopicPartition Partition)> FindGroupsAtRisk(LocalGroups localGroups)
+    {
+        List<(string Group, TopicPartition Partition)> belowLogStart = [];
+        foreach (var copied in localGroups.CopiedOffsets)
+        {
+            var committed = copied.Offset;
+            if (committed.Offset < localGroups.LogStartOffsets.GetValueOrDefault(committed.Partition))
+                belowLogStart.Add((copied.Group, committed.Partition));
+        }
+
+        return belowLogStart
+            .Union(sync?.GroupOffsets.GroupsAtRisk ?? [])
+            .Where(entry => selection.Matches(entry.Partition.Topic));
+    }
+
+    /// <summary>
     /// Returns the offsets to commit before the promotion, so that no group skips copied records. There are two reasons
     /// for a correction:
     /// - A forced promotion cancels the periodic copy of group offsets, which may leave offsets unwritten.
@@ -83,7 +95,10 @@ internal sealed class FailoverGroups(
     private IEnumerable<(string Group, GroupOffset Offset)> OffsetCorrections(LocalGroups localGroups)
     {
         // An import is open while the topic still accepts copied batches. A promotion ends that by sealing the topic.
-        var unsealedTopics = _topics.Where(topic => topic.Import.IsOpen).Select(topic => topic.Name).ToHashSet();
+        var unsealedTopics = _readOnlyTopics
+            .Where(topic => topic.Import.IsOpen)
+            .Select(topic => topic.Name)
+            .ToHashSet();
         var sourceOffsets = sourceCheckpoint?.GroupOffsets() ?? [];
         var groupPartitions = sourceOffsets.Keys.Union(localGroups.Offsets.Keys);
         foreach (var key in groupPartitions.Where(key => unsealedTopics.Contains(key.Partition.Topic)))
@@ -96,7 +111,9 @@ internal sealed class FailoverGroups(
             GroupOffset corrected;
             if (sourceOffsets.TryGetValue(key, out var sourceOffset))
             {
-                // The local offset or the log start offset, whichever is higher, but never beyond the source's offset.
+                // The source's offset may cover input whose output was not copied, so it is only an upper bound. For
+                // example, with the local offset 80, the log start offset 90 and the source's offset 100, the result is
+                // 90.
                 corrected = SafePosition.Of(sourceOffset, localOffset, logStartOffset);
             }
             else
@@ -104,6 +121,7 @@ internal sealed class FailoverGroups(
                 // A key that the source lacks comes from the local offsets.
                 corrected = localOffset!.Value;
             }
+            // Even the source's offset can be below the log start offset.
             if (corrected.Offset < logStartOffset)
                 corrected = new GroupOffset(key.Partition, logStartOffset, Metadata: "");
             if (corrected != localOffset)
@@ -117,7 +135,7 @@ internal sealed class FailoverGroups(
     /// </summary>
     private IEnumerable<string> GapWarnings(LocalGroups localGroups)
     {
-        var gapEnds = _topics
+        var gapEnds = _readOnlyTopics
             .SelectMany(
                 topic => topic.State.Gaps ?? [],
                 (topic, gap) => (Partition: new TopicPartition(topic.Name, gap.Partition), End: gap.To)
@@ -142,7 +160,7 @@ internal sealed class FailoverGroups(
     {
         if (sourceCheckpoint is not null)
         {
-            var topicNames = _topics.Select(topic => topic.Name).ToHashSet();
+            var topicNames = _readOnlyTopics.Select(topic => topic.Name).ToHashSet();
             var report = new GroupReport(sourceCheckpoint, localGroups, topicNames.Contains);
             return
             [
@@ -170,7 +188,7 @@ internal sealed class FailoverGroups(
     /// independently, so such a topic can describe work whose output was not copied.
     /// </summary>
     private IEnumerable<string> OffsetsAndChangelogTopicWarnings() =>
-        from topic in _topics
+        from topic in _readOnlyTopics
         let isCompacted = TombstoneRetention.Of(topic.Configs) is not null
         where OrderedSourceReader.IsOffsetsOrChangelogTopic(topic.Name, isCompacted)
         select $"Topic {topic.Name} may hold positions or state that are ahead of the other topics and of the group offsets.";

@@ -52,6 +52,9 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         if (!selection.IsWholeMirror)
             await ReAddExcludedTopics(session, cancellation).ConfigureAwait(false);
         var topicCount = await SetPaused(false, cancellation).ConfigureAwait(false);
+
+        // Give the leaders time to resume. A timeout is not an error, because the statuses below report what is still
+        // waiting.
         await WaitForState(state => state is MirrorState.Copying or MirrorState.Stopped, cancellation)
             .ConfigureAwait(false);
         var statuses = await FetchStatuses(cancellation).ConfigureAwait(false);
@@ -62,14 +65,15 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         // Wait for the leaders to skip the gaps. The result lists only the partitions that are still not copying.
         if (skippedGapMessages.Count > 0)
             statuses = await WaitForState(state => state == MirrorState.Copying, cancellation).ConfigureAwait(false);
-        var reasons = statuses.ToLookup(
+        var reasonsByState = statuses.ToLookup(
             status => status.State,
             status => $"{status.Topic}-{status.Partition}: {status.Reason}"
         );
-        RefuseIfAny(reasons[MirrorState.Stopped], "The mirror is not paused, but these partitions are stopped:");
+        // A stopped partition needs the operator. A waiting one retries by itself, so it causes only a warning.
+        RefuseIfAny(reasonsByState[MirrorState.Stopped], "The mirror is not paused, but these partitions are stopped:");
         return MirrorResponse.Done(
             $"Resumed {topicCount} topic(s) of mirror {selection.MirrorName}.",
-            [.. skippedGapMessages, .. reasons[MirrorState.Waiting]]
+            [.. skippedGapMessages, .. reasonsByState[MirrorState.Waiting]]
         );
     }
 
@@ -84,8 +88,8 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
             topics.Where(topic => topic.Import.IsSealed).Select(topic => topic.Name),
             "A promotion was interrupted. Repeat it first for:"
         );
-        // Let the schema registry accept new schemas again. It may lack some of the source's, so it skips a range of
-        // IDs.
+        // Let the schema registry accept new schemas again. Some of the source's schemas may not have been copied, so
+        // the registry skips a range of IDs that copied records may use.
         if (selection.IsWholeMirror && definition is { CopiesSchemas: true, IsPromoted: false })
             await SchemaSync.EndImportMode(host.Registry(), isComplete: false, cancellation).ConfigureAwait(false);
         var promoted = topics.Where(topic => !topic.Import.IsImporting);
@@ -141,7 +145,9 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         {
             var rejoined = definition with { Rejoined = [.. definition.Rejoined ?? [], .. rejoinable] };
             await destination.StoreDefinition(mirror.Name, rejoined, cancellation).ConfigureAwait(false);
-            await session.Sync.RunRound(new(mirror.Name, rejoined), cancellation).ConfigureAwait(false);
+
+            // Create the topics now instead of at the next periodic sync, so that this command can resume them.
+            await session.Sync.RunRound(new Mirror(mirror.Name, rejoined), cancellation).ConfigureAwait(false);
         }
 
         // A name conflict fails the command only if no other selected topic is left to resume.

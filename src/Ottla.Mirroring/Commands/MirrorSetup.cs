@@ -24,11 +24,7 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
     {
         if (request is not { Name: { } name, Source: not null, Topics: not null })
             throw Refusal("A mirror needs a name, a source and topics.");
-        var hasValidCharacters = name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
-        if (name.Length is 0 or > NameLengthMax || !hasValidCharacters)
-            throw Refusal(
-                $"A mirror's name has 1 to {NameLengthMax} letters, digits, periods, underscores and hyphens."
-            );
+        ValidateName(name);
         var mirrors = host.CurrentView().Mirrors;
         var existing = mirrors.GetValueOrDefault(name);
         // The request has neither the source's cluster ID (CheckSource reads it below) nor a SourceVersion (which
@@ -63,17 +59,8 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
             schemaConflicts.Select(other => other.Name),
             "The schema IDs of two sources would collide, and this mirror already copies schemas:"
         );
-        // This throws unless every live broker of this cluster can append copied batches.
-        await destination.ImportClientFor(name).CheckBrokers(cancellation).ConfigureAwait(false);
-
-        // With too few active brokers, the controller would place replicas on fenced ones, which the check above cannot
-        // reach.
-        var activeBrokerCount = host.CurrentView().ActiveBrokers.Count;
-        if (definition.ReplicationFactor > activeBrokerCount)
-            throw Refusal(
-                $"Topics with {definition.ReplicationFactor} replicas cannot be created while {activeBrokerCount} broker(s) are active."
-            );
-        var clusterId = await CheckSource(new(name, definition), checksTopics: true, cancellation)
+        await CheckDestinationBrokers(name, definition, cancellation).ConfigureAwait(false);
+        var clusterId = await CheckSource(new Mirror(name, definition), checksTopics: true, cancellation)
             .ConfigureAwait(false);
         await destination
             .StoreDefinition(name, definition with { SourceClusterId = clusterId }, cancellation)
@@ -140,6 +127,29 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
         };
     }
 
+    private static void ValidateName(string name)
+    {
+        var hasValidCharacters = name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
+        if (name.Length is 0 or > NameLengthMax || !hasValidCharacters)
+            throw Refusal(
+                $"A mirror's name has 1 to {NameLengthMax} letters, digits, periods, underscores and hyphens."
+            );
+    }
+
+    /// <summary>Throws unless every broker that may get a replica can append copied batches.</summary>
+    private async Task CheckDestinationBrokers(string name, MirrorDefinition definition, CancellationToken cancellation)
+    {
+        await destination.ImportClientFor(name).CheckBrokers(cancellation).ConfigureAwait(false);
+
+        // With too few active brokers, the controller would place replicas on fenced ones, which the check above cannot
+        // reach.
+        var activeBrokerCount = host.CurrentView().ActiveBrokers.Count;
+        if (definition.ReplicationFactor > activeBrokerCount)
+            throw Refusal(
+                $"Topics with {definition.ReplicationFactor} replicas cannot be created while {activeBrokerCount} broker(s) are active."
+            );
+    }
+
     /// <summary>Checks that the source can be mirrored with these settings, and returns its cluster ID.</summary>
     private async Task<string> CheckSource(Mirror mirror, bool checksTopics, CancellationToken cancellation)
     {
@@ -175,20 +185,27 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
         }
 
         if (mirror.Definition is { CopiesSchemas: true, IsPromoted: false })
-        {
-            // Both calls only read, and throw on failure. For a new mirror, Plan checks that no schema IDs collide. For
-            // an existing one, it is enough that the source's registry can be read: the mirror resolves or reports
-            // collisions itself, and they must not block a password change.
-            var isNew = !host.CurrentView().Mirrors.ContainsKey(mirror.Name);
-            if (isNew)
-                await new SchemaSync(source, host).Plan(cancellation).ConfigureAwait(false);
-            else
-                await source
-                    .CreateRegistryClient()
-                    .Get("/subjects?limit=1", json => json.GetArrayLength(), cancellation)
-                    .ConfigureAwait(false);
-        }
+            await CheckSourceRegistry(mirror, source, cancellation).ConfigureAwait(false);
 
         return metadata.ClusterId ?? "";
+    }
+
+    /// <summary>Throws unless the source's schemas can be copied. It changes nothing.</summary>
+    private async Task CheckSourceRegistry(Mirror mirror, SourceCluster source, CancellationToken cancellation)
+    {
+        var isNewMirror = !host.CurrentView().Mirrors.ContainsKey(mirror.Name);
+        if (isNewMirror)
+        {
+            // Planning the copy throws if schema IDs of the two registries collide.
+            await new SchemaSync(source, host).Plan(cancellation).ConfigureAwait(false);
+            return;
+        }
+
+        // A running mirror resolves or reports collisions itself, and they must not block a password change. So check
+        // only that the source's registry can be read.
+        await source
+            .CreateRegistryClient()
+            .Get("/subjects?limit=1", json => json.GetArrayLength(), cancellation)
+            .ConfigureAwait(false);
     }
 }

@@ -50,8 +50,12 @@ internal sealed class Promotion(
     public async Task<MirrorResponse> Run(bool isForced, CancellationToken cancellation)
     {
         selection.RefuseIfNoTopicMatches(selection.Topics());
-        if (!isForced && await PrepareUnforcedPromotion(cancellation).ConfigureAwait(false) is { } pendingReason)
-            return MirrorResponse.Pending(pendingReason);
+        if (!isForced)
+        {
+            var pendingReason = await PrepareUnforcedPromotion(cancellation).ConfigureAwait(false);
+            if (pendingReason is not null)
+                return MirrorResponse.Pending(pendingReason);
+        }
         // Read the leaders' status while they are still copying. DataLossWarnings needs their last contact with the
         // source.
         var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
@@ -68,6 +72,7 @@ internal sealed class Promotion(
             .ToHashSet();
         if (isForced)
             await PrepareForcedPromotion(topicsToSeal, cancellation).ConfigureAwait(false);
+        // This config change seals the topics. It is the point of no return.
         await destination
             .ChangeTopics(topicsToSeal.Select(topic => SealChange(topic, isForced)), cancellation)
             .ConfigureAwait(false);
@@ -77,6 +82,20 @@ internal sealed class Promotion(
         var promoted = selection.Topics().FindAll(topic => !topic.Import.IsImporting);
         if (isForced)
             _warnings.InsertRange(0, DataLossWarnings(promoted, finishedPositions, reports));
+        AddOutcomeWarnings(promoted, namesToFinish, finishedPositions);
+        return MirrorResponse.Done(
+            $"Promoted {promoted.Count} topic(s) of mirror {selection.MirrorName}. They are writable now.",
+            _warnings
+        );
+    }
+
+    /// <summary>Warns about gaps, newly enabled deletion protection and aborted transactions.</summary>
+    private void AddOutcomeWarnings(
+        List<MirroredTopic> promoted,
+        HashSet<string> namesToFinish,
+        Dictionary<TopicPartition, ImportPosition> finishedPositions
+    )
+    {
         // A gap is a range of offsets that the source deleted before they were copied.
         _warnings.AddRange(promoted.SelectMany(MirrorDescription.DescribeGaps));
         foreach (var topic in promoted.Where(topic => topic.State.IsProtected && namesToFinish.Contains(topic.Name)))
@@ -86,10 +105,6 @@ internal sealed class Promotion(
             if (position.AbortedTransactions > 0)
                 _warnings.Add($"{partition}: {position.AbortedTransactions} open transaction(s) were aborted.");
         }
-        return MirrorResponse.Done(
-            $"Promoted {promoted.Count} topic(s) of mirror {selection.MirrorName}. They are writable now.",
-            _warnings
-        );
     }
 
     /// <summary>
@@ -100,7 +115,8 @@ internal sealed class Promotion(
         CancellationToken cancellation
     )
     {
-        // The leaders confirm the seal, and return the end offsets of the copied records.
+        // The topics are already sealed in the metadata. Seal waits until their leaders confirm that, and returns the
+        // end offsets of the copied records.
         var imports = destination.ImportClientFor(selection.MirrorName);
         var sealedPositions = await imports.Seal(names, cancellation).ConfigureAwait(false);
         await StoreEndOffsetsAndProtection(names, sealedPositions, cancellation).ConfigureAwait(false);
@@ -237,6 +253,9 @@ internal sealed class Promotion(
                 long? endBeforeMarkers = positions.TryGetValue(partition, out var position)
                     ? position.End.Value - position.AbortedTransactions
                     : null;
+
+                // Prefer the stored end offset. A topic with very many partitions has none, because only their sum is
+                // stored.
                 var copiedEnd = MirrorDescription.EndOffsetAtPromotion(topic, partition.Partition) ?? endBeforeMarkers;
                 if (copiedEnd is not { } end)
                     continue;

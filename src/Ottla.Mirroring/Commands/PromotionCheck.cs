@@ -74,7 +74,8 @@ internal sealed class PromotionCheck(
     /// </summary>
     private async Task SyncTopicsOrRefuse(ClusterMetadata metadata, CancellationToken cancellation)
     {
-        // Copy the ACLs and then the topic settings, so that a topic that is new at the source is included below.
+        // The topic sync creates the topics that are new at the source, so that the promotion includes them. ACLs are
+        // copied first, so that no topic exists here without its ACLs.
         await session
             .Sync.SyncAcls(mirror, metadata, session.Sync.GroupOffsets.LatestCheckpoint, cancellation)
             .ConfigureAwait(false);
@@ -135,6 +136,10 @@ internal sealed class PromotionCheck(
         ]);
     }
 
+    /// <summary>
+    /// Returns the high watermarks (ReadUncommitted) or last stable offsets (ReadCommitted) of the selected topics. It
+    /// fetches the metadata again, so that new topics and partitions are noticed.
+    /// </summary>
     private async Task<Dictionary<TopicPartition, long>> ReadSourceEnds(
         IsolationLevel isolation,
         CancellationToken cancellation
@@ -153,10 +158,11 @@ internal sealed class PromotionCheck(
     private async Task RequireSourceIdle(Dictionary<TopicPartition, long> earlierEnds, CancellationToken cancellation)
     {
         var currentEnds = await ReadSourceEnds(IsolationLevel.ReadUncommitted, cancellation).ConfigureAwait(false);
+        var changedEnds = currentEnds.Except(earlierEnds);
         RefuseIfAny(
-            currentEnds
-                .Except(earlierEnds)
-                .Select(end => $"{end.Key}, from offset {earlierEnds.GetValueOrDefault(end.Key)} to {end.Value}"),
+            changedEnds.Select(end =>
+                $"{end.Key}, from offset {earlierEnds.GetValueOrDefault(end.Key)} to {end.Value}"
+            ),
             $"The source is still growing. Stop its producers, and revoke their write access. {NothingPromoted}"
         );
     }
@@ -205,11 +211,13 @@ internal sealed class PromotionCheck(
         List<PartitionStatus> pendingStatuses
     )
     {
-        var uncopiedOffsets = partitions
-            .Zip(pendingStatuses, (partition, status) =>
-                Math.Max(checkpoint.Ends.Offsets.GetValueOrDefault(partition) - (status.StableOffset ?? 0), 0)
-            )
-            .Sum();
+        long uncopiedOffsets = 0;
+        foreach (var (partition, status) in partitions.Zip(pendingStatuses))
+        {
+            var sourceEnd = checkpoint.Ends.Offsets.GetValueOrDefault(partition);
+            var copiedEnd = status.StableOffset ?? 0;
+            uncopiedOffsets = checked(uncopiedOffsets + Math.Max(sourceEnd - copiedEnd, 0));
+        }
         return $"{uncopiedOffsets} offsets in {partitions.Count} partition(s) are not copied yet, such as {partitions[0]}. "
             + $"{pendingStatuses[0].Reason}".TrimEnd();
     }

@@ -1,7 +1,6 @@
 using Ottla.Client;
 using Ottla.Mirroring.Model;
 using Ottla.Network.Links;
-using Ottla.Protocol.Primitives;
 
 namespace Ottla.Mirroring.Copying;
 
@@ -25,20 +24,20 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
 
     private const int MetadataRetryMs = 1_000;
 
-    private const int HoldCheckMs = 1_000;
+    private const int HeldBytesCheckIntervalMs = 1_000;
 
     /// <summary>
     /// The running fetchers by source broker ID. Only the <see cref="WatchSourceMetadata"/> loop changes it.
     /// </summary>
     private readonly Dictionary<int, Task> _fetchers = [];
-    private volatile MirrorLeaderPartition[] _partitions = [];
+    private volatile MirrorLeaderPartition[] _ledPartitions = [];
     private volatile bool _needsSourceMetadata;
 
     public CopyThrottle Throttle { get; } = new(host.Time);
 
     /// <summary>The status of each partition that this broker leads. Thread-safe.</summary>
     public List<PartitionStatus> Status() =>
-        [.. _partitions.Where(partition => partition.IsLocalLeader).Select(partition => partition.Status())];
+        [.. _ledPartitions.Where(partition => partition.IsLocalLeader).Select(partition => partition.Status())];
 
     public async Task Run(CancellationToken cancellation)
     {
@@ -60,7 +59,10 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         }
     }
 
-    /// <summary>Returns false if the view must be tried again at the next poll.</summary>
+    /// <summary>
+    /// Applies a view, which is an immutable snapshot of this cluster's mirrors and their topics. Returns false if the
+    /// view must be tried again at the next poll.
+    /// </summary>
     private bool TryApply(MirrorView view)
     {
         if (view.Mirrors.GetValueOrDefault(name) is not { } mirror)
@@ -84,19 +86,26 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     private bool TryUpdateLedPartitions(MirrorView view, Mirror mirror)
     {
         Throttle.BytesPerSecond = mirror.Definition.ThrottleBytesPerSecond;
-        var previouslyLed = _partitions
+        var previouslyLed = _ledPartitions
             .Where(partition => partition.IsLocalLeader)
             .ToDictionary(partition => (partition.Topic.Id, partition.Name));
         List<MirrorLeaderPartition> led = [];
         var wereAllLogsRead = true;
-        // State.Partitions is 0 until a new topic's log start offsets are set. Copying must not begin earlier.
+        // State.Partitions is the number of partitions that are ready for copying. It is 0 until a new topic's log
+        // start offsets are set. Copying must not begin earlier.
         foreach (var topic in view.TopicsCopiedBy(mirror).Where(topic => topic.State.Partitions > 0))
         {
             foreach (var partitionName in topic.Partitions)
             {
                 var wasLedBefore = previouslyLed.Remove((topic.Id, partitionName), out var partition);
-                if (!wasLedBefore && !TryOpenIfLeader(topic, partitionName, out partition))
-                    wereAllLogsRead = false;
+                if (!wasLedBefore && host.FindLeaderReplica(topic, partitionName.Partition) is { } replica)
+                {
+                    // The tail describes the end of the local log, where copying continues.
+                    if (replica.ReadTail() is { } tail)
+                        partition = new MirrorLeaderPartition(partitionName, topic, replica, tail, host);
+                    else
+                        wereAllLogsRead = false;
+                }
                 if (partition is null)
                     continue;
                 partition.ApplyTopicState(topic);
@@ -107,28 +116,9 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         // The loop above has removed every partition that is still mirrored from previouslyLed.
         foreach (var removed in previouslyLed.Values)
             removed.ClearSourceLeader("The partition has left the mirror.");
-        _partitions = [.. led];
+        _ledPartitions = [.. led];
         _needsSourceMetadata = true;
         return wereAllLogsRead;
-    }
-
-    /// <summary>
-    /// Opens the partition for copying if this broker leads it; otherwise the partition is null. Returns false only if
-    /// this broker is the leader and cannot read the log.
-    /// </summary>
-    private bool TryOpenIfLeader(
-        MirroredTopic topic,
-        TopicPartition partitionName,
-        out MirrorLeaderPartition? partition
-    )
-    {
-        partition = null;
-        if (host.FindLeaderReplica(topic, partitionName.Partition) is not { } replica)
-            return true;
-        if (replica.ReadTail() is not { } tail)
-            return false;
-        partition = new(partitionName, topic, replica, tail, host);
-        return true;
     }
 
     /// <summary>
@@ -141,7 +131,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
     {
         while (true)
         {
-            await host.Delay(HoldCheckMs, cancellation).ConfigureAwait(false);
+            await host.Delay(HeldBytesCheckIntervalMs, cancellation).ConfigureAwait(false);
             DropRecordsOverBudget();
         }
     }
@@ -153,7 +143,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
 
         // The partitions that hold the least use the budget first, and the rest drop their held records.
         var budgetBytes = mirror.Definition.HoldBytes;
-        var smallestFirst = _partitions
+        var smallestFirst = _ledPartitions
             .Select(partition => (Partition: partition, Bytes: partition.HeldBytes()))
             .OrderBy(held => held.Bytes);
         foreach (var (partition, bytes) in smallestFirst)
@@ -175,7 +165,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
             if (_needsSourceMetadata || nextRefresh.Passed)
             {
                 _needsSourceMetadata = false;
-                var unpaused = Array.FindAll(_partitions, partition => !partition.Topic.State.IsPaused);
+                var unpaused = Array.FindAll(_ledPartitions, partition => !partition.Topic.State.IsPaused);
                 if (unpaused.Length > 0)
                     await UpdateLeadersAndFetchers(unpaused, cancellation).ConfigureAwait(false);
                 nextRefresh = NextRefreshOf(unpaused);
@@ -234,7 +224,7 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
             var fetcher = new SourceFetcher(
                 broker,
                 source,
-                () => _partitions,
+                () => _ledPartitions,
                 Throttle,
                 () => _needsSourceMetadata = true,
                 host

@@ -30,15 +30,17 @@ internal sealed class MirrorLeaderPartition(
     MirrorHost host
 )
 {
-    private const int RetryMs = 250;
-    private const int StoppedRetryMs = 4 * RetryMs;
+    private const int WaitingRetryMs = 250;
 
     /// <summary>
-    /// The time lag is first measured from the last batch's timestamp. That is capped, because a producer can set a
-    /// future one.
+    /// A stopped partition still fetches, unless the stop is permanent, in order to notice when the cause is gone.
     /// </summary>
+    private const int StoppedRetryMs = 4 * WaitingRetryMs;
+
     private readonly PartitionCopy _stateMachine = new(
         name,
+        // Until the copy catches up, its lag in milliseconds is measured from the last batch's timestamp. A producer
+        // can set a timestamp in the future, so cap it at the current time.
         tail with
         {
             TimestampMs = Math.Min(tail.TimestampMs, host.NowMs),
@@ -103,7 +105,7 @@ internal sealed class MirrorLeaderPartition(
         else if (!_topic.IsCopyOf(sourceTopic!.Id))
             UpdateStateMachine(copy => copy.StopFor(StopKind.Recreated));
         else if (sourceTopic.Partition(name.Partition) is { HasLeader: true } sourcePartition)
-            leader = new(sourcePartition.Leader, sourcePartition.LeaderEpoch, sourceTopic.Id);
+            leader = new SourceLeader(sourcePartition.Leader, sourcePartition.LeaderEpoch, sourceTopic.Id);
         else
             SetWaiting("The partition has no leader at the source.");
         _sourceLeader = leader;
@@ -132,7 +134,7 @@ internal sealed class MirrorLeaderPartition(
         {
             if (_stateMachine.IsStoppedPermanently || _retryBackoff is { Passed: false })
                 return null;
-            return new(
+            return new FetchPosition(
                 this,
                 leader,
                 _stateMachine.FetchOffset,
@@ -151,7 +153,8 @@ internal sealed class MirrorLeaderPartition(
             return response.Batches.HasMissingOffsets || _stateMachine.IsEmptyBelowHighWatermark(response);
     }
 
-    /// <returns>Completes when the appended batches are replicated.</returns>
+    /// <summary>Appends the batches of a fetch response, unless the response is outdated.</summary>
+    /// <returns>A task that completes when the appended batches are replicated.</returns>
     public Task OnFetched(FetchPosition position, SourceResponse response)
     {
         if (!response.Batches.Bytes.IsEmpty)
@@ -234,7 +237,9 @@ internal sealed class MirrorLeaderPartition(
             lock (_stateLock)
                 chunk = decide(_stateMachine);
             Task<ErrorCode>? committed = null;
-            var result = chunk is null ? null : replica.Append(chunk, sourceEpoch, out committed);
+            ImportResult? result = null;
+            if (chunk is not null)
+                result = replica.Append(chunk, sourceEpoch, out committed);
             var isCopying = ApplyAppendResult(result, sourceEpoch);
 
             if (isCopying)
@@ -282,7 +287,7 @@ internal sealed class MirrorLeaderPartition(
             LogNewStop();
             // There is a reason only while the partition is waiting or stopped.
             var isCopying = _stateMachine.NotCopyingReason is null;
-            var backoffMs = _stateMachine.StopCause is null ? RetryMs : StoppedRetryMs;
+            var backoffMs = _stateMachine.StopCause is null ? WaitingRetryMs : StoppedRetryMs;
             _retryBackoff = isCopying ? null : Deadline.In(host.Time, backoffMs);
             return isCopying;
         }

@@ -55,11 +55,15 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// <summary>A sync time that counts as replicated once the high watermark reaches the offset.</summary>
     private (Offset End, long SyncedMs) _syncTimeAwaitingReplication;
 
-    /// <summary>When the copy was last known to be complete. The time lag is measured from here.</summary>
+    /// <summary>
+    /// When the copy was last known to be complete. It serves only to report the lag. Unlike the sync time, it may
+    /// therefore start from a record timestamp, which a producer chooses.
+    /// </summary>
     private long _lastCaughtUpMs = Math.Max(syncedMs, tail.TimestampMs);
 
     /// <summary>
-    /// The source's high watermark at some time. When the copy reaches that offset, it is complete as of that time.
+    /// Lets the sync time advance although the copy always lags. If the source's high watermark was 500 at 10:00, the
+    /// sync time becomes 10:00 once the copy reaches 500. The next fetch then sets a new target.
     /// </summary>
     private (Offset End, long AtMs)? _catchUpTarget;
 
@@ -117,7 +121,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// Handles a fetch response, and returns the chunk to append, or null if there is none. The caller must pass the
     /// result of the append to <see cref="OnAppended"/>.
     /// </summary>
-    public ImportChunk? OnFetched(in SourceResponse response, Offset logStart, long nowMs)
+    public ImportChunk? OnFetched(in SourceResponse response, Offset localLogStart, long nowMs)
     {
         if (IsStoppedPermanently)
             return null;
@@ -128,14 +132,14 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         }
 
         // A missed tombstone or abort marker matters only for earlier records, so an empty copy counts as in sync.
-        var isCopyEmpty = logStart >= FetchOffset;
+        var isCopyEmpty = localLogStart >= FetchOffset;
         if (isCopyEmpty)
             _syncTimeMs = Math.Max(_syncTimeMs, response.SentMs);
         _sourceHighWatermark = response.HighWatermark;
         _consecutiveEmptyResponses = IsEmptyBelowHighWatermark(response) ? _consecutiveEmptyResponses + 1 : 0;
         var isCompacted = response.TombstoneRetentionMs is not null;
-        var skipsTail = _consecutiveEmptyResponses >= EmptyResponsesToSkipTail && isCompacted;
-        var skipsOffsets = response.Batches.HasMissingOffsets || skipsTail;
+        var skipsToHighWatermark = _consecutiveEmptyResponses >= EmptyResponsesToSkipTail && isCompacted;
+        var skipsOffsets = response.Batches.HasMissingOffsets || skipsToHighWatermark;
         if (skipsOffsets && !isCopyEmpty && MayHaveMissedTombstone(response.TombstoneRetentionMs, nowMs))
         {
             StopFor(StopKind.Compacted);
@@ -144,10 +148,10 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
 
         RecordSuccessfulFetch(response);
         // A chunk without batches only advances the log end offset.
-        if (skipsTail)
+        if (skipsToHighWatermark)
             return new ImportChunk(partition, FetchOffset, Batches: default) { End = response.HighWatermark };
         if (!response.Batches.Bytes.IsEmpty)
-            return new(partition, FetchOffset, response.Batches.Bytes);
+            return new ImportChunk(partition, FetchOffset, response.Batches.Bytes);
         MarkCopyingAndAdvanceSyncTime();
         return null;
     }
@@ -184,10 +188,13 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         else if (IsGapAccepted(accepted))
             return SkipTo(start);
         else
-            StopAtGap(new(partition.Partition, FetchOffset.Value, start.Value));
+            StopAtGap(new Gap(partition.Partition, FetchOffset.Value, start.Value));
         return null;
     }
 
+    /// <summary>
+    /// Advances the fetch offset after a successful append. After a failed one, the partition waits or stops.
+    /// </summary>
     public void OnAppended(ImportResult result, LeaderEpoch sourceEpoch)
     {
         if (result.Error == ErrorCode.None)
@@ -259,7 +266,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             state = MirrorState.Paused;
         else
             state = isCopying ? MirrorState.Copying : MirrorState.Waiting;
-        return new(partition.Topic, partition.Partition, state)
+        return new PartitionStatus(partition.Topic, partition.Partition, state)
         {
             EndOffset = highWatermark.Value,
             StableOffset = lastStableOffset.Value,
@@ -317,11 +324,8 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     private ImportChunk SkipTo(Offset start)
     {
         Invariant.That(start > FetchOffset);
-        _lastSkippedGap = new(
-            partition.Partition,
-            _isSkippingGap ? _lastSkippedGap!.From : FetchOffset.Value,
-            start.Value
-        );
+        var gapStart = _isSkippingGap ? _lastSkippedGap!.From : FetchOffset.Value;
+        _lastSkippedGap = new Gap(partition.Partition, gapStart, start.Value);
         _gapFreeFromOffset = start;
         _isSkippingGap = true;
         return new ImportChunk(partition, FetchOffset, Batches: default) { LostUpTo = start };

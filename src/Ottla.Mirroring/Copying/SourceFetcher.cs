@@ -34,13 +34,13 @@ internal sealed class SourceFetcher(
     /// The longest time that the source may hold a fetch, and also the longest single sleep while throttled.
     /// </summary>
     private const int FetchMaxWaitMs = 500;
-    private const int IdleMs = 100;
+    private const int IdlePollMs = 100;
 
     /// <summary>
     /// How long a fetch waits for the previous one's batches to be replicated. This keeps the leader from outrunning
     /// its followers, and bounds the delay that a follower that is down causes for other partitions.
     /// </summary>
-    private static readonly TimeSpan _replicationWait = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan _replicationWaitMax = TimeSpan.FromMilliseconds(250);
 
     private static readonly Api<FetchRequest, FetchResponse> _fetchByTopicIdOrName = new(max: 17, min: 12);
 
@@ -63,7 +63,7 @@ internal sealed class SourceFetcher(
                 if (positions.Length > 0)
                     await Fetch(positions, cancellation).ConfigureAwait(false);
                 else
-                    await host.Delay(IdleMs, cancellation).ConfigureAwait(false);
+                    await host.Delay(IdlePollMs, cancellation).ConfigureAwait(false);
             }
             catch (Exception failure) when (MirrorHost.IsNonFatal(failure))
             {
@@ -87,7 +87,7 @@ internal sealed class SourceFetcher(
         {
             var name = topic.TopicId.IsZero ? topic.Topic : topicNamesById[topic.TopicId].FirstOrDefault("");
             foreach (var data in topic.Partitions)
-                dataByPartition.TryAdd(new(name, data.PartitionIndex), data);
+                dataByPartition.TryAdd(new TopicPartition(name, data.PartitionIndex), data);
         }
 
         return dataByPartition;
@@ -182,14 +182,15 @@ internal sealed class SourceFetcher(
                     positions,
                     dataByPartition,
                     sentMs,
-                    isFullResponse: !isInSession && throttleTimeMs == 0,
+                    isSessionlessAndUnthrottled: !isInSession && throttleTimeMs == 0,
                     cancellation
                 )
                 .ConfigureAwait(false);
         }
 
+        // Wait for the previous fetch's batches, not for this one's, so that fetching and replication overlap.
         await previousReplication
-            .WaitAsync(_replicationWait, host.Time, cancellation)
+            .WaitAsync(_replicationWaitMax, host.Time, cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (throttleTimeMs > 0)
             await host.Delay(throttleTimeMs, cancellation).ConfigureAwait(false);
@@ -199,7 +200,7 @@ internal sealed class SourceFetcher(
         FetchPosition[] positions,
         Dictionary<TopicPartition, FetchResponse.PartitionData> dataByPartition,
         long sentMs,
-        bool isFullResponse,
+        bool isSessionlessAndUnthrottled,
         CancellationToken cancellation
     )
     {
@@ -218,10 +219,11 @@ internal sealed class SourceFetcher(
                 RetryLater(position, $"The source returns {data.ErrorCode.ProtocolName()}.");
             else
             {
-                // In a full response (no session, no throttling), the first partition with records gets a batch of any
-                // size. So if there are no records up to and including this partition, no limit explains why it is
-                // empty.
-                var wasUnlimited = isFullResponse && bytesSoFar == 0;
+                // An empty result means either that compaction removed the records, or that a size limit or quota held
+                // them back. Without a session or throttling, the first partition with records gets a batch of any
+                // size. So if the response has no records up to and including this partition, a limit cannot be the
+                // cause.
+                var wasUnlimited = isSessionlessAndUnthrottled && bytesSoFar == 0;
                 var replicated = await Append(position, data, sentMs, wasUnlimited, cancellation).ConfigureAwait(false);
                 replications.Add(replicated);
             }
@@ -248,13 +250,13 @@ internal sealed class SourceFetcher(
         var partition = position.Partition;
         var response = new SourceResponse(
             sentMs,
-            new(data.HighWatermark),
+            new Offset(data.HighWatermark),
             FetchedBatches.Of(data.Records.Memory, position.Offset)
         )
         {
             DivergesAt = data.DivergingEpoch.EndOffset >= 0 ? new Offset(data.DivergingEpoch.EndOffset) : null,
             WasUnlimited = wasUnlimited,
-            LogStart = new(data.LogStartOffset),
+            LogStart = new Offset(data.LogStartOffset),
         };
         try
         {
@@ -289,7 +291,7 @@ internal sealed class SourceFetcher(
             // The reader skips a partition once it has failed, so a partition with an end offset also has a start
             // offset.
             if (ends.TryGetValue(name, out var end))
-                position.Partition.OnOutOfRange(position, new(starts[name]), new(end));
+                position.Partition.OnOutOfRange(position, new Offset(starts[name]), new Offset(end));
             else
                 RetryLater(position, $"The source returns {offsets.Failures[name].ProtocolName()}.");
         }

@@ -59,19 +59,29 @@ internal sealed class Destination(MirrorHost host) : IDisposable
         }
     }
 
-    /// <summary>Commits copied offsets. The tagged field proves that a broker sends them, and not a client.</summary>
+    /// <summary>
+    /// Commits group offsets that were copied from the source. The request carries a tagged field (BrokerProof), by
+    /// which the group coordinator distinguishes it from a client's commit.
+    /// </summary>
     public Task<ErrorCode> CommitOffsets(
         string group,
         IReadOnlyCollection<GroupOffset> offsets,
         CancellationToken cancellation
     ) => GroupOffsetCopy.Commit(Admin, group, offsets, cancellation, [host.BrokerProof]);
 
+    /// <summary>
+    /// Returns a client that manages the mirror's read-only topics, for example to make them writable.
+    /// </summary>
     public ImportClient ImportClientFor(string mirror) => new(Admin, Mirror.OwnerOf(mirror));
 
-    /// <summary>Stores a definition, or removes it.</summary>
+    /// <summary>
+    /// Stores a mirror's settings as JSON in a cluster-wide broker config. A null definition removes them.
+    /// </summary>
     public async Task StoreDefinition(string name, MirrorDefinition? definition, CancellationToken cancellation)
     {
         var text = definition is null ? null : new Mirror(name, definition).DefinitionJson;
+
+        // The Kafka protocol limits a string, and thus a config value, to this length.
         if (text?.Length > short.MaxValue)
         {
             throw new BrokerException(
@@ -83,7 +93,7 @@ internal sealed class Destination(MirrorHost host) : IDisposable
 
         var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
         {
-            [new(ConfigResourceType.Broker, "")] = [SetOrDelete(StateConfigs.Mirror.NameOf(name), text)],
+            [new ConfigResource(ConfigResourceType.Broker, "")] = [SetOrDelete(StateConfigs.Mirror.NameOf(name), text)],
         };
         var results = await Admin.AlterConfigs(changes, cancellation: cancellation).ConfigureAwait(false);
         results[0].ThrowIfFailed();
@@ -94,6 +104,7 @@ internal sealed class Destination(MirrorHost host) : IDisposable
     public static ConfigChange SetOrDelete(string name, string? value) =>
         new(name, value is null ? ConfigOperation.Delete : ConfigOperation.Set, value);
 
+    /// <summary>Like <see cref="TryChangeTopics"/>, but throws for the first refused change.</summary>
     public async Task ChangeTopics(IEnumerable<TopicChange> changes, CancellationToken cancellation)
     {
         foreach (var (topic, error, message) in await TryChangeTopics(changes, cancellation).ConfigureAwait(false))
@@ -162,6 +173,8 @@ internal sealed class Destination(MirrorHost host) : IDisposable
                 new MirrorClient(Admin).FetchPartitionStatuses(broker, mirror, linked.Token)
             )
             .ToList();
+
+        // SuppressThrowing is allowed only on a task without a result, hence the casts.
         await ((Task)Task.WhenAll(calls)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (calls.Exists(call => call.IsFaulted))
         {
@@ -180,11 +193,14 @@ internal sealed class Destination(MirrorHost host) : IDisposable
                 status.TopicId == topics.GetValueOrDefault(status.Topic)?.Id.ToString()
             );
             foreach (var status in current)
-                partitions[new(status.Topic, status.Partition)] = status;
+                partitions[new TopicPartition(status.Topic, status.Partition)] = status;
         }
 
         var failures = calls.Select(call => call.Exception?.InnerException).OfType<BrokerException>();
-        return new(requestedMs, partitions) { WasConnectionClosed = failures.Any(ServiceEnvelope.WasClosed) };
+        return new LeaderReports(requestedMs, partitions)
+        {
+            WasConnectionClosed = failures.Any(ServiceEnvelope.WasClosed),
+        };
     }
 
     public void Dispose()
@@ -193,14 +209,10 @@ internal sealed class Destination(MirrorHost host) : IDisposable
             _admin?.Dispose();
     }
 
-    private static IReadOnlyList<ConfigChange> ConfigsOf(TopicChange change) =>
-        [
-            SetOrDelete(
-                ImportState.MirrorStateName,
-                change.State is null
-                    ? null
-                    : MirroredTopic.FormatStateConfig(change.Topic.StateVersion + 1, change.State)
-            ),
-            .. change.Configs,
-        ];
+    private static IReadOnlyList<ConfigChange> ConfigsOf(TopicChange change)
+    {
+        var nextVersion = change.Topic.StateVersion + 1;
+        var stateConfig = change.State is null ? null : MirroredTopic.FormatStateConfig(nextVersion, change.State);
+        return [SetOrDelete(ImportState.MirrorStateName, stateConfig), .. change.Configs];
+    }
 }

@@ -18,6 +18,10 @@ namespace Ottla.Mirroring.Syncing;
 /// the log start offsets are advanced.
 /// </para>
 /// <para>
+/// For example, a checkpoint has a group at offset 100 of `orders`, while `invoices`, to which the group produces, ends
+/// at 70. Offset 100 is committed here only once `invoices` is copied up to 70.
+/// </para>
+/// <para>
 /// It runs on the one broker that coordinates mirrors. The owner serializes the calls. The properties can be read from
 /// any thread.
 /// </para>
@@ -64,23 +68,24 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     /// </summary>
     public async Task<List<string>> RunRound(Mirror mirror, LeaderReports reports, CancellationToken cancellation)
     {
-        var local = await LocalGroups
+        var localGroups = await LocalGroups
             .Read(destination, mirror, host.CurrentView().TopicsCopiedBy(mirror), cancellation)
             .ConfigureAwait(false);
         var latest = await new CheckpointReader(mirror, source, host, cancellation)
-            .Take(local.CopiedOffsets.Select(one => one.Group))
+            .Take(localGroups.CopiedOffsets.Select(entry => entry.Group))
             .ConfigureAwait(false);
         LatestCheckpoint = latest;
         // Queue the new checkpoint, and get the newest queued one that has passed, if any.
         var passed = _pendingCheckpoints.Add(latest, reports);
-        await CommitGroupOffsets(latest, passed, local, isFinal: false, cancellation).ConfigureAwait(false);
+        await CommitGroupOffsets(latest, passed, localGroups, isFinal: false, cancellation).ConfigureAwait(false);
         if (passed is not null)
         {
             AppliedCheckpointTimeMs = passed.BegunMs;
-            await AdvanceLogStarts(latest, passed, local, cancellation).ConfigureAwait(false);
+            await AdvanceLogStarts(latest, passed, localGroups, cancellation).ConfigureAwait(false);
         }
 
-        var report = new GroupReport(latest, local, _ => true);
+        // The report covers all topics.
+        var report = new GroupReport(latest, localGroups, _ => true);
         return
         [
             .. DescribeDelays(mirror, reports),
@@ -95,11 +100,11 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     /// <remarks>
     /// It also commits unchanged offsets, which could otherwise expire before their consumers have moved.
     /// </remarks>
-    public async Task ApplyFinalCheckpoint(Checkpoint final, LocalGroups local, CancellationToken cancellation)
+    public async Task ApplyFinalCheckpoint(Checkpoint final, LocalGroups localGroups, CancellationToken cancellation)
     {
         _pendingCheckpoints.Clear();
-        await CommitGroupOffsets(final, final, local, isFinal: true, cancellation).ConfigureAwait(false);
-        await AdvanceLogStarts(final, final, local, cancellation).ConfigureAwait(false);
+        await CommitGroupOffsets(final, final, localGroups, isFinal: true, cancellation).ConfigureAwait(false);
+        await AdvanceLogStarts(final, final, localGroups, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -109,12 +114,13 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     private async Task CommitGroupOffsets(
         Checkpoint latest,
         Checkpoint? passed,
-        LocalGroups local,
+        LocalGroups localGroups,
         bool isFinal,
         CancellationToken cancellation
     )
     {
-        await local.ReadUnlistedGroups(latest, cancellation).ConfigureAwait(false);
+        // ListGroups can omit a local group while its coordinator changes, so read the source's groups here by name.
+        await localGroups.ReadUnlistedGroups(latest, cancellation).ConfigureAwait(false);
         _appliedLogStartOffsets = passed?.Progress.LogStartOffsets ?? _appliedLogStartOffsets;
         var passedOffsets = passed?.GroupOffsets() ?? [];
         var wasAtRisk = GroupsAtRisk.ToHashSet();
@@ -122,7 +128,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
         List<(string, GroupOffset)> changes = [];
         foreach (var (key, latestSourceOffset) in latest.GroupOffsets())
         {
-            var localOffset = local.Find(key.Group, key.Partition);
+            var localOffset = localGroups.Find(key.Group, key.Partition);
             var hasPassedOffset = passedOffsets.TryGetValue(key, out var passedOffset);
             var lastSafeOffset = hasPassedOffset ? passedOffset : localOffset;
 
@@ -133,7 +139,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
                 && (!hasPassedOffset || localCommit.Offset > passedOffset.Offset);
             if (keepsLocalCommit)
                 continue;
-            var localLogStart = local.LogStartOffsets.GetValueOrDefault(key.Partition);
+            var localLogStart = localGroups.LogStartOffsets.GetValueOrDefault(key.Partition);
             // This is the last safe offset, raised to the log start offset if necessary, but never beyond the source's
             // offset.
             var offsetToCommit = SafePosition.Of(latestSourceOffset, lastSafeOffset, localLogStart);
@@ -151,7 +157,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
 
         if (!isFinal)
             GroupsAtRisk = atRisk;
-        await local.Commit(changes, cancellation).ConfigureAwait(false);
+        await localGroups.Commit(changes, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -161,20 +167,20 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     private async Task AdvanceLogStarts(
         Checkpoint latest,
         Checkpoint passed,
-        LocalGroups local,
+        LocalGroups localGroups,
         CancellationToken cancellation
     )
     {
         var topics = host.CurrentView().Topics;
-        var eligiblePartitions = local
+        var eligiblePartitions = localGroups
             .LogStartOffsets.Keys.Intersect(passed.Ends.Offsets.Keys)
-            .Except(PartitionsOfFailedGroups(latest, passed, local));
+            .Except(PartitionsOfFailedGroups(latest, passed, localGroups));
 
         List<ImportChunk> chunks = [];
         foreach (var partition in eligiblePartitions)
         {
             var start = new Offset(passed.Progress.LogStartOffsets.GetValueOrDefault(partition));
-            if (start.Value <= local.LogStartOffsets[partition])
+            if (start.Value <= localGroups.LogStartOffsets[partition])
                 continue;
 
             if (!topics.TryGetValue(partition.Topic, out var topic) || topic.State.IsPaused)
@@ -188,15 +194,18 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
             chunks.Add(new ImportChunk(partition, start, Batches: default) { Start = start });
         }
 
-        foreach (var ofMirror in chunks.GroupBy(chunk => topics[chunk.Partition.Topic].State.Mirror))
-            await destination.ImportClientFor(ofMirror.Key).Append([.. ofMirror], cancellation).ConfigureAwait(false);
+        foreach (var chunksOfMirror in chunks.GroupBy(chunk => topics[chunk.Partition.Topic].State.Mirror))
+            await destination
+                .ImportClientFor(chunksOfMirror.Key)
+                .Append([.. chunksOfMirror], cancellation)
+                .ConfigureAwait(false);
     }
 
     /// <summary>The partitions of the groups whose offsets could not be read at the source or written here.</summary>
     private static IEnumerable<TopicPartition> PartitionsOfFailedGroups(
         Checkpoint latest,
         Checkpoint passed,
-        LocalGroups local
+        LocalGroups localGroups
     )
     {
         var groupsUnreadAtSource = latest
@@ -205,12 +214,12 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
             .Select(group => group.Group);
 
         // UNKNOWN_MEMBER_ID only means that the group has members at the destination.
-        var groupsFailedLocally = local
+        var groupsFailedLocally = localGroups
             .Errors.Where(group => group.Value != ErrorCode.UnknownMemberId)
             .Select(group => group.Key);
         var failedGroups = groupsUnreadAtSource.Concat(groupsFailedLocally).ToHashSet();
 
-        var groupPartitions = local.Offsets.Keys.Concat(latest.GroupOffsets().Keys);
+        var groupPartitions = localGroups.Offsets.Keys.Concat(latest.GroupOffsets().Keys);
         return groupPartitions.Where(key => failedGroups.Contains(key.Group)).Select(key => key.Partition);
     }
 
@@ -226,14 +235,18 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
         var waitedMs = reports.RequestedMs - oldest.EndedMs;
         var isLate =
             LatestCheckpoint.Groups.Count > 0 && waitedMs > DelayToleranceMs + mirror.Definition.SyncIntervalMs;
-        if (isLate && oldest.PendingPartitions(reports) is [var first, ..] pendingPartitions)
-            yield return $"Group offsets wait for records or transaction markers: {pendingPartitions.Count} partition(s) are behind, such as {first}.";
+        if (isLate)
+        {
+            var pendingPartitions = oldest.PendingPartitions(reports);
+            if (pendingPartitions.Count > 0)
+                yield return $"Group offsets wait for records or transaction markers: {pendingPartitions.Count} partition(s) are behind, such as {pendingPartitions[0]}.";
+        }
         // Leaders keep records that the source has deleted until a checkpoint is applied, but only up to
         // --hold-bytes. DroppedUpTo is how far a leader had to delete them anyway.
-        var dropped = reports.Partitions.Where(one =>
-            one.Value.DroppedUpTo > _appliedLogStartOffsets.GetValueOrDefault(one.Key)
+        var dropped = reports.Partitions.Where(entry =>
+            entry.Value.DroppedUpTo > _appliedLogStartOffsets.GetValueOrDefault(entry.Key)
         );
-        foreach (var topic in dropped.Select(one => one.Key.Topic).Distinct())
+        foreach (var topic in dropped.Select(entry => entry.Key.Topic).Distinct())
             yield return $"Topic {topic} has exceeded --hold-bytes: its records are deleted without waiting for the group offsets.";
     }
 }

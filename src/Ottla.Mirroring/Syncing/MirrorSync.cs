@@ -12,7 +12,9 @@ namespace Ottla.Mirroring.Syncing;
 /// <remarks>Its owner serializes the rounds. The results of the last round can be read from any thread.</remarks>
 internal sealed class MirrorSync(SourceCluster source, Destination destination, MirrorHost host)
 {
-    /// <summary>Bounds a describe response and the log.</summary>
+    /// <summary>
+    /// Limits the problems that a round reports, so that describe responses and the broker's log stay small.
+    /// </summary>
     private const int ProblemsMax = 100;
 
     private List<string> _roundProblems = [];
@@ -26,6 +28,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
 
     public SchemaSync Schemas { get; } = new(source, host);
 
+    /// <summary>What failed in the last round, as messages for the operator.</summary>
     public IReadOnlyList<string> Problems { get; private set; } = [];
 
     /// <summary>
@@ -52,6 +55,12 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             _roundProblems.Add($"Topic {topic.Name} is neither copied nor writable: its promotion is unfinished.");
         await TryStep("The source cannot be read", RunSteps(mirror, cancellation)).ConfigureAwait(false);
 
+        PublishProblems(mirror);
+    }
+
+    /// <summary>Replaces <see cref="Problems"/> with this round's problems, and logs the new ones.</summary>
+    private void PublishProblems(Mirror mirror)
+    {
         // A group is at risk if it could not repeat its work after a failover, because its input was deleted before its
         // output was copied.
         var atRisk = GroupOffsets.GroupsAtRisk.Where(one => mirror.Includes(one.Partition.Topic));
@@ -108,13 +117,13 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             )
             .ConfigureAwait(false);
         // The mirror's flag only stops new topics from being added. Each topic has its own flag for copying records.
-        var isPaused =
+        var isFullyPaused =
             mirror.Definition.IsPaused && host.CurrentView().TopicsCopiedBy(mirror).All(topic => topic.State.IsPaused);
-        if (mirror.Definition.CopiesSchemas && !isPaused)
+        if (mirror.Definition.CopiesSchemas && !isFullyPaused)
             await TryStep("Schemas are not copied", SyncSchemas(cancellation)).ConfigureAwait(false);
         await TryStep("Topics and configs are not copied", SyncTopics(mirror, metadata, areAclsCopied, cancellation))
             .ConfigureAwait(false);
-        if (!isPaused)
+        if (!isFullyPaused)
             await TryStep("The leaders' reports are not stored", SyncOffsetsAndTopicStates(mirror, cancellation))
                 .ConfigureAwait(false);
         _missingAtSourceNotices =
@@ -164,23 +173,25 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
     private async Task SyncOffsetsAndTopicStates(Mirror mirror, CancellationToken cancellation)
     {
         var reports = await destination.FetchLeaderReports(mirror.Name, cancellation).ConfigureAwait(false);
-        // A broker closed the connection, so it may not support mirrors.
+        // A broker that does not support mirrors closes the connection on a status request. CheckBrokers throws if the
+        // cluster has such a broker.
         if (reports.WasConnectionClosed)
             await destination.ImportClientFor(mirror.Name).CheckBrokers(cancellation).ConfigureAwait(false);
         var topics = host.CurrentView().TopicsCopiedBy(mirror).ToList();
-        await TryStep("Group offsets are not copied", SyncGroupOffsets()).ConfigureAwait(false);
-        var states = new TopicStateUpdater(reports, GroupOffsets.LatestCheckpoint);
+        await TryStep("Group offsets are not copied", SyncGroupOffsets(mirror, reports, cancellation))
+            .ConfigureAwait(false);
+        var stateUpdater = new TopicStateUpdater(reports, GroupOffsets.LatestCheckpoint);
         // Skip the topics that were deleted or recreated while the group offsets were copied.
         var changes = topics
             .Where(topic => host.CurrentView().Topics.GetValueOrDefault(topic.Name)?.Id == topic.Id)
-            .Select(topic => new TopicChange(topic, states.ComputeNextState(topic, host.NowMs)));
+            .Select(topic => new TopicChange(topic, stateUpdater.ComputeNextState(topic, host.NowMs)));
         await destination
             .ChangeTopics(changes.Where(change => change.State != change.Topic.State), cancellation)
             .ConfigureAwait(false);
-
-        async Task SyncGroupOffsets() =>
-            _roundProblems.AddRange(await GroupOffsets.RunRound(mirror, reports, cancellation).ConfigureAwait(false));
     }
+
+    private async Task SyncGroupOffsets(Mirror mirror, LeaderReports reports, CancellationToken cancellation) =>
+        _roundProblems.AddRange(await GroupOffsets.RunRound(mirror, reports, cancellation).ConfigureAwait(false));
 
     /// <summary>
     /// Reads the source's end offsets of the topics that are no longer copied, so that the status can show whether

@@ -118,7 +118,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         {
             if (view.Topics.GetValueOrDefault(topic.Name)?.State.Mirror != mirror.Name)
                 _problems.Add(
-                    new(
+                    new TopicProblem(
                         topic.Name,
                         "it already exists at the destination. Delete it there, or leave it out of the mirror."
                     )
@@ -165,10 +165,11 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
             .Values.ToDictionary(config => config.Key, string? (config) => config.Value);
         var initialState = new TopicState(mirror.Name, topic.Id.ToString());
         configs[ImportState.MirrorStateName] = MirroredTopic.FormatStateConfig(version: 1, initialState);
+        // The import owner marks the topic as read-only for clients, so that only this mirror can append to it.
         return destination
             .ImportClientFor(mirror.Name)
             .WithImportOwner(
-                new(topic.Name)
+                new NewTopic(topic.Name)
                 {
                     Partitions = topic.Partitions.Count,
                     ReplicationFactor = mirror.Definition.ReplicationFactor,
@@ -190,7 +191,8 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         try
         {
             var (_, copiedConfigs, uncopiedConfigs) = _sourceConfigs[copy.Name];
-            var stateWithPartitions = await AddPartitions(copy, sourceTopic, cancellation).ConfigureAwait(false);
+            var stateWithPartitions = await AddAndInitializePartitions(copy, sourceTopic, cancellation)
+                .ConfigureAwait(false);
             // Deletion protection is only noted here, and is applied when the topic is made writable.
             var protectionValue = uncopiedConfigs.GetValueOrDefault(TopicSettings.DeletionProtectionName);
             var isProtectedAtSource = bool.TryParse(protectionValue, out var isOn) && isOn;
@@ -203,13 +205,14 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
                 IsProtected = isProtectedAtSource,
             };
             var configs = ConfigChanges(copy);
-            return state != copy.State || configs.Count > 0 ? new(copy, state, configs) : null;
+            var hasChanged = state != copy.State || configs.Count > 0;
+            return hasChanged ? new TopicChange(copy, state, configs) : null;
         }
         catch (BrokerException failure)
         {
             // Only this method runs concurrently, so the other writers need no lock.
             lock (_problems)
-                _problems.Add(new(copy.Name, failure.Message));
+                _problems.Add(new TopicProblem(copy.Name, failure.Message));
             return null;
         }
     }
@@ -219,7 +222,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
     /// sets the log start offsets to the source's, so that records that were deleted before mirroring began do not
     /// count as lost.
     /// </summary>
-    private async Task<TopicState> AddPartitions(
+    private async Task<TopicState> AddAndInitializePartitions(
         MirroredTopic copy,
         TopicMetadata sourceTopic,
         CancellationToken cancellation
@@ -228,6 +231,8 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         var sourcePartitionCount = sourceTopic.Partitions.Count;
         var imports = destination.ImportClientFor(mirror.Name);
 
+        // A partition can exist here without being ready for copying, if an earlier run was interrupted before it
+        // stored the state.
         var existingPartitionCount = copy.PartitionCount;
         var readyPartitionCount = copy.State.Partitions;
         if (sourcePartitionCount <= readyPartitionCount)
@@ -259,7 +264,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
             .Where(start => start.Value > 0)
             .Select(start => new ImportChunk(start.Key, From: Offset.Zero, Batches: default)
             {
-                Start = new(start.Value),
+                Start = new Offset(start.Value),
             });
         await imports.Append([.. chunks], cancellation).ConfigureAwait(false);
 
@@ -272,6 +277,10 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         };
     }
 
+    /// <summary>
+    /// Returns the changes that set each differing config to the source's value, and delete the copied configs that the
+    /// source no longer has.
+    /// </summary>
     private List<ConfigChange> ConfigChanges(MirroredTopic copy)
     {
         var sourceConfigs = _sourceConfigs[copy.Name].Values;
