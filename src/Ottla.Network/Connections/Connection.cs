@@ -43,6 +43,10 @@ public sealed class Connection : IDisposable
     private readonly ResponseFrameReader _frameReader;
     private readonly LinkOptions _options;
     private readonly NetworkPlatform _platform;
+
+    /// <summary>
+    /// Is notified when the peer accepts the connection, when it responds, and when the connection fails.
+    /// </summary>
     private readonly IConnectionOwner? _owner;
     private readonly Lock _lock = new();
     private readonly List<PendingRequest> _inFlight = [];
@@ -56,7 +60,7 @@ public sealed class Connection : IDisposable
     private long _throttledUntil;
     private long _idleDeadline = NoDeadline;
 
-    private bool _isSending;
+    private bool _isSendLoopRunning;
     private int _lastCorrelationId;
     private LinkError? _closeReason;
     private SaslSession? _sasl;
@@ -116,6 +120,10 @@ public sealed class Connection : IDisposable
     /// <summary>The API versions that the peer supports.</summary>
     public PeerVersions Versions { get; private set; } = PeerVersions.Unknown;
 
+    /// <summary>
+    /// Where a caller continues after its response: inside the receive loop, on the polling thread once that has
+    /// handled all ready sockets (ResumesInTurn), or on the thread pool.
+    /// </summary>
     private ContinuationMode CallerContinuationMode
     {
         get
@@ -158,7 +166,7 @@ public sealed class Connection : IDisposable
             .Connect(address, options, platform, cancellation)
             .ConfigureAwait(false);
         if (stream is null)
-            return new(connectError!);
+            return new Opened(connectError!);
         owner?.Accepted();
         var connection = new Connection(stream, address, options, platform, owner);
         _ = connection.RunReceiveLoop();
@@ -170,7 +178,7 @@ public sealed class Connection : IDisposable
             if (versions is null)
             {
                 connection.Dispose();
-                return new(AddTlsHint(error!, usesTls: platform.Security?.Tls is not null));
+                return new Opened(AddTlsHint(error!, usesTls: platform.Security?.Tls is not null));
             }
 
             connection.Versions = versions;
@@ -178,10 +186,10 @@ public sealed class Connection : IDisposable
             {
                 var loginError = await connection.LogIn(deadline, cancellation).ConfigureAwait(false);
                 if (loginError is not null)
-                    return new(loginError);
+                    return new Opened(loginError);
             }
 
-            return new(connection);
+            return new Opened(connection);
         }
         catch
         {
@@ -211,15 +219,11 @@ public sealed class Connection : IDisposable
         where TResponse : IResponse<TResponse>
     {
         var version = VersionOf(api);
-        return version < 0
-            ? new(new Answer<TResponse>(NoCommonVersion(api)))
-            : Send(
-                api,
-                version,
-                request,
-                Deadline.In(_platform.Time, timeoutMs ?? _options.RequestTimeoutMs),
-                cancellation
-            );
+        if (version < 0)
+            return ValueTask.FromResult(new Answer<TResponse>(NoCommonVersion(api)));
+
+        var deadline = Deadline.In(_platform.Time, timeoutMs ?? _options.RequestTimeoutMs);
+        return Send(api, version, request, deadline, cancellation);
     }
 
     /// <summary>Sends a request that has no response (Produce with acks=0), and waits until it is written.</summary>
@@ -288,7 +292,7 @@ public sealed class Connection : IDisposable
         if (await WaitForInFlightSlot(deadline, cancellation).ConfigureAwait(false))
             return await SendInSlot(api, version, request, deadline, cancellation).ConfigureAwait(false);
         var text = $"{Address} has {InFlightMax} requests in flight, and {api.Key} timed out waiting to be sent";
-        return new(new LinkError(LinkFailure.TimedOut, Address, text));
+        return new Answer<TResponse>(new LinkError(LinkFailure.TimedOut, Address, text));
     }
 
     /// <summary>Sends a request for which the caller has taken an in-flight slot.</summary>
@@ -312,7 +316,8 @@ public sealed class Connection : IDisposable
         LinkError? error;
         try
         {
-            error = SerializeRequest(api, version, request, sent: null, out var frame) ?? Enqueue(frame, pending);
+            error = SerializeRequest(api, version, request, sent: null, out var frame);
+            error ??= Enqueue(frame, pending);
         }
 #pragma warning disable CA1031 // The caller gets it from the task, for example if a string is too long to send.
         catch (Exception serializationError)
@@ -325,7 +330,7 @@ public sealed class Connection : IDisposable
         if (error is null)
             return cancellation.CanBeCanceled ? pending.WaitUnlessCanceled(cancellation) : new(pending.Response);
         _inFlightSlots.Release();
-        return new(new Answer<TResponse>(error));
+        return ValueTask.FromResult(new Answer<TResponse>(error));
     }
 
     /// <summary>Pauses sending for the peer's throttle time, capped at the request timeout.</summary>
@@ -413,6 +418,8 @@ public sealed class Connection : IDisposable
         // thread.
         var response = ReadResponse();
         await _stream.Send(frame.Bytes).ConfigureAwait(false);
+
+        // Yield, so that the login does not continue on the receiving thread.
         return await response.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
         // Runs on the receiving thread. A broker closes the connection right after rejecting a login, and the
@@ -433,17 +440,17 @@ public sealed class Connection : IDisposable
     /// </summary>
     private async Task<LinkError?> LogIn(Deadline deadline, CancellationToken cancellation)
     {
-        bool wasSending;
+        bool wasSendLoopRunning;
         lock (_lock)
         {
             if (_closeReason is not null)
                 return _closeReason;
-            _sasl = new(this, _platform.Security!, _platform.Time);
-            wasSending = _isSending;
-            _isSending = true;
+            _sasl = new SaslSession(this, _platform.Security!, _platform.Time);
+            wasSendLoopRunning = _isSendLoopRunning;
+            _isSendLoopRunning = true;
         }
 
-        if (!wasSending)
+        if (!wasSendLoopRunning)
             _ = RunSendLoop();
         try
         {
@@ -454,7 +461,7 @@ public sealed class Connection : IDisposable
         catch (TimeoutException)
         {
             Dispose();
-            return new(LinkFailure.TimedOut, Address, $"SASL authentication with {Address} timed out");
+            return new LinkError(LinkFailure.TimedOut, Address, $"SASL authentication with {Address} timed out");
         }
     }
 
@@ -535,15 +542,19 @@ public sealed class Connection : IDisposable
             }
 
             _outgoing.Enqueue(frame);
-            if (_isSending)
+            if (_isSendLoopRunning)
                 return null;
-            _isSending = true;
+            _isSendLoopRunning = true;
         }
 
         _ = RunSendLoop();
         return null;
     }
 
+    /// <summary>
+    /// Writes the queued frames in order. It also performs the SASL login and each reauthentication, so that no other
+    /// request is sent in the middle of one.
+    /// </summary>
     private async Task RunSendLoop()
     {
         try
@@ -563,7 +574,7 @@ public sealed class Connection : IDisposable
                     var hasFrame = !mustLogIn && _outgoing.TryDequeue(out frame);
 
                     // The loop ends if there is no work. The next Enqueue then starts a new one.
-                    _isSending = mustLogIn || hasFrame;
+                    _isSendLoopRunning = mustLogIn || hasFrame;
                     hasMore = _outgoing.Count > 0;
                 }
 
@@ -747,6 +758,7 @@ public sealed class Connection : IDisposable
                     exception
                 );
             default:
+                // Any other exception is a bug, so it is also reported to the process's fault handler.
                 _platform.Fault?.Invoke(exception);
                 return new(
                     LinkFailure.Fault,

@@ -115,10 +115,10 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         var deadline = Deadline.In(_platform.Time, timeoutMs ?? _options.RequestTimeoutMs);
         var result = await Open(deadline, cancellation).ConfigureAwait(false);
         if (result.Connection is not { } connection)
-            return new(result.Error!);
+            return new Answer<TResponse>(result.Error!);
         var version = connection.VersionOf(api);
         if (version < 0)
-            return new(connection.NoCommonVersion(api));
+            return new Answer<TResponse>(connection.NoCommonVersion(api));
         return await connection.Send(api, version, request(version), deadline, cancellation).ConfigureAwait(false);
     }
 
@@ -129,17 +129,19 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         lock (_lock)
         {
             if (_disposalToken.IsCancellationRequested)
-                return new(new Opened(LinkClosedError()));
+                return ValueTask.FromResult(new Opened(LinkClosedError()));
             if (_connection is { IsOpen: true } open)
-                return new(new Opened(open));
+                return ValueTask.FromResult(new Opened(open));
             if (_connectAttempt is null)
+            {
                 _connectAttemptStartedAt = _platform.Time.GetTimestamp();
-            _connectAttempt ??= OpenNewConnection();
+                _connectAttempt = OpenNewConnection();
+            }
             attempt = _connectAttempt;
         }
 
         return attempt.IsCompletedSuccessfully
-            ? new(attempt.Result)
+            ? ValueTask.FromResult(attempt.Result)
             : WaitForConnection(attempt, deadline, cancellation);
     }
 
@@ -186,7 +188,7 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
                 ? $"{_address} accepts connections but does not respond"
                 : $"Timed out connecting to {_address}";
             var lastAttempt = last is null ? "" : $"; the last try: {last.Text}";
-            return new(new LinkError(LinkFailure.TimedOut, _address, $"{text}{lastAttempt}", last?.Cause));
+            return new Opened(new LinkError(LinkFailure.TimedOut, _address, $"{text}{lastAttempt}", last?.Cause));
         }
     }
 
@@ -209,14 +211,14 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
         }
         catch (Exception closed) when (closed is OperationCanceledException or ObjectDisposedException)
         {
-            result = new(LinkClosedError());
+            result = new Opened(LinkClosedError());
         }
 #pragma warning disable CA1031 // Reported to all waiting callers and to the platform.
         catch (Exception fault)
 #pragma warning restore CA1031
         {
             _platform.Fault?.Invoke(fault);
-            result = new(
+            result = new Opened(
                 new LinkError(
                     LinkFailure.Fault,
                     _address,
@@ -267,13 +269,13 @@ public sealed class NodeLink : IConnectionOwner, IDisposable
     {
         if (_attemptsSinceResponse == 0)
             return;
-        var wait =
-            Backoff.After(
-                _attemptsSinceResponse,
-                _options.ReconnectBackoffMs,
-                _options.ReconnectBackoffMaxMs,
-                _platform.Random
-            ) - _platform.Time.GetElapsedTime(_lastAttemptEndedAt);
+        var backoff = Backoff.After(
+            _attemptsSinceResponse,
+            _options.ReconnectBackoffMs,
+            _options.ReconnectBackoffMaxMs,
+            _platform.Random
+        );
+        var wait = backoff - _platform.Time.GetElapsedTime(_lastAttemptEndedAt);
         if (wait > TimeSpan.Zero)
             await Task.Delay(wait, _platform.Time, _disposalToken).ConfigureAwait(false);
     }
