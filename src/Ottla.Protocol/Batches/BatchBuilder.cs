@@ -159,7 +159,8 @@ public sealed class BatchBuilder : IDisposable
         var output = _uncompressed;
         if (Options.Compression != CompressionType.None)
         {
-            output = _compressed ??= new PooledBytes(_uncompressed.Length);
+            _compressed ??= new PooledBytes(_uncompressed.Length);
+            output = _compressed;
             output.Clear();
             output.Take(BatchHeader.Size);
             var level = Options.CompressionLevel ?? Codec.DefaultLevel(Options.Compression);
@@ -266,6 +267,7 @@ public sealed class BatchBuilder : IDisposable
     private static int EncodedFieldSize(NullableBytes field) =>
         field.IsNull ? 1 : Varint.SizeOf(field.Length) + field.Length;
 
+    /// <summary>Writes a length-prefixed key or value, and returns the space after it.</summary>
     private static Span<byte> WriteField(Span<byte> rest, NullableBytes field)
     {
         rest = rest[Varint.Write(rest, field.IsNull ? -1 : field.Length)..];

@@ -25,6 +25,16 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
 
     /// <summary>Marks a block that is stored uncompressed.</summary>
     private const uint UncompressedBlockFlag = 0x80000000;
+
+    // The bits of the frame header's flags byte. The unsupported ones are a reserved bit and the dictionary ID flag.
+    private const int IndependentBlocksFlag = 0x20;
+    private const int BlockChecksumFlag = 0x10;
+    private const int ContentSizeFlag = 0x08;
+    private const int ContentChecksumFlag = 0x04;
+    private const int UnsupportedFlags = 0x03;
+
+    private const int ReservedBlockDescriptorBits = 0x8f;
+
     private const int BlockBytes = 64 << 10;
     private const int MalformedLength = -1;
     private const int NoMoreBlocks = -1;
@@ -142,13 +152,14 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
         int flags = source[4],
             blockDescriptor = source[5];
         var isVersion1 = flags >> 6 == 1;
-        var isIndependent = (flags & 0x20) != 0;
-        var hasContentSize = (flags & 0x08) != 0;
-        var hasReserved = (flags & 0x03) != 0 || (blockDescriptor & 0x8f) != 0;
+        var isIndependent = (flags & IndependentBlocksFlag) != 0;
+        var hasContentSize = (flags & ContentSizeFlag) != 0;
+        var hasUnsupportedBits =
+            (flags & UnsupportedFlags) != 0 || (blockDescriptor & ReservedBlockDescriptorBits) != 0;
 
         // The IDs 4 to 7 stand for 64 KiB, 256 KiB, 1 MiB and 4 MiB.
         var blockSizeId = blockDescriptor >> 4;
-        if (!isVersion1 || !isIndependent || hasReserved || blockSizeId < 4)
+        if (!isVersion1 || !isIndependent || hasUnsupportedBits || blockSizeId < 4)
             return false;
 
         // The frame descriptor follows the 4-byte magic, and has 2 bytes and an optional 8-byte content size. The
@@ -166,8 +177,8 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
         {
             Position = checksumAt + 1,
             BlockBytesMax = 1 << (8 + 2 * blockSizeId),
-            HasBlockChecksums = (flags & 0x10) != 0,
-            HasContentChecksum = (flags & 0x04) != 0,
+            HasBlockChecksums = (flags & BlockChecksumFlag) != 0,
+            HasContentChecksum = (flags & ContentChecksumFlag) != 0,
         };
         return true;
     }

@@ -36,7 +36,9 @@ public sealed class ReplicaAssignor
     private ReplicaAssignor(PlacementBroker[] brokers, int factor)
     {
         Invariant.That(factor >= 1 && factor <= brokers.Length);
-        (_brokers, _replicationFactor, _replicaCounts) = (brokers, factor, new int[brokers.Length]);
+        _brokers = brokers;
+        _replicationFactor = factor;
+        _replicaCounts = new int[brokers.Length];
         _rackOf = Array.ConvertAll(brokers, broker =>
             Array.FindIndex(brokers, other => (other.Rack ?? "") == (broker.Rack ?? ""))
         );
@@ -165,17 +167,25 @@ public sealed class ReplicaAssignor
             var broker = (firstCandidate + step) % _brokers.Length;
             if (replicas.Contains(broker))
                 continue;
-            // Prefer, in this order: an unused rack, an active broker, a rack with fewer replicas, a less loaded
-            // broker. The four criteria are packed into one number, the most important in the highest bits.
-            long inRack = CountInSameRack(replicas, broker);
-            var usedRackPenalty = inRack > 0 ? 1L << 62 : 0;
-            var fencedPenalty = _brokers[broker].IsActive ? 0 : 1L << 61;
-            var cost = usedRackPenalty | fencedPenalty | (inRack << 32) | (uint)_replicaCounts[broker];
+            var cost = PlacementCost(replicas, broker);
             if (cost < leastCost)
                 (best, leastCost) = (broker, cost);
         }
 
         return best;
+    }
+
+    /// <summary>
+    /// Ranks a broker for a partition's next replica; the lowest cost wins. It prefers, in this order: an unused rack,
+    /// an active broker, a rack with fewer replicas, a less loaded broker. The four criteria are packed into one
+    /// number, the most important in the highest bits.
+    /// </summary>
+    private long PlacementCost(List<int> replicas, int broker)
+    {
+        long replicasInRack = CountInSameRack(replicas, broker);
+        var usedRackPenalty = replicasInRack > 0 ? 1L << 62 : 0;
+        var fencedPenalty = _brokers[broker].IsActive ? 0 : 1L << 61;
+        return usedRackPenalty | fencedPenalty | (replicasInRack << 32) | (uint)_replicaCounts[broker];
     }
 
     /// <summary>
@@ -207,14 +217,15 @@ public sealed class ReplicaAssignor
     /// </summary>
     private bool TryMoveReplicaTo(int to, List<List<int>> partitions, int firstMovablePosition, int maxLoad)
     {
-        // The initial load is the threshold that a source broker must exceed.
-        var sourceLoad = _replicaCounts[to] + 1;
+        // A source must have at least two more replicas than the target. Each source that is found raises this
+        // threshold to its own load.
+        var loadToExceed = _replicaCounts[to] + 1;
         List<int>? chosenPartition = null;
         var chosenPosition = 0;
         foreach (var replicas in partitions)
         {
-            // No source can be more loaded than this one, so stop searching.
-            if (sourceLoad >= maxLoad)
+            // No broker exceeds the threshold any more, so stop searching.
+            if (loadToExceed >= maxLoad)
                 break;
             if (replicas.Contains(to))
                 continue;
@@ -223,11 +234,11 @@ public sealed class ReplicaAssignor
                 var from = replicas[position];
                 var keepsRacks =
                     _rackOf[from] == _rackOf[to] || CountInSameRack(replicas, to) < CountInSameRack(replicas, from);
-                if (keepsRacks && _replicaCounts[from] > sourceLoad)
+                if (keepsRacks && _replicaCounts[from] > loadToExceed)
                 {
                     chosenPartition = replicas;
                     chosenPosition = position;
-                    sourceLoad = _replicaCounts[from];
+                    loadToExceed = _replicaCounts[from];
                 }
             }
         }

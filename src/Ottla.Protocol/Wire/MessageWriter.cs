@@ -234,7 +234,7 @@ public sealed class MessageWriter : IDisposable
     public int CopiesRecordsUpTo { get; init; } = int.MaxValue;
 
     /// <summary>Writes a non-nullable records field. A null value is written as empty records.</summary>
-    /// <exception cref="IOException">Records of a file that are copied can't be read.</exception>
+    /// <exception cref="IOException">The records must be copied from a file, but cannot be read.</exception>
     public void WriteRecords(Records value, bool flexible)
     {
         WriteLength(value.Length, flexible);
@@ -314,10 +314,11 @@ public sealed class MessageWriter : IDisposable
     }
 
     /// <summary>
-    /// Writes a varint prefix before existing data, shifting the data if the varint needs more than one byte.
+    /// Writes a varint before data that was already written, such as the length of a tagged field's value. The data is
+    /// shifted if the varint needs more than one byte.
     /// </summary>
-    /// <param name="position">The start of the data. The byte before it must be reserved.</param>
-    /// <param name="value">The length.</param>
+    /// <param name="position">The start of the data. The caller has reserved the one byte before it.</param>
+    /// <param name="value">The number to write.</param>
     internal void InsertVarint(int position, uint value)
     {
         var extra = VarintBytes(value) - 1;
