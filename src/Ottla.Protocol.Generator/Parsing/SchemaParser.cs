@@ -112,10 +112,10 @@ internal sealed class SchemaParser
     /// </summary>
     private bool ReadDeclaration(SchemaLine line)
     {
-        var words = new TokenReader(line, _problems);
+        var reader = new TokenReader(line, _problems);
 
         // The argument of Next describes the expected token, for the error that is reported if the line has ended.
-        var kind = words.Next("'api', 'record' or 'message'");
+        var kind = reader.Next("'api', 'record' or 'message'");
         switch (kind?.Text)
         {
             case "api":
@@ -135,26 +135,31 @@ internal sealed class SchemaParser
                 );
                 return false;
         }
-        if (_kind != SchemaKind.Message && !ReadKey(words))
+        if (_kind != SchemaKind.Message && !ReadKey(reader))
             return false;
-        if (words.Next("a name") is not { } name)
+        if (reader.Next("a name") is not { } name)
             return false;
         _nameToken = name;
+        CheckName(name);
+        if (_kind == SchemaKind.Api)
+            ReadServedBy(reader);
+        reader.ExpectEnd();
+        return true;
+    }
+
+    private void CheckName(Token name)
+    {
         if (!IsValidName(name.Text))
             _problems.Add(
                 Diagnostics.BadName,
                 name,
                 $"'{name.Text}' is not a name: a capital letter, then letters and digits"
             );
-        if (_kind == SchemaKind.Api)
-            ReadServedBy(words);
-        words.ExpectEnd();
-        return true;
     }
 
-    private bool ReadKey(TokenReader words)
+    private bool ReadKey(TokenReader reader)
     {
-        if (words.Next("a key") is not { } key)
+        if (reader.Next("a key") is not { } key)
             return false;
         _keyToken = key;
         if (short.TryParse(key.Text, out var number) && number >= 0)
@@ -170,13 +175,13 @@ internal sealed class SchemaParser
         return false;
     }
 
-    private void ReadServedBy(TokenReader words)
+    private void ReadServedBy(TokenReader reader)
     {
-        if (!words.Expect(",") || !words.Expect("served") || !words.Expect("by"))
+        if (!reader.Expect(",") || !reader.Expect("served") || !reader.Expect("by"))
             return;
         do
         {
-            var role = words.Next("'broker' or 'controller'");
+            var role = reader.Next("'broker' or 'controller'");
             if (role is null)
                 return;
             if (role.Value.Text == "broker")
@@ -189,7 +194,7 @@ internal sealed class SchemaParser
                     role.Value,
                     $"'{role.Value.Text}' serves nothing; expected 'broker' or 'controller'"
                 );
-        } while (words.TryConsume("and"));
+        } while (reader.TryConsume("and"));
     }
 
     /// <summary>
@@ -255,17 +260,12 @@ internal sealed class SchemaParser
     private List<RawField> DeclareStructure(SchemaLine line)
     {
         var structureFields = new List<RawField>();
-        var words = new TokenReader(line, _problems);
-        words.Next("'struct'");
-        if (words.Next("a structure's name") is not { } name)
+        var reader = new TokenReader(line, _problems);
+        reader.Next("'struct'");
+        if (reader.Next("a structure's name") is not { } name)
             return structureFields;
-        if (!IsValidName(name.Text))
-            _problems.Add(
-                Diagnostics.BadName,
-                name,
-                $"'{name.Text}' is not a name: a capital letter, then letters and digits"
-            );
-        words.ExpectEnd();
+        CheckName(name);
+        reader.ExpectEnd();
         CurrentSection.Structures.Add(new RawStructure(name, structureFields));
         return structureFields;
     }
@@ -273,20 +273,19 @@ internal sealed class SchemaParser
     /// <summary>Parses a line such as `request 0-3, flexible 2+, latest unstable`.</summary>
     private RawSection? ReadSectionHeader(SchemaLine line)
     {
-        var words = new TokenReader(line, _problems);
-        var head = words.Next("a section")!.Value;
+        var reader = new TokenReader(line, _problems);
+        var head = reader.Next("a section")!.Value;
         if (SectionNamed(head.Text) is not { } kind)
         {
             var allowed = string.Join(", ", SectionsAllowed().Select(section => $"'{SectionKeyword(section)}'"));
             _problems.Add(Diagnostics.Syntax, head, $"'{head.Text}' is no section; expected {allowed}");
             return null;
         }
-        if (words.Next("versions such as '0-3'") is not { } range)
+        if (reader.Next("versions such as '0-3'") is not { } range)
             return null;
-        if (
-            !VersionText.TryRead(range.Text, null, out var versions)
-            || range.Text.EndsWith("+", StringComparison.Ordinal)
-        )
+        // A section defines the message's last version, so an open range such as `2+` has no meaning here.
+        var isOpenRange = range.Text.EndsWith("+", StringComparison.Ordinal);
+        if (!VersionText.TryRead(range.Text, null, out var versions) || isOpenRange)
         {
             _problems.Add(
                 Diagnostics.BadVersions,
@@ -297,22 +296,22 @@ internal sealed class SchemaParser
         }
         var flexible = Versions.None;
         var isLatestUnstable = false;
-        while (words.TryConsume(","))
+        while (reader.TryConsume(","))
         {
-            if (words.Next("'flexible' or 'latest unstable'") is not { } word)
+            if (reader.Next("'flexible' or 'latest unstable'") is not { } word)
                 break;
             if (word.Text == "latest")
-                isLatestUnstable = words.Expect("unstable");
+                isLatestUnstable = reader.Expect("unstable");
             else if (word.Text != "flexible")
                 _problems.Add(
                     Diagnostics.Syntax,
                     word,
                     $"'{word.Text}' says nothing here; expected 'flexible' or 'latest unstable'"
                 );
-            else if (words.Next("versions such as '2+'") is { } flexibleToken)
+            else if (reader.Next("versions such as '2+'") is { } flexibleToken)
                 flexible = ReadFlexibleVersions(flexibleToken, versions) ?? flexible;
         }
-        words.ExpectEnd();
+        reader.ExpectEnd();
         return new RawSection(kind, head, versions, flexible, isLatestUnstable);
     }
 
@@ -344,9 +343,8 @@ internal sealed class SchemaParser
 
     private void CheckSections()
     {
-        var at = _nameToken;
         if (_sections.Count == 0)
-            _problems.Add(Diagnostics.BadDeclaration, at, $"'{at.Text}' has no section");
+            _problems.Add(Diagnostics.BadDeclaration, _nameToken, $"'{_nameToken.Text}' has no section");
         foreach (var group in _sections.GroupBy(section => section.Kind).Where(group => group.Count() > 1))
             _problems.Add(
                 Diagnostics.BadDeclaration,
@@ -360,7 +358,7 @@ internal sealed class SchemaParser
                 "a record is a 'body', or a 'key' with a 'value', not both"
             );
         if (_kind == SchemaKind.Api && _sections.Count == 1)
-            _problems.Add(Diagnostics.BadDeclaration, at, "an api has a 'request' and a 'response'");
+            _problems.Add(Diagnostics.BadDeclaration, _nameToken, "an api has a 'request' and a 'response'");
     }
 
     private IEnumerable<SectionKind> SectionsAllowed() =>
@@ -379,6 +377,9 @@ internal sealed class SchemaParser
         return null;
     }
 
+    /// <summary>
+    /// The name of the type that is generated for a section, such as FetchRequest for the request of Fetch.
+    /// </summary>
     private string MessageName(SectionKind kind) => kind == SectionKind.Body ? _nameToken.Text : _nameToken.Text + kind;
 
     private static string SectionKeyword(SectionKind kind) =>
