@@ -148,6 +148,8 @@ public sealed class QuorumNode
                 _core.Start();
                 break;
             case QuorumInput.TimePassed:
+
+                // The poll that follows every input handles the expired deadlines.
                 break;
             case QuorumInput.StateSaved saved:
                 _core.Outbox.OnStateSaved(saved.Version);
@@ -199,7 +201,10 @@ public sealed class QuorumNode
         }
     }
 
-    /// <summary>Runs all work that is due, and computes the next deadline.</summary>
+    /// <summary>
+    /// Runs all work that is due, and computes the next deadline. It repeats as long as a pass changes the state, for
+    /// example the role.
+    /// </summary>
     private void Poll()
     {
         do
@@ -215,9 +220,10 @@ public sealed class QuorumNode
             while (_core.InFlightRequests.FirstExpired(_core.NowMs) is { } expired)
                 HandleRequestFailure(expired.Id, RequestFailure.TimedOut);
             PollRole();
-            // While there is no active leader, this periodically yields a message about the outage.
-            if (_core.OutageReporter.Poll(_core.NowMs, HasActiveLeader, _core.Voters, _core.Leader) is { } text)
-                _core.LogNotice(text);
+            // While there is no active leader, the reporter periodically returns a message to log.
+            var outageMessage = _core.OutageReporter.Poll(_core.NowMs, HasActiveLeader, _core.Voters, _core.Leader);
+            if (outageMessage is not null)
+                _core.LogNotice(outageMessage);
             _core.ScheduleWakeup(_core.OutageReporter.NextReportMs);
             _core.ScheduleWakeup(_core.InFlightRequests.NextDeadline);
         } while (_core.NeedsRepoll);
@@ -328,7 +334,8 @@ public sealed class QuorumNode
         }
 
         // A response with a top-level error has no leader information.
-        if (response.IsWhole)
+        var hasTopLevelError = !response.IsWhole;
+        if (!hasTopLevelError)
             _epochs.ApplyLeaderHint(response.Leader);
         switch (response)
         {
@@ -348,6 +355,7 @@ public sealed class QuorumNode
                 HandleAcknowledgement(sent, done);
                 break;
             default:
+                // The response's type does not match the request.
                 HandleRequestFailure(sent, RequestFailure.Unusable, reason: null);
                 break;
         }
@@ -365,6 +373,7 @@ public sealed class QuorumNode
                 _core.VotersAwaitingEndEpoch.Remove(sent.To.Id.Value);
                 break;
             case QuorumRequest.UpdateVoter or QuorumRequest.AddVoter or QuorumRequest.RemoveVoter:
+                // This node sends these requests only about its own entry in the voter set.
                 _selfRegistration.HandleResponse(done);
                 break;
             default:

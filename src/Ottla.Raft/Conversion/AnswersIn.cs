@@ -7,10 +7,13 @@ using Ottla.Raft.Voters;
 namespace Ottla.Raft.Conversion;
 
 /// <summary>
-/// Converts protocol responses to the quorum's <see cref="QuorumAnswer"/> messages. A conversion returns null unless
-/// the response is about the single metadata partition.
+/// Converts incoming protocol responses to <see cref="QuorumAnswer"/>, the version-independent form of a response that
+/// the Raft state machine uses. A conversion returns null unless the response is about the single metadata partition.
 /// </summary>
-/// <remarks>A response with a top-level error has no partition data, which <c>IsWhole = false</c> indicates.</remarks>
+/// <remarks>
+/// A response with a top-level error has no partition data, which <c>IsWhole = false</c> indicates. <c>Done</c>
+/// represents any response without fields of its own, whether it reports success or an error.
+/// </remarks>
 public static class AnswersIn
 {
     public static QuorumAnswer? From(VoteResponse response)

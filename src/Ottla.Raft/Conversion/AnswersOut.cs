@@ -6,7 +6,10 @@ using Ottla.Raft.Messages;
 
 namespace Ottla.Raft.Conversion;
 
-/// <summary>Converts the quorum's <see cref="QuorumAnswer"/> messages to protocol responses.</summary>
+/// <summary>
+/// Converts a <see cref="QuorumAnswer"/>, the Raft state machine's version-independent form of a response, to the
+/// outgoing protocol response.
+/// </summary>
 /// <remarks>
 /// A request from another cluster gets only a top-level error (<c>IsWhole</c> is false). Other errors are reported for
 /// the partition, together with the current leader. The leader's endpoint is included in the versions that have a field
@@ -18,7 +21,7 @@ public static class AnswersOut
     {
         if (!answer.IsWhole)
             return new() { ErrorCode = answer.Error };
-        return new VoteResponse
+        var response = new VoteResponse
         {
             Topics =
             [
@@ -37,25 +40,27 @@ public static class AnswersOut
                     ],
                 },
             ],
-            NodeEndpoints = LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint
-                ?
-                [
-                    new()
-                    {
-                        NodeId = answer.Leader.Id.Value,
-                        Host = endpoint.Host,
-                        Port = (ushort)endpoint.Port,
-                    },
-                ]
-                : [],
+            NodeEndpoints = [],
         };
+
+        if (LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint)
+            response.NodeEndpoints.Add(
+                new()
+                {
+                    NodeId = answer.Leader.Id.Value,
+                    Host = endpoint.Host,
+                    Port = (ushort)endpoint.Port,
+                }
+            );
+
+        return response;
     }
 
     public static BeginQuorumEpochResponse ToBegin(QuorumAnswer answer, short version)
     {
         if (!answer.IsWhole)
             return new() { ErrorCode = answer.Error };
-        return new BeginQuorumEpochResponse
+        var response = new BeginQuorumEpochResponse
         {
             Topics =
             [
@@ -73,25 +78,27 @@ public static class AnswersOut
                     ],
                 },
             ],
-            NodeEndpoints = LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint
-                ?
-                [
-                    new()
-                    {
-                        NodeId = answer.Leader.Id.Value,
-                        Host = endpoint.Host,
-                        Port = (ushort)endpoint.Port,
-                    },
-                ]
-                : [],
+            NodeEndpoints = [],
         };
+
+        if (LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint)
+            response.NodeEndpoints.Add(
+                new()
+                {
+                    NodeId = answer.Leader.Id.Value,
+                    Host = endpoint.Host,
+                    Port = (ushort)endpoint.Port,
+                }
+            );
+
+        return response;
     }
 
     public static EndQuorumEpochResponse ToEnd(QuorumAnswer answer, short version)
     {
         if (!answer.IsWhole)
             return new() { ErrorCode = answer.Error };
-        return new EndQuorumEpochResponse
+        var response = new EndQuorumEpochResponse
         {
             Topics =
             [
@@ -109,18 +116,20 @@ public static class AnswersOut
                     ],
                 },
             ],
-            NodeEndpoints = LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint
-                ?
-                [
-                    new()
-                    {
-                        NodeId = answer.Leader.Id.Value,
-                        Host = endpoint.Host,
-                        Port = (ushort)endpoint.Port,
-                    },
-                ]
-                : [],
+            NodeEndpoints = [],
         };
+
+        if (LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint)
+            response.NodeEndpoints.Add(
+                new()
+                {
+                    NodeId = answer.Leader.Id.Value,
+                    Host = endpoint.Host,
+                    Port = (ushort)endpoint.Port,
+                }
+            );
+
+        return response;
     }
 
     /// <param name="answer">The quorum's response.</param>
@@ -133,6 +142,7 @@ public static class AnswersOut
     {
         if (!answer.IsWhole)
             return new() { ErrorCode = answer.Error };
+        // A rejected request may get a plain error instead of a Fetched.
         var fetched = answer as QuorumAnswer.Fetched;
         var data = new FetchResponse.PartitionData
         {
@@ -152,7 +162,7 @@ public static class AnswersOut
                 data.SnapshotId = new() { EndOffset = snapshot.End.Value, Epoch = snapshot.Epoch.Value };
         }
 
-        return new FetchResponse
+        var response = new FetchResponse
         {
             Responses =
             [
@@ -163,18 +173,20 @@ public static class AnswersOut
                     Partitions = [data],
                 },
             ],
-            NodeEndpoints = LeaderEndpointIn(answer, version, minVersion: 16) is { } endpoint
-                ?
-                [
-                    new()
-                    {
-                        NodeId = answer.Leader.Id.Value,
-                        Host = endpoint.Host,
-                        Port = endpoint.Port,
-                    },
-                ]
-                : [],
+            NodeEndpoints = [],
         };
+
+        if (LeaderEndpointIn(answer, version, minVersion: 16) is { } endpoint)
+            response.NodeEndpoints.Add(
+                new()
+                {
+                    NodeId = answer.Leader.Id.Value,
+                    Host = endpoint.Host,
+                    Port = endpoint.Port,
+                }
+            );
+
+        return response;
     }
 
     public static FetchSnapshotResponse ToSnapshot(QuorumAnswer answer, short version)
@@ -183,7 +195,7 @@ public static class AnswersOut
             return new() { ErrorCode = answer.Error };
         var part = answer as QuorumAnswer.SnapshotPart;
         var id = part?.Snapshot ?? LogPoint.Start;
-        return new FetchSnapshotResponse
+        var response = new FetchSnapshotResponse
         {
             Topics =
             [
@@ -208,18 +220,20 @@ public static class AnswersOut
                     ],
                 },
             ],
-            NodeEndpoints = LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint
-                ?
-                [
-                    new()
-                    {
-                        NodeId = answer.Leader.Id.Value,
-                        Host = endpoint.Host,
-                        Port = (ushort)endpoint.Port,
-                    },
-                ]
-                : [],
+            NodeEndpoints = [],
         };
+
+        if (LeaderEndpointIn(answer, version, minVersion: 1) is { } endpoint)
+            response.NodeEndpoints.Add(
+                new()
+                {
+                    NodeId = answer.Leader.Id.Value,
+                    Host = endpoint.Host,
+                    Port = (ushort)endpoint.Port,
+                }
+            );
+
+        return response;
     }
 
     public static UpdateRaftVoterResponse ToUpdate(QuorumAnswer answer) =>

@@ -52,6 +52,15 @@ internal sealed class ElectionManager(QuorumCore core)
         if (tally.IsLost)
             return;
 
+        SendDueVoteRequests();
+    }
+
+    /// <summary>
+    /// Sends a Vote request to each voter that has not voted yet, unless a request to it is in flight or backing off.
+    /// </summary>
+    private void SendDueVoteRequests()
+    {
+        var tally = core.VoteTally!;
         foreach (var voter in tally.PendingVoters)
         {
             if (voter.EndpointOf(core.Local.Listener) is not { } endpoint)
@@ -105,6 +114,7 @@ internal sealed class ElectionManager(QuorumCore core)
             return;
         }
 
+        // Poll acts on the new tally, for example by becoming the leader.
         core.NeedsRepoll = true;
         tally.Record(sent.To.Id, response.IsGranted);
         if (response.IsGranted)

@@ -10,25 +10,31 @@ namespace Ottla.Raft.Elections;
 /// </summary>
 /// <remarks>
 /// A leader hint is the epoch and leader that another node reports in its response. The leader is "gone" once this node
-/// knows that it is dead or has resigned.
+/// knows that it is dead or has resigned. It then starts a pre-vote (a "campaign") without waiting for the fetch
+/// timeout. <see cref="QuorumCore"/> holds the node's Raft state.
 /// </remarks>
 internal sealed class EpochManager(QuorumCore core)
 {
     public void HandleBeginEpoch(long requestId, QuorumRequest.BeginEpoch begin)
     {
         if (begin.Epoch < core.Epoch)
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.FencedLeaderEpoch));
+            Respond(requestId, ErrorCode.FencedLeaderEpoch);
         else if (!core.IsAddressedToLocal(begin.Voter))
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.InvalidVoterKey));
+            Respond(requestId, ErrorCode.InvalidVoterKey);
         else if (core.IsInvalidLeader(begin.Leader, begin.Epoch))
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.InvalidRequest));
+            Respond(requestId, ErrorCode.InvalidRequest);
         else
         {
             AcceptLeader(begin);
+
+            // Poll the role again in this step, so that a follower fetches at once.
             core.NeedsRepoll = true;
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            Respond(requestId, ErrorCode.None);
         }
     }
+
+    /// <summary>Sends a response that has only an error code and the leader hint.</summary>
+    private void Respond(long requestId, ErrorCode error) => core.Respond(requestId, new QuorumAnswer.Done(error));
 
     /// <summary>
     /// Follows the leader that sent a valid BeginQuorumEpoch. If its endpoint is unknown, this node adopts only the
@@ -57,23 +63,24 @@ internal sealed class EpochManager(QuorumCore core)
     {
         if (end.Epoch < core.Epoch)
         {
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.FencedLeaderEpoch));
+            Respond(requestId, ErrorCode.FencedLeaderEpoch);
             return;
         }
 
         if (core.IsInvalidLeader(end.Leader, end.Epoch))
         {
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.InvalidRequest));
+            Respond(requestId, ErrorCode.InvalidRequest);
             return;
         }
 
+        // This node may not know the resigning leader or its epoch yet.
         ApplyLeaderHint(new LeaderHint(end.Leader, end.Epoch, SelectEndpoint(end.Endpoints)));
         if (
             core.Leader == end.Leader
             && core.Role is (QuorumRole.Follower or QuorumRole.Unattached or QuorumRole.Prospective)
         )
             core.MarkLeaderGone(ElectionDelayMs(end.Successors));
-        core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+        Respond(requestId, ErrorCode.None);
     }
 
     /// <summary>
@@ -126,7 +133,8 @@ internal sealed class EpochManager(QuorumCore core)
     /// </summary>
     public void PollResigned()
     {
-        if (core.IsStopping && (core.VotersAwaitingEndEpoch.Count == 0 || core.ResignedUntil <= core.NowMs))
+        var haveAllAcknowledged = core.VotersAwaitingEndEpoch.Count == 0;
+        if (core.IsStopping && (haveAllAcknowledged || core.ResignedUntil <= core.NowMs))
         {
             core.FinishShutdown();
             return;
@@ -140,7 +148,7 @@ internal sealed class EpochManager(QuorumCore core)
             return;
         }
 
-        if (core.VotersAwaitingEndEpoch.Count == 0 && !core.Voters.IsVoter(core.Local.Key))
+        if (haveAllAcknowledged && !core.Voters.IsVoter(core.Local.Key))
         {
             // A removed voter has no election to wait for, so it starts looking for the new leader.
             core.BecomeUnattached(core.Epoch);

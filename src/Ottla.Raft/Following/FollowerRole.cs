@@ -30,6 +30,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
     /// <summary>The epoch of the last fetch, if it brought everything that the leader had committed.</summary>
     public LeaderEpoch? CaughtUpEpoch { get; private set; }
 
+    /// <summary>Handles an expired fetch timeout, or else sends the requests that are due.</summary>
     public void Poll()
     {
         if (core.MayCampaign)
@@ -44,11 +45,14 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
         }
         else if (core.IsDueOrScheduleWakeup(core.FetchTimeoutAtMs))
         {
+            // A node that may not campaign, such as an observer, looks for another leader instead.
             core.BecomeUnattached(core.Epoch);
             return;
         }
 
         PollFetch();
+
+        // Once the leader is reachable, a controller may join the voter set or update its own entry there (KIP-853).
         if (!core.LeaderIsGone && core.HasFetchedFromLeader)
             selfRegistration.Poll();
     }
@@ -204,7 +208,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
         CaughtUpEpoch = null;
         // The leader's high watermark applies only if the local log matches the leader's.
         if (response.Diverging is { } diverging)
-            TruncateTo(diverging);
+            TruncateDivergingTail(diverging);
         else if (response.Snapshot is { } snapshot)
             BeginSnapshotFetch(snapshot);
         else
@@ -226,7 +230,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
     /// <summary>Handles a response that has an error or is not from the leader.</summary>
     private void HandleUnusableResponse(SentRequest sent, QuorumAnswer response)
     {
-        var reportsNoLeaderInEpoch = response.Leader is { Id.Value: < 0 } hint && hint.Epoch == core.Epoch;
+        var reportsNoLeaderInEpoch = response.Leader.Id.Value < 0 && response.Leader.Epoch == core.Epoch;
         var leaderHasResigned =
             WasSentToLeader(sent) && response.Error == ErrorCode.NotLeaderOrFollower && reportsNoLeaderInEpoch;
         if (leaderHasResigned && core.IsVoter && !core.LeaderIsGone)
@@ -235,8 +239,8 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
         if (response.Error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch))
             core.OutageReporter.RecordFailure(sent.To, OutageReporter.Describe(response.Error));
 
-        // The leader that the response names was applied before this call. If that made this node a follower, it also
-        // cleared HasFetchFailed, and the first fetch from the new leader needs no backoff.
+        // A response from another node may name the leader. The caller has then already made this node a follower of
+        // that leader, which cleared HasFetchFailed. The first fetch from the new leader needs no backoff.
         var hasDiscoveredLeader = core.Role == QuorumRole.Follower && !core.HasFetchFailed && !WasSentToLeader(sent);
         if (!hasDiscoveredLeader)
             ScheduleFetchRetry();
@@ -252,7 +256,11 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
         core.FetchTimeoutAtMs = core.NowMs + core.Settings.FetchTimeoutMs;
     }
 
-    private void TruncateTo(LogPoint divergingEpoch)
+    /// <summary>
+    /// Truncates to where the two logs last agree. For example, if epoch 3 ends at 80 on the leader and at 95 here, the
+    /// log is truncated to 80. If this log lacks epoch 3, it is truncated to the end of its last earlier epoch.
+    /// </summary>
+    private void TruncateDivergingTail(LogPoint divergingEpoch)
     {
         if (divergingEpoch.End < Offset.Zero || divergingEpoch.Epoch.Value < 0)
         {
@@ -390,9 +398,8 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
         }
 
         core.SnapshotDownload = snapshot with { IsStoring = true };
-        core.Outbox.Add(
-            new QuorumOutput.StoreSnapshotPart(snapshot.Id, response.Position, response.Bytes, end == response.Size)
-        );
+        var isLastPart = end == response.Size;
+        core.Outbox.Add(new QuorumOutput.StoreSnapshotPart(snapshot.Id, response.Position, response.Bytes, isLastPart));
     }
 
     public void OnSnapshotPartStored(QuorumInput.SnapshotPartStored stored)
@@ -432,6 +439,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
         RejectLeaderResponse($"sent an unreadable snapshot {id}");
     }
 
+    /// <summary>Starts the retry backoff, and switches the next fetch between the leader and the other nodes.</summary>
     private void ScheduleFetchRetry()
     {
         core.HasFetchFailed = true;

@@ -4,10 +4,15 @@ namespace Ottla.Raft.History;
 
 /// <summary>The quorum's view of the local log: its offset range, the start of each epoch, and its snapshots.</summary>
 /// <remarks>
+/// A <see cref="LogPoint"/> is an exclusive end offset with the epoch of the record before it (Kafka's OffsetAndEpoch).
+/// It also identifies a snapshot.
 /// Owned by the node's event loop, which reports every append, truncation and flush. It holds no record data.
 /// </remarks>
 internal sealed class LogHistory
 {
+    /// <summary>
+    /// Each epoch with the offset of its first record (At), in ascending order, like Kafka's leader epoch cache.
+    /// </summary>
     private readonly List<EpochStart> _epochs;
 
     public LogHistory(LogSummary summary)

@@ -8,6 +8,10 @@ using Ottla.Raft.Voters;
 namespace Ottla.Raft.Leading;
 
 /// <summary>The leader role: serves fetches, tracks replica progress, and resigns when it loses the majority.</summary>
+/// <remarks>
+/// It does no I/O. <see cref="QuorumCore"/> holds the node's Raft state, and queues requests and responses for the
+/// node's owner to send. A fetch's <c>LogEnd</c> is its fetch offset and last fetched epoch.
+/// </remarks>
 internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChanges)
 {
     private const long DuplicateVoterLogIntervalMs = 10_000;
@@ -51,6 +55,7 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
         return new QuorumDescription(core.Epoch, leader.HighWatermark, voters, observers);
     }
 
+    /// <summary>Does the leader's time-driven work, and schedules a wakeup for whatever is due next.</summary>
     public void Poll()
     {
         var leader = core.LeaderState!;
@@ -86,11 +91,15 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
         voterChanges.Poll();
     }
 
-    /// <summary>Resigns if the other voters that are fetching can elect a leader without this node.</summary>
+    /// <summary>
+    /// Called when this node's disk is degraded. Resigns if the other voters that are fetching can elect a leader
+    /// without this node.
+    /// </summary>
     public void ResignIfReplaceable()
     {
         if (core.LeaderState is not { } leader)
             return;
+        // The lower bound of 0 excludes the voters that have never fetched, whose LastFetchMs is -1.
         var since = Math.Max(0, core.NowMs - core.Settings.FetchTimeoutMs);
         var fetchingVoterCount = leader.Replicas.Count(replica =>
             leader.IsVoter(replica) && replica.LastFetchMs >= since
@@ -173,7 +182,8 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
 
         // Wait for new data. An earlier fetch that this one replaces is completed now.
         var waiting = new WaitingFetch(requestId, fetch, core.NowMs + fetch.MaxWaitMs);
-        if (core.WaitingFetches.Add(waiting) is { } replaced)
+        var earlierFetch = core.WaitingFetches.Add(waiting);
+        if (earlierFetch is { } replaced)
             core.Respond(replaced.Id, BuildFetchResponse(replaced.Request));
     }
 
@@ -184,6 +194,9 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
     private QuorumAnswer.Fetched? UpdateReplicaProgress(QuorumRequest.Fetch fetch)
     {
         var leader = core.LeaderState!;
+
+        // RecordContact returns null if another node, with a different directory ID, is already fetching under this
+        // voter's ID.
         var isDuplicateVoter = leader.RecordContact(fetch.Replica, core.NowMs) is null;
         if (isDuplicateVoter)
             return new QuorumAnswer.Fetched(RejectDuplicateVoter(fetch.Replica));

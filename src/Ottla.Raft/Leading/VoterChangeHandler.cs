@@ -25,7 +25,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
             ? core.ValidateLeaderEpoch(update.Epoch)
             : core.ValidateLeaderEpoch(core.Epoch);
         if (leaderError != ErrorCode.None)
-            core.Respond(requestId, new QuorumAnswer.Done(leaderError));
+            Respond(requestId, leaderError);
         else if (CheckCanBeginChange(request) is { } rejection)
             core.Respond(requestId, rejection);
         else
@@ -81,16 +81,19 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         }
 
         var isLatestChangeUncommitted = core.VoterHistory.LatestChangeOffset >= core.LeaderState.HighWatermark;
-        return isLatestChangeUncommitted
-            ? ErrorResponse(
-                ErrorCode.RequestTimedOut,
-                $"Request timed out waiting for voters to commit the latest voter change "
-                    + $"at {core.VoterHistory.LatestChangeOffset} with HWM {core.LeaderState.HighWatermark}"
-            )
-            : null;
+        if (!isLatestChangeUncommitted)
+            return null;
+
+        return ErrorResponse(
+            ErrorCode.RequestTimedOut,
+            $"Request timed out waiting for voters to commit the latest voter change "
+                + $"at {core.VoterHistory.LatestChangeOffset} with HWM {core.LeaderState.HighWatermark}"
+        );
     }
 
     private static QuorumAnswer.Done ErrorResponse(ErrorCode error, string message) => new(error) { Message = message };
+
+    private void Respond(long requestId, ErrorCode error) => core.Respond(requestId, new QuorumAnswer.Done(error));
 
     private void Reject(long requestId, ErrorCode error, string message) =>
         core.Respond(requestId, ErrorResponse(error, message));
@@ -119,7 +122,8 @@ internal sealed class VoterChangeHandler(QuorumCore core)
             return;
         }
 
-        // The change continues in HandleApiVersionsResponse.
+        // Send ApiVersions, to learn whether the new voter supports the cluster's kraft.version. The change continues
+        // in HandleApiVersionsResponse.
         var deadlineMs = core.NowMs + Math.Max(add.TimeoutMs, core.Settings.RequestTimeoutMs);
         core.PendingVoterChange = new PendingVoterChange(requestId, add, deadlineMs);
         core.Send(new QuorumPeer(add.Voter.Id, endpoint), new QuorumRequest.AskVersions());
@@ -248,7 +252,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         var supportsCurrentVersion = voter.KRaftVersions.Contains(core.Voters.KRaftVersion);
         if (voter.DirectoryId.IsZero || !HasLocalListener(voter) || !supportsCurrentVersion)
         {
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.InvalidRequest));
+            Respond(requestId, ErrorCode.InvalidRequest);
             return;
         }
 
@@ -256,14 +260,15 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         {
             // The static configuration defines the voters. The report is used when kraft.version is upgraded.
             core.LeaderState!.ReportedVoters[voter.Id.Value] = voter;
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            Respond(requestId, ErrorCode.None);
             return;
         }
 
+        // Says compares two voter entries by value.
         var isUnchanged = core.Voters.Find(voter.Id)!.Says(voter);
         if (isUnchanged)
         {
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            Respond(requestId, ErrorCode.None);
             return;
         }
 
@@ -276,7 +281,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         var currentLevel = core.Voters.KRaftVersion;
         if (raise.Level == currentLevel)
         {
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            Respond(requestId, ErrorCode.None);
             return;
         }
 
@@ -308,7 +313,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
 
         if (raise.IsDryRun)
         {
-            core.Respond(requestId, new QuorumAnswer.Done(ErrorCode.None));
+            Respond(requestId, ErrorCode.None);
             return;
         }
 
@@ -336,17 +341,15 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         return supporting;
     }
 
+    /// <summary>
+    /// Queues the append of a voter set. The node's owner performs it, which leads to <see cref="OnAppended"/>.
+    /// </summary>
     private void AppendVoters(PendingVoterChange change, VoterSet voters)
     {
         Invariant.That(voters.Count > 0 && Math.Abs(voters.Count - core.Voters.Count) <= 1);
         core.PendingVoterChange = change with { NewVoters = voters };
-        core.Outbox.Add(
-            new QuorumOutput.AppendVoters(
-                core.Epoch,
-                voters,
-                WithLevel: change.Request is QuorumRequest.RaiseKRaftVersion
-            )
-        );
+        var includesKRaftVersionRecord = change.Request is QuorumRequest.RaiseKRaftVersion;
+        core.Outbox.Add(new QuorumOutput.AppendVoters(core.Epoch, voters, includesKRaftVersionRecord));
     }
 
     public void OnAppended(VoterChange change)
@@ -362,7 +365,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         // With AckWhenCommitted=false (KIP-1186), the response is sent now instead of after the commit.
         if (pending.Request is not QuorumRequest.AddVoter { AckWhenCommitted: false })
             return;
-        core.Respond(pending.Id, new QuorumAnswer.Done(ErrorCode.None));
+        Respond(pending.Id, ErrorCode.None);
         core.PendingVoterChange = core.PendingVoterChange with { HasResponded = true };
     }
 

@@ -105,6 +105,7 @@ internal sealed partial class QuorumCore
     /// <summary>Grants this epoch's vote and waits for the result of the election.</summary>
     public void VoteFor(ReplicaKey candidate)
     {
+        // MayBe compares the keys and tolerates an unknown directory ID.
         Invariant.That(Leader == BrokerId.None && (VotedFor.Id == BrokerId.None || VotedFor.MayBe(candidate)));
         // A repeated vote for the same candidate changes nothing.
         if (VotedFor.Id != BrokerId.None)
@@ -213,6 +214,7 @@ internal sealed partial class QuorumCore
                 VotersAwaitingEndEpoch.Add(voter.Id.Value);
         }
 
+        // A stopping node waits only for the acknowledgements. Any other gives a successor time to win an election.
         ResignedUntil = NowMs + (IsStopping ? Settings.RequestTimeoutMs : RandomElectionTimeoutMs());
     }
 
@@ -223,10 +225,10 @@ internal sealed partial class QuorumCore
         NeedsRepoll = true;
         if (Role == QuorumRole.Leader && Voters.Count > 1)
             Resign();
-        else if (Role != QuorumRole.Resigned)
-            FinishShutdown();
-        else
+        else if (Role == QuorumRole.Resigned)
             ResignedUntil = Math.Min(ResignedUntil, NowMs + Settings.RequestTimeoutMs);
+        else
+            FinishShutdown();
     }
 
     /// <summary>Completes the shutdown that <see cref="BeginShutdown"/> began.</summary>
@@ -326,6 +328,8 @@ internal sealed partial class QuorumCore
     private void LeaveRole()
     {
         NeedsRepoll = true;
+
+        // Messages that are queued from here on are held back until the new quorum state has been saved.
         Outbox.MarkStateDirty();
         VoteTally = null;
         SnapshotDownload = null;

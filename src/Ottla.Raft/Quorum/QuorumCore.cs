@@ -48,8 +48,8 @@ internal sealed partial class QuorumCore
         var isStale = state.Epoch < Log.LastEpoch;
         Epoch = new LeaderEpoch(Math.Max(0, isStale ? Log.LastEpoch.Value : state.Epoch.Value));
         Leader = isStale ? BrokerId.None : state.Leader;
-        VotedFor =
-            isStale || Leader != BrokerId.None ? ReplicaKey.None : new ReplicaKey(state.Voted, state.VotedDirectory);
+        var keepsVote = !isStale && Leader == BrokerId.None;
+        VotedFor = keepsVote ? new ReplicaKey(state.Voted, state.VotedDirectory) : ReplicaKey.None;
         _savedStateJson = state.ToString();
         HighWatermark = start.Log.LatestSnapshot?.End ?? Offset.None;
     }
@@ -68,6 +68,7 @@ internal sealed partial class QuorumCore
 
     public Outbox Outbox { get; } = new();
 
+    /// <summary>Tracks the peers that cannot be reached, in order to log them.</summary>
     public OutageReporter OutageReporter { get; }
 
     public QuorumRole Role { get; private set; } = QuorumRole.Unattached;
@@ -111,7 +112,8 @@ internal sealed partial class QuorumCore
     public bool IsVoter => Local.IsController && Voters.IsVoter(Local.Key);
 
     /// <summary>
-    /// Whether this node may campaign: it is a voter, or was removed by a change that it does not know to be committed.
+    /// Whether this node may campaign (start a pre-vote and an election): it is a voter, or was removed by a change
+    /// that it does not know to be committed.
     /// In the second case it may be the only node with that record, and then no other node can be elected.
     /// </summary>
     public bool MayCampaign => (IsVoter || WasVoterBeforeUncommittedChange) && !IsMissingLostRecords;
@@ -241,7 +243,10 @@ internal sealed partial class QuorumCore
         );
     }
 
-    /// <summary>Whether an earlier output still applies. A leader may have resigned since.</summary>
+    /// <summary>
+    /// Whether an output that was held back for a state write still applies. A leader may have resigned meanwhile, and
+    /// must then append nothing.
+    /// </summary>
     private bool IsStillValid(QuorumOutput output) =>
         output switch
         {
@@ -255,6 +260,7 @@ internal sealed partial class QuorumCore
 
     private bool HasResignedEpoch => Leader == Local.Key.Id && Role != QuorumRole.Leader;
 
+    /// <summary>The epoch, leader and leader endpoint that this node reports in every response.</summary>
     public LeaderHint CurrentLeaderHint()
     {
         if (Role == QuorumRole.Leader)

@@ -5,9 +5,12 @@ using Ottla.Raft.Voters;
 
 namespace Ottla.Raft.Quorum;
 
-/// <summary>
-/// An input event of a <see cref="QuorumNode"/>. The owner passes the events in the order in which they occurred.
-/// </summary>
+/// <summary>An input event of a <see cref="QuorumNode"/>, the Raft state machine, which does no I/O itself.</summary>
+/// <remarks>
+/// The node's owner is the code that does its I/O. It passes the events in the order in which they occurred, and
+/// executes each resulting <see cref="QuorumOutput"/>. A <see cref="LogPoint"/> is an end offset with its epoch, and
+/// identifies a snapshot.
+/// </remarks>
 public abstract record QuorumInput
 {
     private QuorumInput() { }
@@ -52,7 +55,8 @@ public abstract record QuorumInput
     public sealed record LogTrimmed(Offset Start, LogPoint Earliest, LogPoint Latest) : QuorumInput;
 
     /// <summary>
-    /// A part of the leader's snapshot is on disk: the <see cref="QuorumOutput.StoreSnapshotPart"/> at this position.
+    /// A <see cref="QuorumOutput.StoreSnapshotPart"/> is complete. The download continues at byte
+    /// <paramref name="NextPosition"/>.
     /// </summary>
     public sealed record SnapshotPartStored(LogPoint Snapshot, long NextPosition) : QuorumInput;
 
@@ -120,7 +124,7 @@ public abstract record QuorumOutput
     /// </summary>
     public sealed record Send(long Id, QuorumPeer To, QuorumRequest Request) : QuorumOutput;
 
-    /// <summary>Send the response to the request with this ID.</summary>
+    /// <summary>Send <paramref name="With"/> as the response to the request with this ID.</summary>
     public sealed record Answer(long Id, QuorumAnswer With) : QuorumOutput;
 
     /// <summary>Truncate the log to the given offset, before anything else.</summary>
@@ -144,7 +148,8 @@ public abstract record QuorumOutput
     public sealed record OpenEpoch(LeaderEpoch Epoch, EpochOpening Opening) : QuorumOutput;
 
     /// <summary>
-    /// Append a control batch with the voter set, and with the <c>kraft.version</c> level if that is being upgraded.
+    /// Append a control batch with the voter set. If <paramref name="WithLevel"/> is set, <c>kraft.version</c> is being
+    /// upgraded, and a KRaftVersion record precedes the voter set.
     /// </summary>
     public sealed record AppendVoters(LeaderEpoch Epoch, VoterSet Voters, bool WithLevel) : QuorumOutput;
 
@@ -163,7 +168,9 @@ public abstract record QuorumOutput
     /// <summary>Log a message for the operator.</summary>
     public sealed record Notice(string Text) : QuorumOutput;
 
-    /// <summary>The last output, which follows <see cref="QuorumInput.Stopped"/>.</summary>
+    /// <summary>
+    /// The shutdown is complete. This is the last output, and follows <see cref="QuorumInput.Stopped"/>.
+    /// </summary>
     public sealed record Finished : QuorumOutput;
 }
 

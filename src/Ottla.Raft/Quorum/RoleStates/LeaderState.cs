@@ -158,6 +158,8 @@ internal sealed class LeaderState
         var otherVotersNeeded = Voters.Majority - (Voters.IsVoter(_local) ? 1 : 0);
         if (otherVotersNeeded <= 0)
             return long.MaxValue;
+        // A voter that has not fetched yet counts from the start of the epoch, so that a new leader gets a full
+        // timeout.
         var lastFetchTimes = new List<long>(Voters.Count);
         foreach (var replica in _replicas)
         {
@@ -173,7 +175,8 @@ internal sealed class LeaderState
     }
 
     /// <summary>
-    /// Whether the voter has fetched recently, and no other directory with its node ID has fetched since.
+    /// Whether the voter has fetched recently. A later fetch with the same node ID but another directory ID means that
+    /// the voter's disk was replaced, so the voter no longer counts as active.
     /// </summary>
     public bool IsActive(Voter voter, long now)
     {
