@@ -25,9 +25,9 @@ namespace Ottla.Registry;
 /// changed. The response is sent after the records are committed.
 /// </para>
 /// <para>
-/// Each response declares how fresh the copy must be. A schema that was found by its ID can come from any copy. A
-/// response such as "not found" needs confirmation that the leader has not been replaced, because a newer leader may
-/// have more records.
+/// Each response declares how fresh the copy must be. A schema that was found by its ID can come from any copy
+/// (<c>Freshness.Any</c>). A response such as "not found" needs confirmation that the leader has not been replaced
+/// (<c>Freshness.Confirmed</c>), because a newer leader may have more records.
 /// </para>
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores hold nothing of the system.")]
@@ -122,7 +122,8 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     /// <summary>Serves a request of this broker itself, with all rights.</summary>
     internal async Task<(int Status, ReadOnlyMemory<byte> Body)> ServeBroker(string method, string target, byte[] body)
     {
-        var response = await Serve(new(method, target, body), SubjectAccess.Unrestricted).ConfigureAwait(false);
+        var response = await Serve(new RestRequest(method, target, body), SubjectAccess.Unrestricted)
+            .ConfigureAwait(false);
         return (response.Status, response.Body);
     }
 
@@ -221,23 +222,33 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
             throw;
         }
 
-        // This also authorizes the request, so a client without rights creates no topic.
+        // Decide here even if another node is the leader. This authorizes the request, so a client without rights
+        // cannot cause `_schemas` to be created below.
         var decided = await Decide(loaded, request, access, cancellation).ConfigureAwait(false);
         loaded = decided.Loaded;
         var decision = decided.Decision;
         if (decision.Records.Count == 0)
             return decision.Response;
-        if (CheckLimit(loaded, decision, access.Creator) is { } limitError)
+        if (CheckMemoryLimit(loaded, decision, access.Creator) is { } limitError)
             return limitError;
+        return await WriteThroughLeader(decided, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Writes on this node if it leads `_schemas-0`, and otherwise forwards the request to the leader. The first write
+    /// creates the topic.
+    /// </summary>
+    private async Task<RestResponse> WriteThroughLeader(DecisionAtState decided, CancellationToken cancellation)
+    {
         if (topic.Place == TopicPlace.Missing)
             await topic.Create(cancellation).ConfigureAwait(false);
         // Continue with the request whose alias is resolved, so that the leader writes to the subject that was
         // authorized here.
-        request = decision.ResolvedRequest!;
+        var request = decided.Decision.ResolvedRequest!;
         RestResponse response;
         if (topic.Place == TopicPlace.LedHere)
         {
-            response = await WriteAsLeader(request, new(loaded, decision), cancellation).ConfigureAwait(false);
+            response = await WriteAsLeader(request, decided, cancellation).ConfigureAwait(false);
         }
         else
         {
@@ -280,7 +291,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
                 return decision.Response;
             if (await topic.WhyReadOnly(cancellation).ConfigureAwait(false) is { } why)
                 return RestResponse.Error(RestException.NotPermitted, why);
-            if (CheckLimit(loaded, decision, creator: null) is { } limitError)
+            if (CheckMemoryLimit(loaded, decision, creator: null) is { } limitError)
                 return limitError;
             var batch = BuildBatch(decision);
             if (batch.Length > topic.BatchBytesMax)
@@ -313,7 +324,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     {
         var decision = await _evaluator.Decide(loaded.State, request, access, cancellation).ConfigureAwait(false);
         if (decision.Records.Count > 0 || decision.Response.RequiredFreshness != Freshness.Confirmed)
-            return new(loaded, decision);
+            return new DecisionAtState(loaded, decision);
         var current = await _reader.ConfirmUpToDate(loaded, cancellation).ConfigureAwait(false);
         if (current != loaded)
             decision = await _evaluator.Decide(current.State, request, access, cancellation).ConfigureAwait(false);
@@ -321,11 +332,13 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     }
 
     /// <summary>
-    /// Returns an error if the records would exceed the limit, and otherwise null. If a creator is given, the outcome
-    /// is recorded for that client. The node that the client is connected to checks first, and the leader checks again
-    /// when it writes.
+    /// Returns an error if the records would exceed the memory limit for schemas, and otherwise null. The node that the
+    /// client is connected to checks first, and the leader checks again when it writes.
     /// </summary>
-    private RestResponse? CheckLimit(LoadedState loaded, Decision decision, Creator? creator)
+    /// <param name="creator">
+    /// The client to which the usage or the refusal is attributed. Null for the leader's second check.
+    /// </param>
+    private RestResponse? CheckMemoryLimit(LoadedState loaded, Decision decision, Creator? creator)
     {
         var bytes = decision.Records.Sum(loaded.State.GrowthOf);
         if (Limit is null || bytes <= 0)
@@ -351,5 +364,6 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         return builder.Build().ToArray();
     }
 
+    /// <summary>A decision, with the copy of `_schemas` on which it is based.</summary>
     private sealed record DecisionAtState(LoadedState Loaded, Decision Decision);
 }

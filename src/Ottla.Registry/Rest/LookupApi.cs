@@ -11,7 +11,8 @@ namespace Ottla.Registry.Rest;
 /// <summary>The GET requests for subjects, versions and IDs. A list shows only what the client may read.</summary>
 /// <remarks>
 /// <para>
-/// A context is a namespace of subjects with its own schema IDs. Several subject versions can have the same ID.
+/// A context is a namespace of subjects with its own schema IDs. It is a prefix of the subject, as `:.dev:` in
+/// `:.dev:orders-value`, and is empty for the default context. Several subject versions can have the same ID.
 /// </para>
 /// <para>
 /// This node's copy of the registry can be stale, so each response states its required freshness: `Any` is served at
@@ -21,9 +22,9 @@ namespace Ottla.Registry.Rest;
 /// </remarks>
 internal sealed class LookupApi(RegistryState state, RestRequest request, SubjectAccess access)
 {
-    private readonly StoredSchemas _stored = new(state, request);
+    private readonly StoredSchemas _storedSchemas = new(state, request);
 
-    private bool WithDeleted =>
+    private bool IncludesSoftDeleted =>
         request.QueryFlag("deleted") || request.QueryFlag("deletedOnly") || request.QueryFlag("deletedAsNegative");
 
     /// <summary>The subject or context in which the client looks up an ID.</summary>
@@ -34,11 +35,12 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     private bool MatchesDeletedFlags(string subject)
     {
         var isDeleted = state.LatestVersion(subject, withDeleted: false) is null;
-        return isDeleted ? WithDeleted : !request.QueryFlag("deletedOnly");
+        return isDeleted ? IncludesSoftDeleted : !request.QueryFlag("deletedOnly");
     }
 
     public RestResponse Contexts()
     {
+        // A context is known from its subjects, or from the record that created it.
         var readable = state.Subjects().Concat(state.ScopesWithSetting(RecordKey.Context)).Where(access.MayRead);
 
         // The default context, whose prefix is empty, always exists.
@@ -53,7 +55,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         RestResponse.Ok(writer =>
         {
             // With `aliases=true`, also list the subjects to which the matching aliases point, and show each subject's
-            // aliases.
+            // aliases. An alias is part of a subject's config, so only a subject that has a config can be an alias.
             string[] possibleAliases = request.QueryFlag("aliases") ? state.ScopesWithSetting(RecordKey.Config) : [];
             var aliasesByTarget = FilterSubjects(possibleAliases)
                 .ToLookup(subject => new SubjectSettings(state, subject).AliasTarget);
@@ -67,14 +69,14 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
                 versions = versions.Where(one => DataContract.Of(one.Content).HasRuleOfType(type));
             writer.WriteStartArray();
             foreach (var version in request.Page(versions))
-                _stored.WriteVersion(writer, version, withId: true, [.. aliasesByTarget[version.Subject]]);
+                _storedSchemas.WriteVersion(writer, version, withId: true, [.. aliasesByTarget[version.Subject]]);
             writer.WriteEndArray();
         });
 
     public RestResponse Versions(string subject)
     {
-        var versions = _stored
-            .RequireVersions(RequireReadable(subject), WithDeleted)
+        var versions = _storedSchemas
+            .RequireVersions(RequireReadable(subject), IncludesSoftDeleted)
             .Where(version => version.IsDeleted || !request.QueryFlag("deletedOnly"));
         return RestResponse.List(request.Page(versions.Select(ListedNumber)));
 
@@ -85,19 +87,21 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     public RestResponse Version(string subject, string version, bool isTextOnly)
     {
         // If no context has the version, RequireVersion throws the appropriate "not found" error.
-        var found = _stored.FindInAnyContext(RequireReadable(subject), access, candidate =>
-            _stored.Find(candidate, version, WithDeleted)
-        ) ?? _stored.RequireVersion(subject, version, WithDeleted);
+        var found = _storedSchemas.FindInAnyContext(RequireReadable(subject), access, candidate =>
+            _storedSchemas.Find(candidate, version, IncludesSoftDeleted)
+        );
+        found ??= _storedSchemas.RequireVersion(subject, version, IncludesSoftDeleted);
         // "latest" can change with any new record, unlike a numbered version.
         var meansLatest = StoredSchemas.ParseVersionNumber(version) is null;
         var freshness = meansLatest ? Freshness.Confirmed : StoredSchemas.RequiredFreshnessOf(found, subject);
-        return (isTextOnly ? TextOf(found) : _stored.VersionResponse(found)) with { RequiredFreshness = freshness };
+        var response = isTextOnly ? SchemaTextResponse(found) : _storedSchemas.VersionResponse(found);
+        return response with { RequiredFreshness = freshness };
     }
 
     public RestResponse ReferencedBy(string subject, string version)
     {
-        var referenced = _stored.RequireVersion(RequireReadable(subject), version, withDeleted: true);
-        var referrers = state.Referrers(referenced).Where(referrer => WithDeleted || !referrer.IsDeleted);
+        var referenced = _storedSchemas.RequireVersion(RequireReadable(subject), version, withDeleted: true);
+        var referrers = state.Referrers(referenced).Where(referrer => IncludesSoftDeleted || !referrer.IsDeleted);
         var ids = referrers.Select(referrer => referrer.Id).Distinct().Order();
         return RestResponse.List(request.Page(ids.Select(id => (JsonNode?)id)));
     }
@@ -105,8 +109,10 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     /// <summary>The latest version whose metadata has all the given properties.</summary>
     public RestResponse LatestWithMetadata(string subject)
     {
-        var found = _stored.RequireVersions(RequireReadable(subject), WithDeleted).FindLast(HasRequestedMetadata);
-        return _stored.VersionResponse(
+        var found = _storedSchemas
+            .RequireVersions(RequireReadable(subject), IncludesSoftDeleted)
+            .FindLast(HasRequestedMetadata);
+        return _storedSchemas.VersionResponse(
             found ?? throw new RestException(RestException.SchemaNotFound, "Schema not found.")
         );
     }
@@ -125,17 +131,17 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         var found = FindById(id);
 
         var freshness = RequiredFreshness(found);
-        return (isTextOnly ? TextOf(found) : _stored.VersionResponse(found, withId: false)) with
-        {
-            RequiredFreshness = freshness,
-        };
+        var response = isTextOnly ? SchemaTextResponse(found) : _storedSchemas.VersionResponse(found, withId: false);
+        return response with { RequiredFreshness = freshness };
     }
 
     /// <summary>Returns how current this node's copy must be for a lookup by ID to return this version.</summary>
     private Freshness RequiredFreshness(SchemaVersion found)
     {
+        // The highest ID can change with any new record.
         if (request.QueryFlag("fetchMaxId"))
             return Freshness.Confirmed;
+        // The ID was found where the client looked for it, so no newer record can be a better match.
         if (found.Subject == SubjectHint || found.Context == SubjectHint)
             return Freshness.Any;
 
@@ -157,7 +163,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         );
 
     public RestResponse ByGuid(string guid) =>
-        _stored.VersionResponse(ReadableVersionsWithGuid(guid).First(), withId: false) with
+        _storedSchemas.VersionResponse(ReadableVersionsWithGuid(guid).First(), withId: false) with
         {
             RequiredFreshness = Freshness.Any,
         };
@@ -174,12 +180,12 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
                 })
         );
 
-    private RestResponse TextOf(SchemaVersion version) =>
-        new(200, Encoding.UTF8.GetBytes(_stored.InRequestedFormat(version).Text));
+    private RestResponse SchemaTextResponse(SchemaVersion version) =>
+        new(200, Encoding.UTF8.GetBytes(_storedSchemas.InRequestedFormat(version).Text));
 
     private IEnumerable<SchemaVersion> FilterAndSort(IEnumerable<SchemaVersion> versions) =>
         versions
-            .Where(version => WithDeleted || !version.IsDeleted)
+            .Where(version => IncludesSoftDeleted || !version.IsDeleted)
             .OrderBy(version => version.Subject, StringComparer.Ordinal)
             .ThenBy(version => version.Version);
 
@@ -218,7 +224,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     private IEnumerable<SchemaVersion> ReadableVersionsWithId(string id)
     {
         var found = FindById(id);
-        return ReadableVersionsInContext(found.Context, new(found.Id, null), id);
+        return ReadableVersionsInContext(found.Context, new SchemaId(found.Id, null), id);
     }
 
     private IEnumerable<SchemaVersion> ReadableVersionsInContext(string context, SchemaId requested, string id) =>
@@ -258,8 +264,8 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     private List<SchemaVersion> ListedVersions(string subject)
     {
         if (!request.QueryFlag("latestOnly"))
-            return state.Versions(subject, WithDeleted);
-        return state.LatestVersion(subject, WithDeleted) is { } latest ? [latest] : [];
+            return state.Versions(subject, IncludesSoftDeleted);
+        return state.LatestVersion(subject, IncludesSoftDeleted) is { } latest ? [latest] : [];
     }
 
     /// <summary>

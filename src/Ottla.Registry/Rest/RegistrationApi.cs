@@ -23,7 +23,7 @@ namespace Ottla.Registry.Rest;
 /// </remarks>
 internal sealed class RegistrationApi(RegistryState state, RestRequest request, SubjectAccess access)
 {
-    private readonly StoredSchemas _stored = new(state, request);
+    private readonly StoredSchemas _storedSchemas = new(state, request);
 
     /// <summary>
     /// Returns the existing version if the schema is already registered under the subject. Otherwise it validates the
@@ -42,13 +42,17 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         if (submitted.Settings.IsImporting && submitted.RequestedId is { } importedId)
             return Import(submitted, search, importedId);
 
+        // The effective contract combines the submitted one with the latest version's, and with the subject's
+        // configured defaults and overrides.
         var contract = submitted.EffectiveContractAfter(latest);
         var existing = FindRegistered(submitted, search, contract, latest);
         var acceptsAnyId = submitted.RequestedId is null or 0;
         if (existing is not null && (acceptsAnyId || submitted.RequestedId == existing.Id))
         {
+            // A request with version -1 (MustBeLatest) or without a schema (IsContractOnly) is compared with the latest
+            // version, which a stale copy may lack.
             var dependsOnLatest = submitted.MustBeLatest || submitted.IsContractOnly;
-            return _stored.VersionResponse(existing) with
+            return _storedSchemas.VersionResponse(existing) with
             {
                 RequiredFreshness = dependsOnLatest ? Freshness.Confirmed : Freshness.BestEffort,
             };
@@ -102,7 +106,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     {
         access.Require(Operation.Describe, subject);
         var withDeleted = request.QueryFlag("deleted");
-        var found = _stored.FindInAnyContext(subject, access, candidate =>
+        var found = _storedSchemas.FindInAnyContext(subject, access, candidate =>
         {
             if (state.LatestVersion(candidate, withDeleted) is not { } latest)
                 return null;
@@ -116,7 +120,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
                 ?? search.FindLegacyDescriptor();
         });
         if (found is not null)
-            return _stored.VersionResponse(found) with
+            return _storedSchemas.VersionResponse(found) with
             {
                 RequiredFreshness = StoredSchemas.RequiredFreshnessOf(found, subject),
             };
@@ -149,10 +153,10 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         // With version -1, the client wants a new version unless the latest one already has this content.
         if (submitted.MustBeLatest)
         {
-            var isSame =
-                (!hasConfiguredContract && submitted.Contract.MatchesStored(latest))
-                || contract.WithVersion(latest.Version).IsSameAs(DataContract.Of(latest.Content));
-            return isSame && search.HasSubmittedSchema(latest) ? latest : null;
+            var matchesAsSent = !hasConfiguredContract && submitted.Contract.MatchesStored(latest);
+            var hasSameContract =
+                matchesAsSent || contract.WithVersion(latest.Version).IsSameAs(DataContract.Of(latest.Content));
+            return hasSameContract && search.HasSubmittedSchema(latest) ? latest : null;
         }
 
         if (!hasConfiguredContract)
@@ -164,8 +168,8 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
 
     /// <summary>
     /// An explicit version number acts as a compare-and-set, so a second request for the same number must normally
-    /// fail, even with the same content. Returns the stored version in the two cases where it succeeds, and otherwise
-    /// null.
+    /// fail, even with the same content. The stored version is returned only if the request also has its ID, or if it
+    /// was not created by a compare-and-set. Otherwise the result is null.
     /// </summary>
     private SchemaVersion? FindRegisteredWithNumber(SubmittedSchema submitted, VersionSearch search, int versionNumber)
     {
@@ -211,7 +215,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
             && (submitted.RequestedVersion is null || submitted.RequestedVersion == stored.Version)
         );
         if (existing is not null)
-            return _stored.VersionResponse(existing);
+            return _storedSchemas.VersionResponse(existing);
 
         var versionNumber = submitted.RequestedVersion ?? NextVersion(subject);
         if (state.Find(subject, versionNumber) is { } withSameNumber && withSameNumber.Id != id)
@@ -229,8 +233,11 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         if (toHardDelete.Count == 0)
             return added;
         // Record the highest ID before the hard deletes, so that it is not reused after compaction.
-        var maxId = RegistryRecord.HighestIdMarker(context, state.MaxId(context));
-        return added with { Records = [maxId, .. toHardDelete.Select(RegistryRecord.HardDelete), .. added.Records] };
+        var highestIdRecord = RegistryRecord.HighestIdMarker(context, state.MaxId(context));
+        return added with
+        {
+            Records = [highestIdRecord, .. toHardDelete.Select(RegistryRecord.HardDelete), .. added.Records],
+        };
     }
 
     /// <summary>
@@ -250,7 +257,8 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     {
         Invariant.That(version > 0 && id >= 0);
 
-        // Parse it again, because the printed text can be longer than the one that was sent, and must still be valid.
+        // The text to store may have been reformatted, which can make it longer than the one that was sent. Parse
+        // throws unless it is still valid.
         state.Parse(subject, content);
         var record = RegistryRecord.Registration(subject, version, id, content);
         List<RegistryRecord> records = [record];
@@ -268,7 +276,8 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
                 )
                 .Select(RegistryRecord.HardDelete)
         );
-        return new(_stored.VersionResponse(SchemaVersion.Read(subject, version, record.Value!)), records);
+        var addedVersion = SchemaVersion.Read(subject, version, record.Value!);
+        return new Decision(_storedSchemas.VersionResponse(addedVersion), records);
     }
 
     /// <summary>
@@ -277,8 +286,8 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
     private static SchemaContent ContentToImport(SubmittedSchema submitted)
     {
         var contract = DataContractValidator.Validate(submitted.Contract);
-        var storesPrintedText = submitted.Normalizes || submitted.IsProtobufDescriptor;
-        return contract.ApplyTo(storesPrintedText ? submitted.ContentToStore : submitted.ContentAsSent);
+        var storesReformattedText = submitted.Normalizes || submitted.IsProtobufDescriptor;
+        return contract.ApplyTo(storesReformattedText ? submitted.ContentToStore : submitted.ContentAsSent);
     }
 
     private int NextVersion(string subject)

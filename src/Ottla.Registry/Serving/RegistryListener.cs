@@ -43,7 +43,8 @@ public sealed partial class RegistryListener(
     private readonly HttpServer _server = new(socket, time);
 
     /// <summary>
-    /// Bounds the memory of request bodies. A user whose uploads stall delays only that user's large requests.
+    /// Bounds the memory of request bodies: four large requests run at once, at most two of them for one user (the
+    /// holder). A user whose uploads stall therefore delays only that user's large requests.
     /// </summary>
     private readonly FairQueue _largeRequestQueue = new(runningMax: 4, perHolderMax: 2);
 
@@ -81,7 +82,9 @@ public sealed partial class RegistryListener(
 
     private async Task ServeConnection(HttpConnection connection)
     {
-        (connection.Stream, var certificate) = await security.Handshake(connection.Stream).ConfigureAwait(false);
+        // With TLS, the handshake returns a stream that wraps the socket's.
+        var (stream, certificate) = await security.Handshake(connection.Stream).ConfigureAwait(false);
+        connection.Stream = stream;
         var client = new Client(connection, certificate);
         var isOpen = true;
         while (isOpen)
@@ -101,7 +104,7 @@ public sealed partial class RegistryListener(
             if (request is null)
                 return false;
             Interlocked.Increment(ref _requestsInProgress);
-            var refusal = await CheckOriginAndLogIn(client, request).ConfigureAwait(false);
+            var refusal = CheckOrigin(request) ?? await Authenticate(client, request).ConfigureAwait(false);
             response = refusal ?? await ServeOrQueueIfLarge(client, request).ConfigureAwait(false);
             keepsAlive = refusal is null && request.KeepsAlive && !_isDraining;
         }
@@ -132,13 +135,11 @@ public sealed partial class RegistryListener(
     }
 
     /// <summary>
-    /// Checks the request's origin and authenticates the client. Returns an error response, or null if the request may
-    /// proceed.
+    /// Returns an error response if the Host or Origin header is not allowed, and otherwise null.
     /// </summary>
-    private async Task<RestResponse?> CheckOriginAndLogIn(Client client, HttpRequestHead request)
+    private RestResponse? CheckOrigin(HttpRequestHead request)
     {
         var origin = request.Headers["Origin"];
-        var authorization = request.Headers["Authorization"];
 
         // Unless a login is required, only the origin check keeps a web page that a local user visits from using the
         // registry.
@@ -155,6 +156,14 @@ public sealed partial class RegistryListener(
             if (refusalReason is not null)
                 return RestResponse.Error(403, refusalReason);
         }
+        return null;
+    }
+
+    /// <summary>Returns null if the client is logged in afterwards, and otherwise the error response.</summary>
+    private async Task<RestResponse?> Authenticate(Client client, HttpRequestHead request)
+    {
+        var authorization = request.Headers["Authorization"];
+
         // Reuse the connection's last login until the credentials change or it expires.
         var needsLogin =
             client.Login is null
@@ -230,8 +239,10 @@ public sealed partial class RegistryListener(
             .FirstOrDefault(type =>
                 type is RegistryClient.ContentType or "application/vnd.schemaregistry+json" or "application/json"
             );
+
+        // A header whose value is null is not sent.
         var challenge = response.Status == 401 ? "Basic realm=\"Ottla\", charset=\"UTF-8\"" : null;
-        return new(
+        return new HttpResponseHead(
             response.Status,
             accepted ?? RegistryClient.ContentType,
             keepsAlive,

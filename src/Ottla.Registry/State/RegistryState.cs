@@ -16,11 +16,15 @@ namespace Ottla.Registry.State;
 /// One thread replays and any thread reads. The lock is held for one record or one look-up and never while a schema is
 /// parsed. Schemas are parsed only when a request needs it, so loading is fast, and a schema that cannot be parsed here
 /// is still served.
+/// <para>
+/// A context is a namespace of subjects with its own schema IDs. A <see cref="SchemaId"/> is either a numeric ID or a
+/// GUID, which is a hash of the content. A "setting" is the value of a CONFIG, MODE or CONTEXT record.
+/// </para>
 /// </remarks>
 internal sealed class RegistryState
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, SortedList<int, SchemaVersion>> _subjects = [];
+    private readonly Dictionary<string, SortedList<int, SchemaVersion>> _versionsBySubject = [];
     private readonly Dictionary<int, List<SchemaVersion>> _byId = [];
     private readonly Dictionary<(string Subject, int Version), List<SchemaVersion>> _referrers = [];
     private readonly Dictionary<(string Type, string? Subject), JsonElement> _settings = [];
@@ -34,7 +38,7 @@ internal sealed class RegistryState
     private Dictionary<int, List<SchemaVersion>>? _byTextHash;
 
     /// <summary>
-    /// The highest schema ID from a NOOP record that names no context (a namespace of subjects with its own IDs). Such
+    /// The highest schema ID from a NOOP record that names no context. Such
     /// a record keeps the IDs of deleted schemas from being reused. Their context is unknown, so this value applies to
     /// all contexts.
     /// </summary>
@@ -75,7 +79,7 @@ internal sealed class RegistryState
     public string[] Subjects()
     {
         lock (_gate)
-            return [.. _subjects.Keys];
+            return [.. _versionsBySubject.Keys];
     }
 
     /// <summary>The prefixes of the named contexts that have ever had a version, sorted.</summary>
@@ -89,7 +93,7 @@ internal sealed class RegistryState
     public List<SchemaVersion> Versions(string subject, bool withDeleted)
     {
         lock (_gate)
-            return _subjects.TryGetValue(subject, out var versions)
+            return _versionsBySubject.TryGetValue(subject, out var versions)
                 ? [.. versions.Values.Where(version => withDeleted || !version.IsDeleted)]
                 : [];
     }
@@ -135,7 +139,7 @@ internal sealed class RegistryState
     public SchemaVersion? Find(string subject, int version)
     {
         lock (_gate)
-            return _subjects.GetValueOrDefault(subject)?.GetValueOrDefault(version);
+            return _versionsBySubject.GetValueOrDefault(subject)?.GetValueOrDefault(version);
     }
 
     /// <summary>Returns the versions in any context that have the ID or GUID, including soft-deleted ones.</summary>
@@ -161,7 +165,10 @@ internal sealed class RegistryState
             return FindLast(subject, version => version.Guid == id.Guid);
         lock (_gate)
         {
-            if (!_byId.TryGetValue(number, out var versionsWithId) || !_subjects.TryGetValue(subject, out var versions))
+            if (
+                !_byId.TryGetValue(number, out var versionsWithId)
+                || !_versionsBySubject.TryGetValue(subject, out var versions)
+            )
                 return null;
             // Search the shorter of the two lists.
             return versionsWithId.Count <= versions.Count
@@ -224,7 +231,7 @@ internal sealed class RegistryState
         where TKey : notnull
     {
         var index = new Dictionary<TKey, List<SchemaVersion>>(_byId.Count);
-        foreach (var version in _subjects.Values.SelectMany(versions => versions.Values))
+        foreach (var version in _versionsBySubject.Values.SelectMany(versions => versions.Values))
             UpdateIndex(index, keyOf(version), version, isAdded: true);
         return index;
     }
@@ -233,7 +240,7 @@ internal sealed class RegistryState
     {
         lock (_gate)
         {
-            if (!_subjects.TryGetValue(subject, out var versions))
+            if (!_versionsBySubject.TryGetValue(subject, out var versions))
                 return null;
             for (var at = versions.Count - 1; at >= 0; at--)
             {
@@ -286,8 +293,10 @@ internal sealed class RegistryState
                 break;
             case { Type: RecordKey.DeleteSubject, Subject: { } subject } when value is not null:
                 // Soft-delete the subject's versions up to the given number.
-                var last = JsonElement.Parse(json).GetProperty("version").GetInt32();
-                UpdateVersions([subject], old => old.Version <= last ? old with { IsDeleted = true } : old);
+                var lastDeletedVersion = JsonElement.Parse(json).GetProperty("version").GetInt32();
+                UpdateVersions([subject], old =>
+                    old.Version <= lastDeletedVersion ? old with { IsDeleted = true } : old
+                );
                 break;
             case { Type: RecordKey.ClearSubject } when value is not null:
                 // Permanently remove the soft-deleted versions.
@@ -320,7 +329,9 @@ internal sealed class RegistryState
     private void SetVersion(string subject, int number, SchemaVersion? version)
     {
         Invariant.That(_gate.IsHeldByCurrentThread);
-        var versions = CollectionsMarshal.GetValueRefOrAddDefault(_subjects, subject, out _) ??= [];
+        ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(_versionsBySubject, subject, out _);
+        slot ??= [];
+        var versions = slot;
         if (versions.TryGetValue(number, out var old))
             UpdateIndexes(old, isAdded: false);
         if (version is not null)
@@ -333,7 +344,7 @@ internal sealed class RegistryState
 
         versions.Remove(number);
         if (versions.Count == 0)
-            _subjects.Remove(subject);
+            _versionsBySubject.Remove(subject);
     }
 
     /// <summary>Stores the value of a CONFIG, MODE or CONTEXT record, or removes it if the value is null.</summary>
@@ -377,11 +388,15 @@ internal sealed class RegistryState
     )
         where TKey : notnull
     {
-        var list = CollectionsMarshal.GetValueRefOrAddDefault(index, key, out _) ??= new(1);
+        ref var list = ref CollectionsMarshal.GetValueRefOrAddDefault(index, key, out _);
+        list ??= new List<SchemaVersion>(capacity: 1);
         if (isAdded)
             list.Add(version);
         else
-            Invariant.That(list.Remove(version));
+        {
+            var wasRemoved = list.Remove(version);
+            Invariant.That(wasRemoved);
+        }
         if (list.Count == 0)
             index.Remove(key);
     }

@@ -47,7 +47,7 @@ internal sealed partial class SchemaTopicReader(
     );
 
     private readonly Lock _gate = new();
-    private readonly SparseLog _skippedRecordLog = new(time, TimeSpan.FromSeconds(10));
+    private readonly SparseLog _skipWarningThrottle = new(time, TimeSpan.FromSeconds(10));
     private Task<LoadedState>? _newestRead;
 
     /// <summary>
@@ -74,7 +74,8 @@ internal sealed partial class SchemaTopicReader(
                 return _newestRead!;
             _isNewestReadQueued = true;
             Volatile.Write(ref _newestReadRequestedAt, time.GetTimestamp());
-            return _newestRead = ReadAfter(_newestRead ?? Task.CompletedTask);
+            _newestRead = ReadAfter(_newestRead ?? Task.CompletedTask);
+            return _newestRead;
         }
     }
 
@@ -114,6 +115,7 @@ internal sealed partial class SchemaTopicReader(
     /// </summary>
     private async Task<TopicChunk> ReadConfirmedEnd(CancellationToken cancellation)
     {
+        // A read at the special LeadershipCheckOffset returns only the topic's ID and high watermark.
         switch (topic.Place)
         {
             case TopicPlace.Missing:
@@ -136,6 +138,8 @@ internal sealed partial class SchemaTopicReader(
     /// </summary>
     private async Task<LoadedState> ReadAfter(Task previous)
     {
+        // Always yield, because the caller holds the lock. A failure of the previous read concerns only its own
+        // callers.
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         lock (_gate)
             _isNewestReadQueued = false;
@@ -155,7 +159,7 @@ internal sealed partial class SchemaTopicReader(
 
             // A load from the start fills a new state, so that readers keep using the old one meanwhile.
             if (loaded.EndOffset == 0)
-                loaded = loaded with { State = new() };
+                loaded = loaded with { State = new RegistryState() };
             var mustReload = wasRecreated || wasTruncated;
             if (!mustReload)
             {
@@ -173,7 +177,7 @@ internal sealed partial class SchemaTopicReader(
                 continue;
             }
 
-            loaded = new(loaded.State, chunk.TopicId, chunk.Next);
+            loaded = new LoadedState(loaded.State, chunk.TopicId, chunk.Next);
             Limit?.SetUsedBytes(loaded.State.Bytes);
             var isCaughtUp = chunk.Next >= chunk.HighWatermark;
             // An incremental read publishes each chunk's progress. A load from the start is published only when
@@ -222,7 +226,9 @@ internal sealed partial class SchemaTopicReader(
                     if (header.IsControl)
                         continue;
                     var skipReason = loaded.State.Replay(record.Key.Span, value, record.Timestamp);
-                    if (skipReason is not null && _skippedRecordLog.MaySay(out var suppressed))
+
+                    // MaySay limits the warning to one in ten seconds.
+                    if (skipReason is not null && _skipWarningThrottle.MaySay(out var suppressed))
                         LogSkipped(log, record.Offset.Value, skipReason, suppressed);
                 }
             }
@@ -251,12 +257,12 @@ internal sealed partial class SchemaTopicReader(
     }
 
     /// <summary>A slice of the kept chunk, or a copy if the value is not in it, as in a compressed batch.</summary>
-    private static ReadOnlyMemory<byte>? SliceOrCopy(NullableBytes value, ReadOnlyMemory<byte> kept)
+    private static ReadOnlyMemory<byte>? SliceOrCopy(NullableBytes value, ReadOnlyMemory<byte> retainedChunk)
     {
         if (value.IsNull)
             return null;
-        return kept.Span.Overlaps(value.Span, out var offset)
-            ? kept.Slice(offset, value.Span.Length)
+        return retainedChunk.Span.Overlaps(value.Span, out var offset)
+            ? retainedChunk.Slice(offset, value.Span.Length)
             : value.Span.ToArray();
     }
 
