@@ -19,8 +19,8 @@ namespace Ottla.Runtime.Capacity;
 /// limit by one request.
 /// </para>
 /// <para>
-/// Usage is tracked in estimated bytes, so decisions do not depend on garbage and are the same after a restart. It is
-/// configured and shown as a number of items of <see cref="StateKind.TypicalItemBytes"/> each.
+/// Usage is tracked in estimated bytes, so decisions do not depend on when the garbage collector runs, and are the same
+/// after a restart. It is configured and shown as a number of items of <see cref="StateKind.TypicalItemBytes"/> each.
 /// </para>
 /// </remarks>
 internal sealed partial class StateLimit
@@ -35,8 +35,14 @@ internal sealed partial class StateLimit
 
     private readonly bool _hasConfiguredLimit;
     private readonly ILogger _log;
+
+    // Each throttle's MaySay returns true at most once a minute.
     private readonly SparseLog _warningLogThrottle;
     private readonly SparseLog _refusalLogThrottle;
+
+    /// <summary>
+    /// Tracks the clients (user and client ID) that create the most state, so that warnings can name them.
+    /// </summary>
     private readonly TopCreators _creators;
     private long _maxBytes;
     private long _usedBytes;
@@ -67,8 +73,8 @@ internal sealed partial class StateLimit
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
     /// <summary>
-    /// The part of <see cref="UsedBytes"/> that does not count against the limit. The component that sets it keeps it
-    /// bounded.
+    /// The part of <see cref="UsedBytes"/> that does not count against the limit, such as producer state that was
+    /// replayed from a log. The component that sets it keeps it bounded.
     /// </summary>
     public long ExemptBytes
     {

@@ -24,8 +24,8 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     public static readonly TimeSpan Hang = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// A large write gets more time before it counts as stalled: an extra <see cref="Stall"/> (10 ms) for every 100
-    /// KiB.
+    /// <see cref="IsStall"/> allows a write an extra 10 ms for every 100 KiB. For example, a write of 300 KiB stalls
+    /// after 40 ms.
     /// </summary>
     private const int BytesPerStall = 100 << 10;
 
@@ -48,7 +48,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// For this long after a slow operation, fast operations that wrote no bytes are left out of the latency samples,
     /// because they would make a slow disk look healthy.
     /// </summary>
-    private static readonly TimeSpan _recoveryDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _ignoreEmptyOperationsFor = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// The instance with <see cref="ResetsAgeAtEachFsync"/> on which the current thread last began an operation.
@@ -81,6 +81,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         init => _threadIdBySlot = value ? new int[SlotCount] : null;
     }
 
+    /// <summary>The number of completed operations that took <see cref="Slow"/> or longer.</summary>
     public long SlowCount => Volatile.Read(ref _slowCount);
 
     /// <summary>
@@ -157,7 +158,8 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         for (var probe = 0; probe < SlotCount; probe++)
         {
             var index = (preferredSlot + probe) & (SlotCount - 1);
-            if (Interlocked.CompareExchange(ref _startedAtBySlot[index], now, 0) != 0)
+            var isClaimed = Interlocked.CompareExchange(ref _startedAtBySlot[index], now, 0) == 0;
+            if (!isClaimed)
                 continue;
             if (_threadIdBySlot is not null)
             {
@@ -189,7 +191,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
         var pendingMs = OldestPendingMs;
         var longest = Interlocked.Exchange(ref _longestTicksSinceSample, NoCompletedOperation);
         var bytes = Interlocked.Exchange(ref _bytesSinceSample, 0);
-        return new(longest < 0 ? null : ToMs(longest), pendingMs, bytes);
+        return new LatencySample(longest < 0 ? null : ToMs(longest), pendingMs, bytes);
     }
 
     /// <summary>Restarts the age of the calling thread's operations. Called after each completed fsync.</summary>
@@ -235,9 +237,11 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     {
         var now = time.GetTimestamp();
         var elapsedTicks = now - started;
-        var wouldFakeRecovery =
-            isEmpty && elapsedTicks < _stallTicks && IsWithin(Volatile.Read(ref _lastSlowAt), _recoveryDelay);
-        if (wouldFakeRecovery)
+        var wouldHideSlowDisk =
+            isEmpty
+            && elapsedTicks < _stallTicks
+            && IsWithin(Volatile.Read(ref _lastSlowAt), _ignoreEmptyOperationsFor);
+        if (wouldHideSlowDisk)
             return;
         if (elapsedTicks > Volatile.Read(ref _longestTicksSinceSample))
             Volatile.Write(ref _longestTicksSinceSample, elapsedTicks);

@@ -48,7 +48,7 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
 
     public IStorageFile Open(string path, OpenFor mode)
     {
-        before(new(FileOperation.Open, path));
+        before(new FileCall(FileOperation.Open, path));
         var file = new File(inner.Open(path, mode), path, before, Closed);
         Opened?.Invoke(file);
         return file;
@@ -60,31 +60,31 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
 
     public void CreateDirectory(string path)
     {
-        before(new(FileOperation.CreateDirectory, path));
+        before(new FileCall(FileOperation.CreateDirectory, path));
         inner.CreateDirectory(path);
     }
 
     public void DeleteFile(string path)
     {
-        before(new(FileOperation.DeleteFile, path));
+        before(new FileCall(FileOperation.DeleteFile, path));
         inner.DeleteFile(path);
     }
 
     public void DeleteDirectory(string path)
     {
-        before(new(FileOperation.DeleteDirectory, path));
+        before(new FileCall(FileOperation.DeleteDirectory, path));
         inner.DeleteDirectory(path);
     }
 
     public void Rename(string from, string to)
     {
-        before(new(FileOperation.Rename, from));
+        before(new FileCall(FileOperation.Rename, from));
         inner.Rename(from, to);
     }
 
     public IEnumerable<FileEntry> List(string directory)
     {
-        before(new(FileOperation.List, directory));
+        before(new FileCall(FileOperation.List, directory));
         return inner.List(directory);
     }
 
@@ -96,38 +96,38 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
 
     public byte[] ReadAll(string path, int maxBytes)
     {
-        before(new(FileOperation.Open, path));
-        before(new(FileOperation.Read, path));
+        before(new FileCall(FileOperation.Open, path));
+        before(new FileCall(FileOperation.Read, path));
         return inner.ReadAll(path, maxBytes);
     }
 
     public void Replace(string path, ReadOnlySpan<byte> bytes, bool flush = true)
     {
-        before(new(FileOperation.Replace, path));
+        before(new FileCall(FileOperation.Replace, path));
         inner.Replace(path, bytes, flush);
     }
 
     public void FlushDirectory(string path)
     {
-        BeforeFlush(before, new(FileOperation.FlushDirectory, path));
+        BeforeFlush(before, new FileCall(FileOperation.FlushDirectory, path));
         inner.FlushDirectory(path);
     }
 
     public bool TryFlushVolume(string path)
     {
-        BeforeFlush(before, new(FileOperation.FlushVolume, path));
+        BeforeFlush(before, new FileCall(FileOperation.FlushVolume, path));
         return inner.TryFlushVolume(path);
     }
 
     public VolumeSpace Space(string path)
     {
-        before(new(FileOperation.Space, path));
+        before(new FileCall(FileOperation.Space, path));
         return inner.Space(path);
     }
 
     public IDisposable? TryLock(string path)
     {
-        before(new(FileOperation.Lock, path));
+        before(new FileCall(FileOperation.Lock, path));
         var held = inner.TryLock(path);
         if (held is not null)
             Opened?.Invoke(held);
@@ -157,56 +157,56 @@ public sealed class FaultyFileSystem(IFileSystem inner, Action<FileCall> before)
         {
             get
             {
-                before(new(FileOperation.Length, path));
+                before(new FileCall(FileOperation.Length, path));
                 return inner.Length;
             }
         }
 
         public int Read(long position, Span<byte> buffer)
         {
-            before(new(FileOperation.Read, path));
+            before(new FileCall(FileOperation.Read, path));
             return inner.Read(position, buffer);
         }
 
         public void Write(long position, ReadOnlySpan<byte> bytes)
         {
-            before(new(FileOperation.Write, path));
+            before(new FileCall(FileOperation.Write, path));
             inner.Write(position, bytes);
         }
 
         public void Write(long position, IReadOnlyList<ReadOnlyMemory<byte>> pieces)
         {
-            before(new(FileOperation.Write, path));
+            before(new FileCall(FileOperation.Write, path));
             inner.Write(position, pieces);
         }
 
         public void SetLength(long length)
         {
-            before(new(FileOperation.SetLength, path));
+            before(new FileCall(FileOperation.SetLength, path));
             inner.SetLength(length);
         }
 
         public void Flush()
         {
-            BeforeFlush(before, new(FileOperation.Flush, path));
+            BeforeFlush(before, new FileCall(FileOperation.Flush, path));
             inner.Flush();
         }
 
         public bool TryStartWriteback(long position, long length)
         {
-            BeforeFlush(before, new(FileOperation.Writeback, path) { End = position + length });
+            BeforeFlush(before, new FileCall(FileOperation.Writeback, path) { End = position + length });
             return inner.TryStartWriteback(position, length);
         }
 
         public bool TryCheckWriteback()
         {
-            BeforeFlush(before, new(FileOperation.CheckWriteback, path));
+            BeforeFlush(before, new FileCall(FileOperation.CheckWriteback, path));
             return inner.TryCheckWriteback();
         }
 
         public void Evict(long position, long length)
         {
-            BeforeFlush(before, new(FileOperation.Evict, path) { End = position + length });
+            BeforeFlush(before, new FileCall(FileOperation.Evict, path) { End = position + length });
             inner.Evict(position, length);
         }
 

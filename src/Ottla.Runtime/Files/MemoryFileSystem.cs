@@ -63,6 +63,8 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
             _lockedPaths.Clear();
             var files = new List<MemoryFile>();
             CollectFiles(_root, files);
+
+            // A half-undone rename between directories can leave one file with two names.
             Volatile.Write(ref _usedBytes, files.Distinct().Sum(file => file.Length));
         }
     }
@@ -363,20 +365,24 @@ public sealed class MemoryFileSystem(bool canCrash = false, int pageBytes = Memo
     /// <summary>
     /// Whether the file, or any file below the directory, is open. Always false without <see cref="HasWindowsRules"/>.
     /// </summary>
-    private bool IsInUseUnderWindowsRules(MemoryNode node) =>
-        HasWindowsRules
-        && (
-            node is MemoryFile file
-                ? file.OpenHandleCount > 0
-                : ((MemoryDirectory)node).Entries.Values.Any(IsInUseUnderWindowsRules)
-        );
+    private bool IsInUseUnderWindowsRules(MemoryNode node)
+    {
+        if (!HasWindowsRules)
+            return false;
+
+        if (node is MemoryFile file)
+            return file.OpenHandleCount > 0;
+
+        return ((MemoryDirectory)node).Entries.Values.Any(IsInUseUnderWindowsRules);
+    }
 
     private void CloseHandle(MemoryFile file)
     {
         lock (_gate)
         {
             Interlocked.Decrement(ref _openFiles);
-            if (--file.OpenHandleCount > 0)
+            file.OpenHandleCount--;
+            if (file.OpenHandleCount > 0)
                 return;
             file.PendingDelete?.Invoke();
             file.PendingDelete = null;

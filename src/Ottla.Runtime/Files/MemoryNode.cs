@@ -18,9 +18,9 @@ internal sealed class MemoryDirectory(StringComparer nameComparer) : MemoryNode
     /// <summary>Adds or replaces an entry, or removes it if <paramref name="node"/> is null.</summary>
     public void Set(string name, MemoryNode? node, bool canCrash)
     {
-        var before = Entries.GetValueOrDefault(name);
+        var previousNode = Entries.GetValueOrDefault(name);
         if (canCrash)
-            _undoLog.Add(() => SetWithoutUndo(name, before));
+            _undoLog.Add(() => SetWithoutUndo(name, previousNode));
         SetWithoutUndo(name, node);
     }
 
@@ -30,14 +30,14 @@ internal sealed class MemoryDirectory(StringComparer nameComparer) : MemoryNode
     /// </summary>
     public void Rename(string from, string to, MemoryNode node, bool canCrash)
     {
-        var before = Entries.GetValueOrDefault(to);
+        var previousNode = Entries.GetValueOrDefault(to);
         SetWithoutUndo(from, null);
         SetWithoutUndo(to, node);
         if (!canCrash)
             return;
         _undoLog.Add(() =>
         {
-            SetWithoutUndo(to, before);
+            SetWithoutUndo(to, previousNode);
             SetWithoutUndo(from, node);
         });
     }
@@ -170,6 +170,7 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
             var length = lengths[random?.Next(lengths.Length) ?? 0];
             RevertPages(random);
 
+            // The path serves only for the message of a disk-full error.
             owner.AddUsedBytes(path: "", length - _length);
             EnsureCapacity(length);
             if (length < _length)
@@ -228,7 +229,7 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
         if (!canCrash)
             return;
         byte[] previousBytes = from < _length ? _bytes[(int)from..(int)Math.Min(to, _length)] : [];
-        _undoLog.Add(new(from, to, previousBytes, _length));
+        _undoLog.Add(new UndoEntry(from, to, previousBytes, _length));
     }
 
     private void EnsureCapacity(long length)

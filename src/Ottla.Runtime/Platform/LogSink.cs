@@ -79,6 +79,8 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
 
     private void Add(Line line)
     {
+        // Count the line first and undo that if it does not fit, so that concurrent callers cannot exceed the limit
+        // together.
         var fitsInQueue = AdjustQueueSize(line, 1);
         if (!fitsInQueue)
         {
@@ -182,11 +184,13 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
             AddDigits(text, at.Millisecond, 100).Append('Z');
         }
 
-        /// <summary>Appends a zero-padded number. A <paramref name="highestUnit"/> of 100 gives three digits.</summary>
-        private static StringBuilder AddDigits(StringBuilder text, int number, int highestUnit)
+        /// <summary>
+        /// Appends a zero-padded number. A <paramref name="highestPlaceValue"/> of 100 gives three digits.
+        /// </summary>
+        private static StringBuilder AddDigits(StringBuilder text, int number, int highestPlaceValue)
         {
-            for (var unit = highestUnit; unit > 0; unit /= 10)
-                text.Append((char)('0' + number / unit % 10));
+            for (var placeValue = highestPlaceValue; placeValue > 0; placeValue /= 10)
+                text.Append((char)('0' + number / placeValue % 10));
             return text;
         }
 

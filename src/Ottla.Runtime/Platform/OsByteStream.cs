@@ -143,7 +143,11 @@ internal sealed class OsByteStream : IByteStream
     /// </summary>
     private void StartWatching()
     {
-        if (!_peerClosed.IsCancellationRequested && Interlocked.Exchange(ref _isWatching, 1) == 0)
+        if (_peerClosed.IsCancellationRequested)
+            return;
+
+        var wasWatching = Interlocked.Exchange(ref _isWatching, 1) != 0;
+        if (!wasWatching)
             _ = WatchForClose();
     }
 
@@ -203,9 +207,10 @@ internal sealed class OsByteStream : IByteStream
             var count = await receiving.ConfigureAwait(false);
             Interlocked.Add(ref _bytesTransferred, count);
             // After a local Close, zero bytes do not mean that the peer has finished sending.
-            return count == 0 && _isClosedLocally
-                ? throw new ConnectionLostException("The connection was closed locally")
-                : count;
+            if (count == 0 && _isClosedLocally)
+                throw new ConnectionLostException("The connection was closed locally");
+
+            return count;
         }
         catch (Exception broken) when (broken is SocketException or ObjectDisposedException)
         {

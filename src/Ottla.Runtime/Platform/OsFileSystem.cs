@@ -154,6 +154,9 @@ public sealed partial class OsFileSystem : IFileSystem
             FlushDirectory(directory);
     }
 
+    /// <summary>
+    /// Makes the directory's entries durable. It does nothing on Windows, which has no fsync for directories.
+    /// </summary>
     public void FlushDirectory(string path)
     {
         if (OperatingSystem.IsWindows())
@@ -182,16 +185,11 @@ public sealed partial class OsFileSystem : IFileSystem
             // On Windows, DriveInfo supports only drive letters, not network shares or volumes mounted in a folder.
             if (OperatingSystem.IsWindows())
             {
-                return GetDiskFreeSpace(
-                    Path.TrimEndingDirectorySeparator(Path.GetFullPath(target)) + '\\',
-                    out var usable,
-                    out var total,
-                    out _
-                )
-                    ? new VolumeSpace(total, usable)
-                    : throw new IOException(
-                        $"The free space of {target} is unknown: {Marshal.GetLastPInvokeErrorMessage()}"
-                    );
+                var directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(target)) + '\\';
+                if (GetDiskFreeSpace(directory, out var usable, out var total, out _))
+                    return new VolumeSpace(total, usable);
+
+                throw new IOException($"The free space of {target} is unknown: {Marshal.GetLastPInvokeErrorMessage()}");
             }
 
             var volume = new DriveInfo(Path.GetFullPath(target));

@@ -14,7 +14,7 @@ namespace Ottla.Runtime.Platform;
 /// <param name="polls">Whether to use a poller of our own where the system has epoll.</param>
 public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
 {
-    private const string InlineVariable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
+    private const string InlineCompletionsVariable = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
 
     /// <summary>The poller's system calls assume a 64-bit off_t and time_t.</summary>
     private readonly bool _usesOwnPoller = polls && OperatingSystem.IsLinux() && Environment.Is64BitProcess;
@@ -27,14 +27,14 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
     /// Makes .NET run socket continuations on its polling thread. Call it first in Main, because the runtime reads the
     /// setting once, when the first socket is created.
     /// </summary>
-    public static void InlineCompletions() => Environment.SetEnvironmentVariable(InlineVariable, "1");
+    public static void InlineCompletions() => Environment.SetEnvironmentVariable(InlineCompletionsVariable, "1");
 
     /// <summary>
     /// Undoes <see cref="InlineCompletions"/>, for a process with a library that blocks after an await. Must precede
     /// the first socket.
     /// </summary>
     /// <remarks>Connections of our own poller still continue inline.</remarks>
-    public static void UseThreadPoolCompletions() => Environment.SetEnvironmentVariable(InlineVariable, "0");
+    public static void UseThreadPoolCompletions() => Environment.SetEnvironmentVariable(InlineCompletionsVariable, "0");
 
     public IServerSocket Listen(string host, int port, int backlog) => Listen(host, port, backlog, default);
 
@@ -149,6 +149,8 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
+
+            // The poller has one main thread, and may start a helper thread for each other core.
             return _poller ??= new Poller(helpersMax: Math.Max(1, Environment.ProcessorCount - 1));
         }
     }

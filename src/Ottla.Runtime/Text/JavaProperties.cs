@@ -37,7 +37,8 @@ public static class JavaProperties
             while (HasLineContinuation(line))
             {
                 line = line[..^1];
-                if (++at == lines.Length)
+                at++;
+                if (at == lines.Length)
                     break;
                 line += TrimLeadingWhitespace(lines[at]);
             }

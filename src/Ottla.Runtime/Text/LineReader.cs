@@ -19,6 +19,8 @@ public sealed class LineReader(Stream input)
 
     private const int BomBytesMax = 4;
 
+    private const int CharacterBytesMax = 4;
+
     /// <summary>
     /// What the decoder substitutes for invalid UTF-16 or UTF-32, as it appears in the converted line.
     /// </summary>
@@ -49,7 +51,8 @@ public sealed class LineReader(Stream input)
     }
 
     /// <summary>
-    /// The next line as text, for interactive input; null at the end of the input or after cancellation.
+    /// The next line as text, for interactive input; null at the end of the input or after cancellation. A line that is
+    /// not valid UTF-8 is decoded as ISO 8859-1.
     /// </summary>
     /// <exception cref="TextFormatException">The line is too long.</exception>
     public async ValueTask<string?> ReadText(CancellationToken cancellation) =>
@@ -61,7 +64,8 @@ public sealed class LineReader(Stream input)
     {
         // `scanned` counts the unread bytes that are known to contain no line ending, so that they are not searched
         // again.
-        for (var scanned = 0; !cancellation.IsCancellationRequested; )
+        var scanned = 0;
+        while (!cancellation.IsCancellationRequested)
         {
             // The previous line was returned at its CR, so skip the LF of a CRLF now.
             if (_followsCarriageReturn && _unreadStart < _unreadEnd)
@@ -151,7 +155,7 @@ public sealed class LineReader(Stream input)
     {
         var read = _buffer.AsSpan(newBytesStart, _unreadEnd - newBytesStart);
         // The extra room is for an incomplete character that the decoder has kept from the previous read.
-        var text = new char[read.Length + BomBytesMax];
+        var text = new char[read.Length + CharacterBytesMax];
         var length = decoder.GetChars(read, text, flush: _isEndOfInput);
         _unreadEnd = newBytesStart;
         EnsureFreeSpace(Encoding.UTF8.GetMaxByteCount(length));

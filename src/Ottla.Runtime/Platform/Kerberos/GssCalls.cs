@@ -6,11 +6,12 @@ namespace Ottla.Runtime.Platform.Kerberos;
 /// <summary>The C functions of GSS-API (RFC 2744), and MIT's extension for credential stores.</summary>
 internal static unsafe partial class GssCalls
 {
+    /// <summary>GSS_S_CONTINUE_NEEDED: a bit of the major status, set while more tokens must be exchanged.</summary>
     public const uint ContinueNeeded = 1;
     public const int InitiateUsage = 1;
     public const int AcceptUsage = 2;
 
-    /// <summary>Mutual authentication and integrity.</summary>
+    /// <summary>GSS_C_MUTUAL_FLAG (2) and GSS_C_INTEG_FLAG (32): mutual authentication and integrity.</summary>
     public const uint InitiatorFlags = 2 | 32;
 
     private const uint ErrorBits = 0xFFFF0000;
@@ -48,7 +49,7 @@ internal static unsafe partial class GssCalls
         return bytes;
     }
 
-    /// <summary>The caller releases the name.</summary>
+    /// <summary>Converts a name to a handle, which the caller must free with <see cref="ReleaseName"/>.</summary>
     public static nint Import(string name, ReadOnlySpan<byte> type)
     {
         var text = Encoding.UTF8.GetBytes(name);
@@ -57,10 +58,13 @@ internal static unsafe partial class GssCalls
                 oid = type
         )
         {
-            ThrowIfError(
-                ImportName(out var minor, new Buffer(text.Length, value), new Oid(type.Length, oid), out var imported),
-                minor
+            var major = ImportName(
+                out var minor,
+                new Buffer(text.Length, value),
+                new Oid(type.Length, oid),
+                out var imported
             );
+            ThrowIfError(major, minor);
             return imported;
         }
     }
@@ -68,9 +72,8 @@ internal static unsafe partial class GssCalls
     private static string Describe(uint status, int kind)
     {
         var more = 0u;
-        return DisplayStatus(out _, status, kind, 0, ref more, out var text) == 0
-            ? Encoding.UTF8.GetString(CopyAndFree(ref text))
-            : "";
+        var major = DisplayStatus(out _, status, kind, mechanism: 0, ref more, out var text);
+        return major == 0 ? Encoding.UTF8.GetString(CopyAndFree(ref text)) : "";
     }
 
     [LibraryImport(Library, EntryPoint = "gss_acquire_cred_from")]

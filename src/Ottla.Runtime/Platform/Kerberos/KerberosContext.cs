@@ -6,7 +6,7 @@ namespace Ottla.Runtime.Platform.Kerberos;
 /// <summary>
 /// The location of a server's or client's Kerberos credentials. A null value selects the library's default.
 /// </summary>
-/// <param name="Principal">The own principal.</param>
+/// <param name="Principal">The principal of this server or client.</param>
 /// <param name="Keytab">The file with its keys.</param>
 /// <param name="TicketCache">A client's tickets from `kinit`, used if there is no keytab.</param>
 public sealed record KerberosIdentity(string? Principal, string? Keytab, string? TicketCache);
@@ -50,6 +50,8 @@ public sealed unsafe class KerberosContext : IDisposable
     /// </summary>
     public static KerberosContext ForInitiator(KerberosIdentity identity, string service, string host)
     {
+        // Keys and values alternate. The in-memory cache is named after the identity, so that its connections share
+        // their tickets.
         string[] credentialStore = identity switch
         {
             { Keytab: { } keytab } =>
@@ -62,7 +64,7 @@ public sealed unsafe class KerberosContext : IDisposable
             { TicketCache: { } cache } => ["ccache", cache],
             _ => [],
         };
-        return new(AcquireCredential(identity.Principal, GssCalls.InitiateUsage, credentialStore))
+        return new KerberosContext(AcquireCredential(identity.Principal, GssCalls.InitiateUsage, credentialStore))
         {
             _targetName = GssCalls.Import($"{service}@{host}", GssCalls.ServiceNameTypeOid),
         };

@@ -51,20 +51,20 @@ internal static partial class LinuxSocketCalls
     /// <summary>SOCK_NONBLOCK and SOCK_CLOEXEC.</summary>
     public const int NonBlockingCloseOnExec = 0x800 | 0x80000;
 
-    private const int BothDirections = 2;
+    private const int ShutdownReadWrite = 2;
     private const int FamilyIPv4 = 2;
     private const int FamilyIPv6 = 10;
-    private const int StreamType = 1;
+    private const int SockStream = 1;
     private const int LevelSocket = 1;
     private const int SocketErrorOption = 4;
     private const int SendBufferOption = 7;
     private const int ReceiveBufferOption = 8;
     private const int LevelTcp = 6;
-    private const int NoDelay = 1;
-    private const int Cork = 3;
+    private const int TcpNoDelayOption = 1;
+    private const int TcpCorkOption = 3;
     private const int SockaddrIPv6Bytes = 28;
 
-    private const int AddToEpoll = 1;
+    private const int EpollCtlAdd = 1;
     private const int CloseOnExec = 0x80000;
     private const int NonBlocking = 0x800;
 
@@ -89,7 +89,7 @@ internal static partial class LinuxSocketCalls
         Span<byte> epollEvent = stackalloc byte[EventBytes];
         MemoryMarshal.Write(epollEvent, events);
         MemoryMarshal.Write(epollEvent[EventDataOffset..], id);
-        if (EpollCtl(epoll, AddToEpoll, watched, ref MemoryMarshal.GetReference(epollEvent)) < 0)
+        if (EpollCtl(epoll, EpollCtlAdd, watched, ref MemoryMarshal.GetReference(epollEvent)) < 0)
             throw SyscallError("epoll_ctl");
     }
 
@@ -129,12 +129,12 @@ internal static partial class LinuxSocketCalls
 
     /// <summary>A TCP socket that does not block.</summary>
     public static Descriptor NewSocket(bool isIPv6) =>
-        DescriptorOrThrow(Socket(isIPv6 ? FamilyIPv6 : FamilyIPv4, StreamType | NonBlockingCloseOnExec, 0), "socket");
+        DescriptorOrThrow(Socket(isIPv6 ? FamilyIPv6 : FamilyIPv4, SockStream | NonBlockingCloseOnExec, 0), "socket");
 
     /// <summary>Sets TCP_NODELAY and the buffer sizes.</summary>
     public static void Configure(Descriptor socket, TcpOptions options)
     {
-        Set(LevelTcp, NoDelay, 1);
+        Set(LevelTcp, TcpNoDelayOption, 1);
         if (options.SendBufferBytes > 0)
             Set(LevelSocket, SendBufferOption, options.SendBufferBytes);
         if (options.ReceiveBufferBytes > 0)
@@ -153,7 +153,7 @@ internal static partial class LinuxSocketCalls
     public static void SetCork(Descriptor socket, bool isCorked)
     {
         var value = isCorked ? 1 : 0;
-        _ = SetOption(socket, LevelTcp, Cork, ref value, sizeof(int));
+        _ = SetOption(socket, LevelTcp, TcpCorkOption, ref value, sizeof(int));
     }
 
     /// <summary>
@@ -193,7 +193,7 @@ internal static partial class LinuxSocketCalls
     {
         try
         {
-            _ = Shutdown(socket, BothDirections);
+            _ = Shutdown(socket, ShutdownReadWrite);
         }
         catch (ObjectDisposedException)
         {
@@ -237,7 +237,7 @@ internal static partial class LinuxSocketCalls
     private static partial int Shutdown(SafeHandle socket, int how);
 
     [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
-    public static partial nint Write(Descriptor wakeUp, in long value, nint length);
+    public static partial nint Write(Descriptor eventFd, in long value, nint length);
 
     private static Descriptor DescriptorOrThrow(int descriptor, string call) =>
         descriptor < 0 ? throw SyscallError(call) : new Descriptor(descriptor);
@@ -246,7 +246,7 @@ internal static partial class LinuxSocketCalls
     private static partial int EpollCreate(int flags);
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    private static partial int EpollCtl(Descriptor epoll, int operation, SafeHandle watched, ref byte wanted);
+    private static partial int EpollCtl(Descriptor epoll, int operation, SafeHandle watched, ref byte epollEvent);
 
     [LibraryImport("libc", EntryPoint = "gettid")]
     private static partial int GetThreadId();

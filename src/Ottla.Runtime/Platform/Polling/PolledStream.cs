@@ -47,6 +47,8 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     private volatile bool _isClosedLocally;
     private long _bytesReceived;
     private long _bytesSent;
+
+    /// <summary>Whether TCP_CORK is set, which holds back partial packets until it is cleared.</summary>
     private bool _isCorked;
 
     public PolledStream(Descriptor socket, Poller poller, string remoteHost, int remotePort)
@@ -69,6 +71,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     /// </summary>
     public Turn? Turn => _turnOfLastEvent?.IfShared;
 
+    /// <summary>Canceled when the peer has finished sending. The peer may still receive.</summary>
     public CancellationToken PeerClosed
     {
         get
@@ -81,6 +84,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         }
     }
 
+    /// <summary>Canceled when the connection is closed in both directions, or has failed.</summary>
     public CancellationToken PeerGone
     {
         get
@@ -97,7 +101,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         _receiveResult.Reset();
         _receiveBuffer = buffer;
         ReceiveOrWait();
-        return new(this, _receiveResult.Version);
+        return new ValueTask<int>(this, _receiveResult.Version);
     }
 
     /// <summary>Waits for a pending connect, and returns its errno, or 0 on success.</summary>
@@ -109,6 +113,8 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         return LinuxSocketCalls.GetSocketError(_socket);
     }
 
+    /// <summary>Sends all the bytes.</summary>
+    /// <param name="more">Whether more data follows at once, so that the kernel may hold back a partial packet.</param>
     public ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false)
     {
         var sent = TrySend(bytes.Span, more);
@@ -189,7 +195,8 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         {
             while (count < 0)
             {
-                if (!_readable.IsReadyOrRegister(_retryReceive))
+                var isReadable = _readable.IsReadyOrRegister(_retryReceive);
+                if (!isReadable)
                     return;
                 // Reset before the system call, so that an edge-triggered event during it is not lost.
                 _readable.Reset();
@@ -217,7 +224,8 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         while (bytes.Length > 0)
         {
             await WaitUntilWritable().ConfigureAwait(false);
-            bytes = bytes[TrySend(bytes.Span, more)..];
+            var sent = TrySend(bytes.Span, more);
+            bytes = bytes[sent..];
         }
     }
 

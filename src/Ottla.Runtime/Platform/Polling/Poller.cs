@@ -26,12 +26,13 @@ internal sealed class Poller : IDisposable
     private const int HelperDurationMs = 2 * PollerWatchdog.PeriodMs;
 
     /// <summary>
-    /// How long <see cref="Dispose"/> waits for the primary. Its turn may be running code that waits for the caller.
+    /// How long <see cref="Dispose"/> waits for the primary. An unbounded wait could deadlock, because the primary may
+    /// be running a handler that waits for the disposing thread.
     /// </summary>
     private const int StopTimeoutMs = 1_000;
 
     /// <summary>
-    /// Each thread pool has this many threads in addition to one per processor, so that this many can block without
+    /// The spare threads of each pool, beyond one per processor. Up to this number of handlers can block without
     /// leaving a processor unused.
     /// </summary>
     private const int BlockedThreadsMax = 64;
@@ -59,7 +60,7 @@ internal sealed class Poller : IDisposable
     public Poller(int helpersMax)
     {
         _helpersMax = helpersMax;
-        _watchdog = new(StartHelper, TakeOverFromBlockedThread);
+        _watchdog = new PollerWatchdog(StartHelper, TakeOverFromBlockedThread);
         LinuxSocketCalls.AddToEpollSet(_epoll, _wakeUp, WakeUpId, LinuxSocketCalls.EpollIn);
         _pollingThreadPool.Post(() =>
         {
@@ -77,7 +78,7 @@ internal sealed class Poller : IDisposable
     public long Add(IPolled polled, SafeHandle descriptor)
     {
         var id = Interlocked.Increment(ref _lastId);
-        _sockets[id] = new(polled, _slowHandlerPool);
+        _sockets[id] = new PolledSocket(polled, _slowHandlerPool);
         try
         {
             ObjectDisposedException.ThrowIf(_stopping, this);
@@ -164,7 +165,8 @@ internal sealed class Poller : IDisposable
         _watchdog.Remove(thread);
         OnThreadExit();
         // A thread that is still the primary leaves the loop only when the poller stops.
-        if (_watchdog.TryClearPrimary(thread))
+        var wasStillPrimary = _watchdog.TryClearPrimary(thread);
+        if (wasStillPrimary)
             _primaryStopped.SetResult();
     }
 
@@ -176,7 +178,8 @@ internal sealed class Poller : IDisposable
     {
         lock (_gate)
         {
-            if (--_pollingThreadCount > 0 || !_stopping)
+            _pollingThreadCount--;
+            if (_pollingThreadCount > 0 || !_stopping)
                 return;
             _epoll.Dispose();
             _wakeUp.Dispose();
