@@ -11,7 +11,8 @@ namespace Ottla.Schemas.Json;
 /// <para>
 /// A shape is a parsed schema or subschema. The writer's values are described by constraints: shapes that all those
 /// values satisfy. For example, `allOf: [A, B]` gives the constraints A and B. A choice is a constraint that splits the
-/// values into cases (`anyOf`, `oneOf` or `if`), and the reader must accept every case.
+/// values into cases (`anyOf`, `oneOf` or `if`), and the reader must accept every case. A union is an `anyOf` or
+/// `oneOf`, and its alternatives are in <c>Branches</c>.
 /// </para>
 /// <para>
 /// This class handles the keywords that combine schemas. <see cref="KeywordCompatibility"/> handles the plain keywords,
@@ -28,6 +29,9 @@ internal sealed class JsonCompatibility
 {
     private const int ValidationStepsMax = 2_000_000;
 
+    /// <summary>
+    /// Collects the incompatibilities, runs trials, remembers the compared pairs, and limits the total work.
+    /// </summary>
     private readonly Comparison _comparison;
 
     /// <summary>Selects whether the keywords that a schema's draft ignores are applied.</summary>
@@ -42,10 +46,10 @@ internal sealed class JsonCompatibility
     public JsonCompatibility(Comparison comparison, KeywordInterpretation interpretation)
     {
         (_comparison, _interpretation) = (comparison, interpretation);
-        _validator = new(interpretation, ValidationStepsMax);
-        _equality = new(interpretation, comparison);
-        _valueSets = new(interpretation, comparison);
-        _keywords = new(comparison, _valueSets, Compare);
+        _validator = new JsonValidator(interpretation, ValidationStepsMax);
+        _equality = new ShapeEquality(interpretation, comparison);
+        _valueSets = new WriterValueSetCache(interpretation, comparison);
+        _keywords = new KeywordCompatibility(comparison, _valueSets, Compare);
     }
 
     public void Compare(JsonShape reader, JsonShape writer)
@@ -57,6 +61,8 @@ internal sealed class JsonCompatibility
     private void Compare(JsonShape reader, WriterValueSet writer, string path)
     {
         reader = _interpretation.Interpret(reader);
+
+        // There is nothing to prove if the reader accepts every value, or the writer has none.
         if (reader == JsonShape.Any || writer.Types == JsonTypes.None)
             return;
         _comparison.CompareOnce(reader, writer, () => CompareNewPair(reader, writer, path));
@@ -87,6 +93,9 @@ internal sealed class JsonCompatibility
             CompareWithoutCases(reader, writer, path);
     }
 
+    /// <summary>
+    /// Whether the reader provably accepts all of the writer's values. It is a trial, so it reports nothing.
+    /// </summary>
     private bool Accepts(JsonShape reader, WriterValueSet writer) =>
         _comparison.RunTrial(() => Compare(reader, writer, ""));
 
@@ -132,7 +141,8 @@ internal sealed class JsonCompatibility
         var proofs = writer.Choices.ConvertAll<Action>(choice => () => CompareCases(reader, writer, choice, path));
         // The proof without cases goes last if the reader is a union, or if the writer has no plain keywords to compare
         // with the reader's.
-        var prefersCases = reader.Branches is [_, ..] || (reader.IsPlain && writer.PlainConstraints.Count == 0);
+        var isReaderUnion = reader.Branches is [_, ..];
+        var prefersCases = isReaderUnion || (reader.IsPlain && writer.PlainConstraints.Count == 0);
         proofs.Insert(prefersCases ? proofs.Count : 0, () => CompareWithoutCases(reader, writer, path));
         if (proofs.Exists(_comparison.RunTrial))
             return;
@@ -196,7 +206,8 @@ internal sealed class JsonCompatibility
             var acceptingIndex = equalIndexes[at];
             if (acceptingIndex < 0)
             {
-                // Try first the changed alternative that has the same position among the changed ones.
+                // The writer's n-th changed alternative most likely became the reader's n-th changed one, so try that
+                // first, and then all changed ones.
                 var candidates = changedReaderIndexes.Skip(changesSeen).Take(1).Concat(changedReaderIndexes);
                 changesSeen++;
                 acceptingIndex = candidates.FirstOrDefault(index => Accepts(readerBranches[index], values), -1);
@@ -208,11 +219,11 @@ internal sealed class JsonCompatibility
             if (reader.IsOneOf)
                 mustNotMatch = writerUnion.IsOneOf ? changedReaderIndexes : Enumerable.Range(0, readerBranches.Count);
             // A value of one alternative of the writer's oneOf matches none of its other alternatives.
-            var excluded = writerUnion.IsOneOf ? writerBranches.Where((_, index) => index != currentIndex) : [];
+            var knownDisjoint = writerUnion.IsOneOf ? writerBranches.Where((_, index) => index != currentIndex) : [];
             var isProven =
                 acceptingIndex >= 0
                 && mustNotMatch.All(index =>
-                    index == acceptingIndex || Excludes(values, readerBranches[index], excluded)
+                    index == acceptingIndex || AreDisjoint(values, readerBranches[index], knownDisjoint)
                 );
             if (!isProven)
                 CompareCase(reader, values, path);
@@ -221,13 +232,13 @@ internal sealed class JsonCompatibility
 
     /// <summary>
     /// Whether none of the values can satisfy a shape. They are known to satisfy none of the
-    /// <paramref name="excluded"/> shapes.
+    /// <paramref name="knownDisjoint"/> shapes.
     /// </summary>
-    private bool Excludes(WriterValueSet values, JsonShape shape, IEnumerable<JsonShape> excluded)
+    private bool AreDisjoint(WriterValueSet values, JsonShape shape, IEnumerable<JsonShape> knownDisjoint)
     {
         var both = WithConstraint(values, shape);
         _comparison.CountSteps();
-        return AllowsNoValue(both) || excluded.Any(other => Accepts(other, both));
+        return AllowsNoValue(both) || knownDisjoint.Any(other => Accepts(other, both));
     }
 
     /// <summary>
@@ -243,19 +254,21 @@ internal sealed class JsonCompatibility
                 $"{Describe(writer.Types)} is not allowed"
             );
         else if (reader.Branches is not null)
-            CompareBranches(reader, writer, path);
+            CompareWithReaderAlternatives(reader, writer, path);
         else if (reader.Not is { } not)
-            _keywords.Require(Excludes(writer, not, []), "NOT_TYPE_EXTENDED", path, "'not' may exclude more");
+            _keywords.Require(AreDisjoint(writer, not, []), "NOT_TYPE_EXTENDED", path, "'not' may exclude more");
         else if (reader.Condition is not null)
             CompareCondition(reader, writer, path);
         else if (reader.MetaSchema is { } url)
             _keywords.Fail("META_SCHEMA_ADDED", path, $"the value must match {url}");
+        else if (reader.IsPlain)
+            _keywords.Compare(reader, writer, path);
         else
-            _keywords.Compare(
-                reader.IsPlain ? reader : UnevaluatedApproximation.Stricter(reader, _interpretation),
-                writer,
-                path
-            );
+        {
+            // Only `unevaluatedProperties` and `unevaluatedItems` are left. They are approximated by a stricter plain
+            // shape: whatever that accepts, the reader accepts too.
+            _keywords.Compare(UnevaluatedApproximation.Stricter(reader, _interpretation), writer, path);
+        }
     }
 
     /// <summary>
@@ -264,16 +277,23 @@ internal sealed class JsonCompatibility
     /// </summary>
     private bool IsContradictory(WriterValueSet values) =>
         _keywords.AreContradictory(values)
-        || values.Constraints.Exists(constraint =>
-            constraint.Not is { } not
-            && Accepts(not, _valueSets.Satisfying(values.Constraints.Where(other => other != constraint)))
-        );
+        || values.Constraints.Exists(constraint => NegatesAllOthers(constraint, values));
+
+    /// <summary>Whether the constraint is `not: X`, while the other constraints allow only values of X.</summary>
+    private bool NegatesAllOthers(JsonShape constraint, WriterValueSet values)
+    {
+        if (constraint.Not is not { } negated)
+            return false;
+
+        var allowedByOthers = _valueSets.Satisfying(values.Constraints.Where(other => other != constraint));
+        return Accepts(negated, allowedByOthers);
+    }
 
     /// <summary>
     /// Checks that an alternative of the reader accepts the writer's values, and for a `oneOf`, that no second
     /// alternative can match them.
     /// </summary>
-    private void CompareBranches(JsonShape reader, WriterValueSet writer, string path)
+    private void CompareWithReaderAlternatives(JsonShape reader, WriterValueSet writer, string path)
     {
         var branches = reader.Branches!;
         var acceptingIndex = branches.FindIndex(branch => Accepts(branch, writer));
@@ -283,7 +303,7 @@ internal sealed class JsonCompatibility
                 return;
             var overlapping = Enumerable
                 .Range(0, branches.Count)
-                .FirstOrDefault(index => index != acceptingIndex && !Excludes(writer, branches[index], []), -1);
+                .FirstOrDefault(index => index != acceptingIndex && !AreDisjoint(writer, branches[index], []), -1);
             if (overlapping < 0)
                 return;
             _comparison.Report(

@@ -81,7 +81,8 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
             return known;
 
         var baseUri = RegisterIdAndAnchors(json, outerBaseUri);
-        var shape = _shapesByOffset[source.OffsetOf(json)] = Build(json, json.EnumerateObject(), baseUri);
+        var shape = Build(json, json.EnumerateObject(), baseUri);
+        _shapesByOffset[source.OffsetOf(json)] = shape;
 
         AddVariantWithoutIgnoredKeywords(shape, json, baseUri, outerBaseUri);
 
@@ -95,8 +96,9 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         var hasOwnKeywordsOrId = shape.Parts is not [] || baseUri != outerBaseUri;
         if (Draft.IgnoresSiblingsOfRef && json.TryGetProperty("$ref", out var reference) && hasOwnKeywordsOrId)
         {
-            shape.WithoutIgnoredKeywords = new() { Parts = [] };
-            _unresolvedRefs.Enqueue(new(shape.WithoutIgnoredKeywords, reference, outerBaseUri, baseUri));
+            shape.WithoutIgnoredKeywords = new JsonShape { Parts = [] };
+            // An `$id` next to the `$ref` is ignored too, so the outer base URI is tried first.
+            _unresolvedRefs.Enqueue(new UnresolvedRef(shape.WithoutIgnoredKeywords, reference, outerBaseUri, baseUri));
         }
         else if (shape.Parts is not null && !json.EnumerateObject().All(member => Draft.DefinesKeyword(member.Name)))
         {
@@ -116,15 +118,15 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     {
         var shape = new JsonShape { Parts = [] };
         var plain = new JsonShape();
-        var keywordCount = 0;
+        var plainKeywordCount = 0;
         foreach (var member in members)
         {
             if (TryReadPlainKeyword(plain, member.Name, member.Value, json, baseUri))
-                keywordCount++;
+                plainKeywordCount++;
         }
 
-        var hasOnlyType = keywordCount == 1 && plain.Types != JsonTypes.All;
-        if (keywordCount > 0)
+        var hasOnlyType = plainKeywordCount == 1 && plain.Types != JsonTypes.All;
+        if (plainKeywordCount > 0)
             shape.Parts.Add(hasOnlyType ? JsonShape.OfTypes(plain.Types) : plain);
         var refCountBefore = _unresolvedRefs.Count;
         foreach (var member in members)
@@ -134,7 +136,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         if (properties is not null || items is not null)
             // The `unevaluated` keywords depend on what the other keywords cover, so their part refers to the shape as
             // its scope.
-            return new() { Parts = [shape, new() { Unevaluated = (shape, properties, items) }] };
+            return new JsonShape { Parts = [shape, new() { Unevaluated = (shape, properties, items) }] };
         var hasNoCombinators = shape.Parts.Count == 1 && _unresolvedRefs.Count == refCountBefore;
         return hasOnlyType && hasNoCombinators ? shape.Parts[0] : shape;
 
@@ -239,7 +241,12 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         {
             case "$ref" or "$dynamicRef" or "$recursiveRef":
                 _unresolvedRefs.Enqueue(
-                    new(shape, _keywordValues.Require(name, value, JsonValueKind.String), baseUri, baseUri)
+                    new UnresolvedRef(
+                        shape,
+                        _keywordValues.Require(name, value, JsonValueKind.String),
+                        baseUri,
+                        baseUri
+                    )
                 );
                 break;
             case "allOf":
@@ -247,7 +254,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
                 break;
             case "anyOf" or "oneOf":
                 shape.Parts!.Add(
-                    new()
+                    new JsonShape
                     {
                         Branches = _keywordValues.RequireArray(name, value).ConvertAll(item => Read(item, baseUri)),
                         IsOneOf = name == "oneOf",
@@ -255,10 +262,12 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
                 );
                 break;
             case "not":
-                shape.Parts!.Add(new() { Not = Read(value, baseUri) });
+                shape.Parts!.Add(new JsonShape { Not = Read(value, baseUri) });
                 break;
             case "if":
-                shape.Parts!.Add(new() { Condition = (Read(value, baseUri), Optional("then"), Optional("else")) });
+                shape.Parts!.Add(
+                    new JsonShape { Condition = (Read(value, baseUri), Optional("then"), Optional("else")) }
+                );
                 break;
             case "definitions" or "$defs":
                 // Definitions restrict nothing. They are read to validate them and to register their IDs and anchors.
@@ -276,12 +285,22 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     /// </summary>
     private void AddDependency(JsonShape shape, JsonProperty member, Uri baseUri)
     {
-        var needed = member.Value.ValueKind == JsonValueKind.Array ? new JsonShape() : Read(member.Value, baseUri);
+        JsonShape dependency;
         if (member.Value.ValueKind == JsonValueKind.Array)
-            needed.Required.UnionWith(_keywordValues.RequireStrings(member.Name, member.Value));
-        shape.Dependencies[member.Name] = shape.Dependencies.TryGetValue(member.Name, out var other)
-            ? new() { Parts = [other, needed] }
-            : needed;
+        {
+            dependency = new JsonShape();
+            dependency.Required.UnionWith(_keywordValues.RequireStrings(member.Name, member.Value));
+        }
+        else
+        {
+            dependency = Read(member.Value, baseUri);
+        }
+
+        // Several keywords can name the same property, and then all their dependencies apply.
+        if (shape.Dependencies.TryGetValue(member.Name, out var earlier))
+            dependency = new JsonShape { Parts = [earlier, dependency] };
+
+        shape.Dependencies[member.Name] = dependency;
     }
 
     /// <summary>Records the `$id` and the anchors of a schema, and returns the base for the `$ref`s in it.</summary>
@@ -344,17 +363,21 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     private int CheckRefChain(JsonShape shape, JsonElement json, Dictionary<JsonShape, int> chainLengths, int depth)
     {
         const int visiting = -1;
-        if (chainLengths.TryGetValue(shape, out var chainLength) && chainLength == visiting)
+        var isKnown = chainLengths.TryGetValue(shape, out var chainLength);
+        if (isKnown && chainLength == visiting)
             throw source.Error(json, "the $ref is cyclic");
         if (depth + chainLength > SchemaLimits.JsonDepthMax)
             throw source.Error(json, $"the chain of $refs is too deep (more than {SchemaLimits.JsonDepthMax} levels)");
-        if (!chainLengths.TryAdd(shape, visiting))
+        if (isKnown)
             return chainLength;
+
+        chainLengths[shape] = visiting;
         foreach (var part in shape.ShapesOfSameValue)
             chainLength = Math.Max(chainLength, 1 + CheckRefChain(part, json, chainLengths, depth + 1));
-        if (shape.WithoutIgnoredKeywords is { } byDraft)
-            chainLength = Math.Max(chainLength, CheckRefChain(byDraft, json, chainLengths, depth));
-        return chainLengths[shape] = chainLength;
+        if (shape.WithoutIgnoredKeywords is { } variant)
+            chainLength = Math.Max(chainLength, CheckRefChain(variant, json, chainLengths, depth));
+        chainLengths[shape] = chainLength;
+        return chainLength;
     }
 
     /// <summary>
@@ -371,8 +394,10 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         var other = FindReferencedSchema(name, document);
         if (other is null)
         {
+            // A `$ref` to a standard meta-schema is allowed. Its content is not available, so the shape keeps only its
+            // URL.
             var isMetaSchema = document?.Host == "json-schema.org";
-            return isMetaSchema ? new() { MetaSchema = $"{document}#{fragment}" } : null;
+            return isMetaSchema ? new JsonShape { MetaSchema = $"{document}#{fragment}" } : null;
         }
 
         var found = other.Find(other._rootBase, fragment);
@@ -420,7 +445,8 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     {
         if (_membersByOffset.TryGetValue(source.OffsetOf(json), out var members))
             return members;
-        _membersByOffset[source.OffsetOf(json)] = members = [];
+        members = [];
+        _membersByOffset[source.OffsetOf(json)] = members;
         if (json.ValueKind == JsonValueKind.Object)
         {
             foreach (var member in json.EnumerateObject())
@@ -437,9 +463,12 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
 
     private JsonPattern PatternOf(string text, JsonElement json)
     {
-        if (!_patterns.TryGetValue(text, out var known))
-            _patterns[text] = known = (new(text), json);
-        return known.Pattern;
+        if (_patterns.TryGetValue(text, out var known))
+            return known.Pattern;
+
+        var pattern = new JsonPattern(text);
+        _patterns[text] = (pattern, json);
+        return pattern;
     }
 
     private static Uri BaseOf(JsonElement json, Uri outerBaseUri)

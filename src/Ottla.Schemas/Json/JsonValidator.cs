@@ -45,6 +45,9 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
             throw new InvalidDataException("The value is too complex to validate.");
         shape = interpretation.Interpret(shape);
         HasReachedMetaSchema |= shape.MetaSchema is not null;
+
+        // A shape is of exactly one kind: parts that must all hold (such as `allOf`), the branches of `anyOf` or
+        // `oneOf`, a `not`, an `if`, the `unevaluated` keywords, or plain keywords such as `type`.
         var problem = shape switch
         {
             { Parts: { } parts } => FirstProblem(parts.Select(part => FindProblem(part, value, path))),
@@ -97,12 +100,10 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
     private string? CheckBranches(JsonShape shape, List<JsonShape> branches, JsonElement value, string path)
     {
         // An anyOf needs only its first match. A oneOf must also rule out a second.
-        var matchCount = branches
-            .Where(branch => FindProblem(branch, value) is null)
-            .Take(shape.IsOneOf ? 2 : 1)
-            .Count();
+        var matchCount = branches.Where(branch => Satisfies(branch, value)).Take(shape.IsOneOf ? 2 : 1).Count();
         if (matchCount == 1)
             return null;
+        // The schema `false` is represented as an anyOf without branches.
         if (shape.IsFalse)
             return $"{path}: no value is allowed here.";
         return $"{path}: the value must match {(shape.IsOneOf ? "exactly" : "at least")} one of the alternatives.";
@@ -134,7 +135,7 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
             return $"{path}: the items must be unique.";
         if (shape.Contains is { } contains)
         {
-            var count = items.Count(item => FindProblem(contains, item) is null);
+            var count = items.Count(item => Satisfies(contains, item));
             if (count == 0 && !shape.Bounds.ContainsKey("minContains"))
                 return $"{path}: no item matches the schema in 'contains'.";
             if (CheckCount(shape, "Contains", count, path) is { } problem)
@@ -160,6 +161,7 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
             );
             if (problem is null && shape.Dependencies.TryGetValue(member.Name, out var needed))
                 problem = FindProblem(needed, value, path);
+            // `propertyNames` validates the name itself, as a JSON string.
             if (problem is null && shape.PropertyNames is { } names)
                 problem = FindProblem(names, JsonElement.Parse($"\"{JsonEncodedText.Encode(member.Name)}\""), path);
             return problem;
@@ -168,7 +170,7 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
 
     /// <summary>
     /// Applies `unevaluatedProperties` and `unevaluatedItems` to the members and items that no other keyword in their
-    /// scope covers.
+    /// scope covers. The scope is the rest of the schema object in which these keywords appear.
     /// </summary>
     private string? CheckUnevaluated(
         JsonShape scope,
@@ -207,11 +209,12 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
         bool Evaluates(JsonShape shape, JsonElement item, int at) =>
             (shape.Items ?? shape.Unevaluated?.Items) is not null
             || at < shape.PrefixItems.Count
-            || (shape.Contains is { } contains && FindProblem(contains, item) is null);
+            || (shape.Contains is { } contains && Satisfies(contains, item));
     }
 
     /// <summary>
-    /// Collects the shapes in a scope that the value satisfies, provided that it satisfies the scope.
+    /// Collects a shape and those of its subschemas that apply to this value: all parts, the matching branches, the
+    /// taken side of an `if`, and the dependencies of the properties that are present.
     /// </summary>
     private void CollectAppliedShapes(JsonShape shape, JsonElement value, HashSet<JsonShape> applied)
     {
@@ -221,8 +224,8 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
         var inner = shape switch
         {
             { Parts: { } parts } => parts,
-            { Branches: { } branches } => branches.Where(branch => FindProblem(branch, value) is null),
-            { Condition: var (test, then, otherwise) } => FindProblem(test, value) is null ? [test, then] : [otherwise],
+            { Branches: { } branches } => branches.Where(branch => Satisfies(branch, value)),
+            { Condition: var (test, then, otherwise) } => Satisfies(test, value) ? [test, then] : [otherwise],
             _ => shape
                 .Dependencies.Where(entry =>
                     value.ValueKind == JsonValueKind.Object && value.TryGetProperty(entry.Key, out _)

@@ -11,6 +11,10 @@ namespace Ottla.Schemas.Json;
 /// A shape is a parsed JSON Schema or subschema. A plain keyword is any keyword except a combinator such as `anyOf`.
 /// The values that the writer allows are described by constraints, which are shapes that all those values satisfy. A
 /// trial is a comparison that only returns success or failure, and reports nothing.
+/// <para>
+/// For two patterns, <c>a.Includes(b)</c> is true if every string that matches b also matches a, false if none does,
+/// and null if that is unknown.
+/// </para>
 /// </remarks>
 /// <param name="comparison">Receives the reasons.</param>
 /// <param name="valueSets">Builds the set of values that satisfy a list of shapes.</param>
@@ -21,6 +25,10 @@ internal sealed class KeywordCompatibility(
     Action<JsonShape, WriterValueSet, string> compareSubschema
 )
 {
+    // The comparison's work is limited to a number of steps. These operations are so cheap that several make one step.
+    private const int PropertiesPerStep = 16;
+    private const int ConstraintsPerStep = 8;
+
     private static readonly RangeEnd _lowerEnd = new("minimum", "exclusiveMinimum", Sign: -1);
     private static readonly RangeEnd _upperEnd = new("maximum", "exclusiveMaximum", Sign: 1);
 
@@ -63,11 +71,27 @@ internal sealed class KeywordCompatibility(
             JsonTypes.Integer or JsonTypes.Number => IsNumberRangeEmpty(values),
             JsonTypes.String => values.MinCount("Length") > values.MaxCount("Length") || HaveDisjointPatterns(values),
             JsonTypes.Array => values.MinCount("Items") > values.MaxCount("Items"),
-            JsonTypes.Object => values.Required.Any(name =>
-                Accepts(JsonShape.False, valueSets.OfProperty(values, name))
-            ),
+            JsonTypes.Object => values.Required.Any(name => ForbidsProperty(values, name)),
             _ => false,
         };
+
+    /// <summary>
+    /// Whether the property can have no value. The schema `false` accepts only an empty set of values.
+    /// </summary>
+    private bool ForbidsProperty(WriterValueSet values, string name) =>
+        Accepts(JsonShape.False, valueSets.OfProperty(values, name));
+
+    /// <summary>
+    /// Whether all the writer's numbers are multiples of the divisor. Integers are multiples of 1, and so of 0.5.
+    /// </summary>
+    private static bool AreAllMultiplesOf(WriterValueSet writer, JsonNumber divisor)
+    {
+        if (writer.Bounds("multipleOf").Any(step => step.IsMultipleOf(divisor)))
+            return true;
+
+        var hasOnlyIntegers = !writer.Types.HasFlag(JsonTypes.Fraction);
+        return hasOnlyIntegers && JsonNumber.One.IsMultipleOf(divisor);
+    }
 
     /// <summary>Whether an upper bound excludes every number that a lower bound allows.</summary>
     private static bool IsNumberRangeEmpty(WriterValueSet values) =>
@@ -125,8 +149,7 @@ internal sealed class KeywordCompatibility(
             {
                 "minimum" or "exclusiveMinimum" => _lowerEnd.IsImpliedBy(writer, limit, name == _lowerEnd.Exclusive),
                 "maximum" or "exclusiveMaximum" => _upperEnd.IsImpliedBy(writer, limit, name == _upperEnd.Exclusive),
-                "multipleOf" => writer.Bounds(name).Any(step => step.IsMultipleOf(limit))
-                    || (!writer.Types.HasFlag(JsonTypes.Fraction) && JsonNumber.One.IsMultipleOf(limit)),
+                "multipleOf" => AreAllMultiplesOf(writer, limit),
                 _ => true,
             };
             if (!holds)
@@ -218,7 +241,7 @@ internal sealed class KeywordCompatibility(
     private void CompareDependencies(JsonShape reader, WriterValueSet writer, string path)
     {
         var anObject = JsonShape.OfTypes(JsonTypes.Object);
-        foreach (var (name, needed) in reader.Dependencies)
+        foreach (var (name, readerDependency) in reader.Dependencies)
         {
             var writerDependency = valueSets.Satisfying(
                 writer
@@ -228,9 +251,9 @@ internal sealed class KeywordCompatibility(
             // It holds if the writer's own dependency implies it, if all written objects satisfy it, or if the writer
             // forbids the property.
             var holds =
-                Accepts(needed, writerDependency)
-                || Accepts(needed, writer)
-                || Accepts(JsonShape.False, valueSets.OfProperty(writer, name));
+                Accepts(readerDependency, writerDependency)
+                || Accepts(readerDependency, writer)
+                || ForbidsProperty(writer, name);
             Require(holds, "DEPENDENCY_ADDED", $"{path}.{name}", "the property has this dependency");
         }
     }
@@ -257,7 +280,9 @@ internal sealed class KeywordCompatibility(
             .Where(name => !reader.Properties.ContainsKey(name));
         // Charge the comparison's work limit. Most properties take the shortcut, so each counts only a fraction of a
         // step.
-        comparison.CountSteps(writer.PlainConstraints.Append(reader).Sum(shape => shape.Properties.Count) / 16);
+        comparison.CountSteps(
+            writer.PlainConstraints.Append(reader).Sum(shape => shape.Properties.Count) / PropertiesPerStep
+        );
         foreach (var (name, shape) in reader.Properties)
         {
             // Skip the common cases: the property has the same shared shape on both sides, or the writer forbids it.
@@ -278,11 +303,13 @@ internal sealed class KeywordCompatibility(
     {
         if (comparison.HasTrialFailed)
             return;
-        comparison.CountSteps(1 + reader.PatternProperties.Count + (writer.PlainConstraints.Count / 8));
+        comparison.CountSteps(
+            1 + reader.PatternProperties.Count + (writer.PlainConstraints.Count / ConstraintsPerStep)
+        );
         var path = $"{parent}.{name}";
-        var isAdditional = !reader.Properties.TryGetValue(name, out var own);
-        if (own is not null)
-            CompareWith(own, _ => null);
+        var isAdditional = !reader.Properties.TryGetValue(name, out var listedShape);
+        if (listedShape is not null)
+            CompareWith(listedShape, assumption: _ => null);
         foreach (var (pattern, shape) in reader.PatternProperties)
         {
             var isMatch = pattern.Matches(name);
@@ -294,7 +321,8 @@ internal sealed class KeywordCompatibility(
         if (isAdditional && reader.AdditionalProperties is { } others)
             CompareWith(others, other => MatchesAdditional(reader, other));
 
-        // The assumption decides whether a writer's pattern matches the name if that pattern cannot be evaluated.
+        // If a writer's pattern cannot be evaluated for the name, the assumption infers the result from the case at
+        // hand. For example, a name that matches a reader's pattern also matches any pattern that includes it.
         void CompareWith(JsonShape shape, Func<JsonPattern, bool?> assumption)
         {
             var written = valueSets.OfProperty(writer, name, pattern => pattern.Matches(name) ?? assumption(pattern));

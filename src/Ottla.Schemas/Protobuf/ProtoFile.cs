@@ -15,7 +15,9 @@ internal enum ProtoValueKind
 
 /// <summary>The value of an option.</summary>
 /// <param name="Kind">Which of the other members is set.</param>
-/// <param name="Text">A word, or the bytes of a string with one character for each.</param>
+/// <param name="Text">
+/// A word, or a string's bytes as Latin-1 characters, because a string literal may hold arbitrary bytes.
+/// </param>
 /// <param name="Parts">The fields of a message, or the nameless items of a list.</param>
 internal sealed record ProtoValue(ProtoValueKind Kind, string Text, List<ProtoOption> Parts)
 {

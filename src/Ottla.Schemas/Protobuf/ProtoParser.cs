@@ -41,12 +41,15 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
             if (isSyntax)
                 ReadSyntax();
             else if (tokens.TryConsume("package"))
-                _file.FullName = ThenExpect(tokens.ReadDottedName());
+            {
+                _file.FullName = tokens.ReadDottedName();
+                tokens.Expect(";");
+            }
             else if (tokens.TryConsume("import"))
                 _file.Imports.Add(ReadImport(position));
             else if (tokens.TryConsume("service"))
                 _file.Services.Add(ReadService());
-            else if (!TryReadMember(_file, 0))
+            else if (!TryReadMember(_file, depth: 0))
                 throw tokens.Unexpected("message, enum, service, import, package or option");
         }
 
@@ -58,7 +61,8 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
         var isEdition = tokens.ReadToken() == "edition";
         tokens.Expect("=");
         var position = tokens.Position;
-        _file.Syntax = ThenExpect(tokens.ReadString().DecodeUtf8());
+        _file.Syntax = tokens.ReadString().DecodeUtf8();
+        tokens.Expect(";");
         var isSupported = isEdition ? ProtoFile.Editions.ContainsKey(_file.Syntax) : !_file.IsEdition;
         if (!isSupported)
             throw tokens.Error(
@@ -72,7 +76,9 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
         var hasModifier =
             tokens.Current is "public" or "weak" || (tokens.Current == "option" && _file.IsEdition2024OrLater);
         var modifier = hasModifier ? tokens.ReadToken() : null;
-        return new(ThenExpect(tokens.ReadString().DecodeUtf8()), modifier, position);
+        var path = tokens.ReadString().DecodeUtf8();
+        tokens.Expect(";");
+        return new ProtoImport(path, modifier, position);
     }
 
     /// <summary>
@@ -134,7 +140,8 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
             ReadRanges(message.ExtensionRanges, ProtoField.NumberMax);
 
             // The options of an extension range are parsed but not kept.
-            ThenExpect(ReadOptionList());
+            ReadOptionList();
+            tokens.Expect(";");
         }
         else if (tokens.TryConsume("oneof"))
         {
@@ -173,7 +180,7 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
             scope.Messages.Add(mapEntry);
             mapEntry.Name = ProtoField.EntryNameOf(name);
             label = "repeated";
-            type = new(mapEntry.Name, position);
+            type = new ProtoTypeName(mapEntry.Name, position);
         }
 
         tokens.Expect("=");
@@ -186,10 +193,10 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
                 throw tokens.Error(position, "only proto2 has groups; use a nested message");
             if (!char.IsAsciiLetterUpper(name[0]))
                 throw tokens.Error(position, "the name of a group must start with a capital letter");
-            scope.Messages.Add(ReadMessageBody(new() { Position = position, Name = name }, depth + 1));
+            scope.Messages.Add(ReadMessageBody(new ProtoMessage { Position = position, Name = name }, depth + 1));
 
             // A group's name is that of its type. The field gets the same name in lower case.
-            type = new(name, position);
+            type = new ProtoTypeName(name, position);
             name = name.ToLowerInvariant();
         }
         else
@@ -294,13 +301,16 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
             var position = tokens.Position;
             var name = tokens.ReadIdentifier();
             tokens.Expect("=");
+            var number = tokens.ReadInteger();
+            var options = ReadOptionList();
+            tokens.Expect(";");
             type.Values.Add(
-                new()
+                new ProtoEnumValue
                 {
                     Position = position,
                     Name = name,
-                    Number = tokens.ReadInteger(),
-                    Options = ThenExpect(ReadOptionList()),
+                    Number = number,
+                    Options = options,
                 }
             );
         });
@@ -385,7 +395,8 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
     {
         if (!tokens.TryConsume("option"))
             return tokens.TryConsume(";");
-        owner.Options.Add(ThenExpect(ReadOption()));
+        owner.Options.Add(ReadOption());
+        tokens.Expect(";");
         return true;
     }
 
@@ -408,11 +419,18 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
             if (name.Length > 0)
                 name.Append('.');
             var isExtension = tokens.TryConsume("(");
-            var part = isExtension ? $"({ThenExpect(tokens.ReadDottedName(), ")")})" : tokens.ReadIdentifier();
-            name.Append(part);
+            if (isExtension)
+            {
+                name.Append('(').Append(tokens.ReadDottedName()).Append(')');
+                tokens.Expect(")");
+            }
+            else
+            {
+                name.Append(tokens.ReadIdentifier());
+            }
         } while (tokens.TryConsume("."));
         tokens.Expect("=");
-        return new(name.ToString(), ReadValue(1));
+        return new ProtoOption(name.ToString(), ReadValue(depth: 1));
     }
 
     /// <summary>Parses an option's value: a constant, a list, or a message in Protobuf's text format.</summary>
@@ -425,6 +443,8 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
         if (tokens.Current is not ("[" or "{" or "<"))
         {
             var sign = tokens.Current is "-" or "+" ? tokens.ReadToken().Trim('+') : "";
+
+            // A number starts with a digit, or with a period as in `.5`. A period alone starts a fully qualified name.
             var isNumber = tokens.Current is [>= '0' and <= '9', ..] or ['.', _, ..];
             return ProtoValue.Word(sign + (isNumber ? tokens.ReadToken() : tokens.ReadDottedName()));
         }
@@ -444,7 +464,7 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
 
             // The colon and the separator are optional.
             tokens.TryConsume(":");
-            parts.Add(new(name, ReadValue(depth + 1)));
+            parts.Add(new ProtoOption(name, ReadValue(depth + 1)));
             if (!tokens.TryConsume(","))
                 tokens.TryConsume(";");
         }
@@ -456,20 +476,17 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
     private string ReadBracketedName()
     {
         var name = tokens.ReadDottedName();
-        return ThenExpect(tokens.TryConsume("/") ? $"[{name}/{tokens.ReadDottedName()}]" : $"[{name}]", "]");
+        if (tokens.TryConsume("/"))
+            name += "/" + tokens.ReadDottedName();
+
+        tokens.Expect("]");
+        return $"[{name}]";
     }
 
     private ProtoTypeName ReadTypeName()
     {
         var position = tokens.Position;
         return new(tokens.ReadDottedName(), position);
-    }
-
-    /// <summary>Consumes the token that must follow a value that was just parsed, and returns the value.</summary>
-    private T ThenExpect<T>(T value, string end = ";")
-    {
-        tokens.Expect(end);
-        return value;
     }
 
     private void RequireDepth(int depth)

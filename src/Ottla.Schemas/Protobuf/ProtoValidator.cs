@@ -23,6 +23,7 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
         {
             if (!paths.Add(import.Path))
                 throw tokens.Error(import.Position, "the file is imported twice");
+            // An `import option` provides only custom options, and makes no types visible.
             if (import.Modifier != "option")
                 AddVisible(import.Target);
         }
@@ -77,11 +78,8 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
                 range.From <= field.Number && Math.Min(field.Number, ProtoField.NumberMax) <= range.To
             );
             Require(isInRange, field, "must have a number in an extension range of the message that it extends");
-            Require(
-                _usedExtensionNumbers.Add((field.Extendee.Target, field.Number)),
-                field,
-                "has the number of another extension"
-            );
+            var isNumberUnused = _usedExtensionNumbers.Add((field.Extendee.Target, field.Number));
+            Require(isNumberUnused, field, "has the number of another extension");
             Require(!field.IsRequired, field, "is an extension and cannot be required");
         }
     }
@@ -95,14 +93,7 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
         var numbers = message.FieldsByNumber.Keys.Select(number => (number, number));
         CheckRanges(message, [.. message.Reserved.Ranges, .. message.ExtensionRanges, .. numbers], lowestAllowed: 1);
         message.Fields.ForEach(CheckField);
-        var allowsJsonNameConflicts =
-            file.Syntax == "proto2"
-            || message.FindOption("deprecated_legacy_json_field_conflicts") is not null
-            || (
-                file.IsEdition
-                && (message.Feature("json_format") ?? file.Feature("json_format")) == "LEGACY_BEST_EFFORT"
-            );
-        if (allowsJsonNameConflicts)
+        if (AllowsJsonNameConflicts(message))
             return;
         var names = new HashSet<string>();
         foreach (var field in message.Fields)
@@ -110,6 +101,15 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
             var jsonName = field.FindOption("json_name")?.Text ?? ProtoField.CamelCase(field.Name);
             Require(names.Add(jsonName), field, "has the JSON name of another field");
         }
+    }
+
+    private bool AllowsJsonNameConflicts(ProtoMessage message)
+    {
+        if (file.Syntax == "proto2" || message.FindOption("deprecated_legacy_json_field_conflicts") is not null)
+            return true;
+
+        return file.IsEdition
+            && (message.Feature("json_format") ?? file.Feature("json_format")) == "LEGACY_BEST_EFFORT";
     }
 
     private void CheckField(ProtoField field)

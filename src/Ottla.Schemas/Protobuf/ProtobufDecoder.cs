@@ -5,8 +5,8 @@ using static Ottla.Schemas.Values.JsonValues;
 namespace Ottla.Schemas.Protobuf;
 
 /// <summary>
-/// Converts one value in Protobuf's wire format to JSON. Fields have the names of the file, and unknown ones are left
-/// out.
+/// Converts one value in Protobuf's wire format to JSON. Fields are named as in the .proto file, and unknown ones are
+/// left out.
 /// </summary>
 /// <param name="addsDefaults">
 /// Whether to add the default values that the wire format omits. It also turns maps into JSON objects, and unwraps
@@ -38,8 +38,11 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
     {
         // An item takes at least one byte on the wire, and about a hundred in memory. The limit therefore grows with
         // the value's length, but stays at a few percent of the available memory.
-        _itemsMax = Math.Min(100_000L + value.Length, Math.Max(100_000, _memoryBytes / 4_096));
-        return DecodeInto(message, value, 0, []);
+        const long itemsAlwaysAllowed = 100_000;
+        var limitByLength = itemsAlwaysAllowed + value.Length;
+        var limitByMemory = Math.Max(itemsAlwaysAllowed, _memoryBytes / 4_096);
+        _itemsMax = Math.Min(limitByLength, limitByMemory);
+        return DecodeInto(message, value, depth: 0, result: []);
     }
 
     /// <summary>
@@ -200,7 +203,8 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
     private void ReadSingular(ProtoField field, int wireType, ref BinaryCursor cursor, int depth, JsonObject result)
     {
         var value = ReadValue(field, wireType, ref cursor, depth, result[field.Name] as JsonObject);
-        // A value with a parent is an earlier part of the message that was merged in place.
+        // If a message field occurs again, ReadValue merges into the object that is already in the result. That object
+        // has a parent, and must not be added again.
         if (value?.Parent is null)
             result[field.Name] = value;
     }

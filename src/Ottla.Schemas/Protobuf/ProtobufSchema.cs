@@ -38,19 +38,17 @@ public sealed class ProtobufSchema : Schema
     /// The top-level messages to try for a value of unknown type. Those that no other message uses as a field type come
     /// first.
     /// </summary>
-    private List<ProtoMessage> Candidates
+    private List<ProtoMessage> Candidates => field ??= FindCandidates();
+
+    private List<ProtoMessage> FindCandidates()
     {
-        get
-        {
-            if (field is not null)
-                return field;
-            var usedAsFieldType = _file
-                .AllMessages.SelectMany(message =>
-                    message.Fields.Select(one => one.Message).Where(type => type != message)
-                )
-                .ToHashSet();
-            return field = [.. _file.Messages.OrderBy(usedAsFieldType.Contains).Take(ProtobufDecoder.CandidatesMax)];
-        }
+        var usedAsFieldType = _file
+            .AllMessages.SelectMany(message =>
+                message.Fields.Select(member => member.Message).Where(type => type != message)
+            )
+            .ToHashSet();
+        var unusedFirst = _file.Messages.OrderBy(usedAsFieldType.Contains);
+        return [.. unusedFirst.Take(ProtobufDecoder.CandidatesMax)];
     }
 
     /// <summary>Parses a text that a user pasted. Imported files can follow the first one in the same text.</summary>
@@ -59,9 +57,11 @@ public sealed class ProtobufSchema : Schema
     {
         var tokens = new ProtoTokenizer(text);
         var files = new ProtoParser(tokens, isPasted: true).Parse();
+
+        // The linker resolves type names. Its string is the advice in the error for an unknown type.
         new ProtoLinker(tokens, "Paste the imported file below the schema").Link(files, BuiltInImports.Files.Values);
         return files[0].Messages.Count > 0
-            ? new(tokens, files)
+            ? new ProtobufSchema(tokens, files)
             : throw new SchemaException("Invalid schema: it is neither Avro (JSON) nor a .proto file with a message.");
     }
 
@@ -71,7 +71,7 @@ public sealed class ProtobufSchema : Schema
     internal static ProtobufSchema Parse(string text, IReadOnlyDictionary<string, ProtobufSchema> references)
     {
         // Valid Base64 must be a descriptor, because every statement of a .proto file has a character that Base64
-        // lacks.
+        // lacks. Spaces are tested separately, because Base64.IsValid ignores them.
         if (!text.Contains(' ', StringComparison.Ordinal) && Base64.IsValid(text))
             text = TextOfDescriptor(Convert.FromBase64String(text), references);
         var tokens = new ProtoTokenizer(text);
@@ -111,6 +111,9 @@ public sealed class ProtobufSchema : Schema
     public byte[] ToDescriptor() =>
         new DescriptorWriter(_file, new ProtoOptionCodec(new ProtoSymbols(_fileAndImports))).Write();
 
+    /// <summary>
+    /// Returns this schema with one message type chosen, by its full name or by a unique suffix of that name.
+    /// </summary>
     public override Schema ForMessage(string? name)
     {
         if (string.IsNullOrWhiteSpace(name))
@@ -264,7 +267,8 @@ public sealed class ProtobufSchema : Schema
             var symbols = new ProtoSymbols(
                 references.Values.Select(reference => reference._file).Concat(BuiltInImports.Files.Values)
             );
-            return new ProtoPrinter(DescriptorReader.Read(descriptor, new(symbols)), normalize: false).Print();
+            var described = DescriptorReader.Read(descriptor, new ProtoOptionCodec(symbols));
+            return new ProtoPrinter(described, normalize: false).Print();
         }
         catch (InvalidDataException invalid)
         {
