@@ -22,7 +22,8 @@ internal sealed record AccessToken(string Value, long RenewAtMs, long ExpiresAtM
 /// Gets a client's OAuth access token, and shares it among the client's connections until it is due for renewal.
 /// </summary>
 /// <remarks>
-/// Thread-safe. One request to the provider runs at a time. If a renewal fails, the old token is used until it expires.
+/// Thread-safe. One request to the identity provider runs at a time. If a renewal fails, the old token is used until it
+/// expires.
 /// </remarks>
 internal sealed class AccessTokenProvider
 {
@@ -128,7 +129,8 @@ internal sealed class AccessTokenProvider
             var isBackingOff = _latestRenewal is { IsFaulted: true } && _environment.UnixMs < _retryAtMs;
             if (isBackingOff || _latestRenewal is { IsCompleted: false })
                 return _latestRenewal!;
-            return _latestRenewal = Renew();
+            _latestRenewal = Renew();
+            return _latestRenewal;
         }
     }
 
@@ -152,6 +154,8 @@ internal sealed class AccessTokenProvider
     /// </summary>
     public bool IsRetriable(IOException failure)
     {
+        // Only a long-running application renews in the background, and only such a client should wait for an outage to
+        // end.
         if (_usesApplicationCallback)
             return RenewsInBackground;
         var hasReceivedToken = _currentToken is not null;
@@ -221,7 +225,8 @@ internal sealed class AccessTokenProvider
         {
             if (IsRetriable(failure))
             {
-                var backoff = ExponentialDelay.After(++_consecutiveFailures, BackoffMin, BackoffMax);
+                _consecutiveFailures++;
+                var backoff = ExponentialDelay.After(_consecutiveFailures, BackoffMin, BackoffMax);
                 _retryAtMs = _environment.UnixMs + (long)backoff.TotalMilliseconds;
                 ScheduleRenewal(backoff);
             }
@@ -242,6 +247,8 @@ internal sealed class AccessTokenProvider
         bool usesJwtBearer
     )
     {
+        // An assertion is a signed JWT that identifies the client instead of a secret. It is null unless one is
+        // configured.
         var assertion = JwtAssertion.Of(properties);
         var clientId = properties.Text(CredentialsPrefix + "id") ?? login.Module["clientId"];
         var secret = properties.Text(CredentialsPrefix + "secret") ?? login.Module["clientSecret"];
@@ -312,13 +319,8 @@ internal sealed class AccessTokenProvider
     private string CreateUnsignedToken(JaasModule module)
     {
         var now = _environment.UnixMs / 1000;
-        var lifetime = int.TryParse(
-            module["unsecuredLoginLifetimeSeconds"],
-            CultureInfo.InvariantCulture,
-            out var seconds
-        )
-            ? seconds
-            : 3600;
+        if (!int.TryParse(module["unsecuredLoginLifetimeSeconds"], CultureInfo.InvariantCulture, out var lifetime))
+            lifetime = 3600;
         var claims = new JsonObject { ["iat"] = now, ["exp"] = now + lifetime };
         foreach (var (option, value) in module.Options)
         {
@@ -326,6 +328,8 @@ internal sealed class AccessTokenProvider
                 claims[option[UnsignedClaimPrefix.Length..]] = value;
         }
 
-        return JwtText.Write(new() { ["alg"] = "none" }, claims, _ => []);
+        // An unsigned JWT has an empty signature.
+        var header = new JsonObject { ["alg"] = "none" };
+        return JwtText.Write(header, claims, _ => []);
     }
 }

@@ -34,6 +34,10 @@ public sealed class TlsStream : IByteStream
     private static readonly byte[] _notTlsAlert = [0x15, 0x03, 0x03, 0x00, 0x02, 0x02, 0x50];
 
     private readonly IByteStream _connection;
+
+    /// <summary>
+    /// Sits between SslStream and the connection, and buffers the encrypted TLS records until they are sent.
+    /// </summary>
     private readonly TlsRecordStream _recordStream;
     private readonly SslStream _ssl;
 
@@ -47,8 +51,8 @@ public sealed class TlsStream : IByteStream
     public TlsStream(IByteStream connection)
     {
         _connection = connection;
-        _recordStream = new(connection);
-        _ssl = new(_recordStream);
+        _recordStream = new TlsRecordStream(connection);
+        _ssl = new SslStream(_recordStream);
     }
 
     /// <summary>The verified certificate of the peer; null if it presented none.</summary>
@@ -148,10 +152,11 @@ public sealed class TlsStream : IByteStream
 
     public async ValueTask Send(ReadOnlyMemory<byte> bytes, bool more = false)
     {
-        for (; bytes.Length > PlaintextBytesPerSend; bytes = bytes[PlaintextBytesPerSend..])
+        while (bytes.Length > PlaintextBytesPerSend)
         {
             Encrypt(bytes.Span[..PlaintextBytesPerSend]);
             await _recordStream.Send().ConfigureAwait(false);
+            bytes = bytes[PlaintextBytesPerSend..];
         }
 
         Encrypt(bytes.Span);
@@ -201,7 +206,7 @@ public sealed class TlsStream : IByteStream
             var cause = failure.GetBaseException().Message.TrimEnd('.');
             if (cause.EndsWith("peer did not return a certificate", StringComparison.Ordinal))
                 throw CertificateVerifier.NoCertificate();
-            throw _rejection ?? new(TlsFailure.Negotiation, cause, failure);
+            throw _rejection ?? new TlsException(TlsFailure.Negotiation, cause, failure);
         }
         catch (Exception failure) when (failure is not TlsException && ShouldReportAsConnectionLost(failure))
         {
@@ -220,7 +225,7 @@ public sealed class TlsStream : IByteStream
     {
         if (validate is null || context.Properties.Environment.Revoked is not { } revoked)
             return validate;
-        _revocation = new(revoked, _connection);
+        _revocation = new PeerRevocation(revoked, _connection);
         return _revocation.WithChainCapture(validate);
     }
 
