@@ -21,7 +21,11 @@ internal sealed record ClusterNode(EmbeddedNode Node, NodeLayout Layout, BrokerS
 /// <remarks>
 /// If one node has a fatal error, all nodes are killed, so that clients fail immediately instead of waiting on a node
 /// that no longer works.
-/// A split is a simulated network partition.
+/// <para>
+/// A split is a simulated network partition. A frozen broker is paused, as by SIGSTOP. A node's <c>Process</c>
+/// simulates its operating system process. A <c>HelperCall</c> is one operation under the cluster's timeout; its
+/// <c>DescribeLastState</c> supplies the details of the timeout message.
+/// </para>
 /// </remarks>
 internal sealed class EmbeddedCluster
 {
@@ -30,10 +34,10 @@ internal sealed class EmbeddedCluster
 
     private readonly List<ClusterNode> _nodes = [];
     private readonly List<LogSink> _sinks = [];
-    private readonly bool _isTemporary;
+    private readonly bool _isDataDirectoryTemporary;
 
     /// <summary>The kill of all nodes that a fatal error has started. Close waits for it.</summary>
-    private Task _killing = Task.CompletedTask;
+    private Task _killAfterFatalError = Task.CompletedTask;
 
     public EmbeddedCluster(EmbeddedKafkaOptions options)
     {
@@ -41,8 +45,8 @@ internal sealed class EmbeddedCluster
         Health = new ClusterHealth(options.Timeout);
         Clock = new EmbeddedClock(ApplyRetention);
         Faults = new RequestFaults(failed => OnFatalError("The predicate of a fault has thrown", failed));
-        _isTemporary = options.UseTemporaryDirectory;
-        if (_isTemporary)
+        _isDataDirectoryTemporary = options.UseTemporaryDirectory;
+        if (_isDataDirectoryTemporary)
             DataDirectory = Directory.CreateTempSubdirectory("ottla-").FullName;
         else if (options.DataDirectory is { } given)
             DataDirectory = Path.GetFullPath(given);
@@ -181,7 +185,7 @@ internal sealed class EmbeddedCluster
     {
         Faults.Clear();
         Health.CancelAllOperations();
-        if (DataDirectory is not null && !_isTemporary)
+        if (DataDirectory is not null && !_isDataDirectoryTemporary)
         {
             using var limit = new CancellationTokenSource(Health.Timeout);
             // Stop the brokers first, because they need the controller for a controlled shutdown.
@@ -189,11 +193,11 @@ internal sealed class EmbeddedCluster
                 await node.Node.Stop(limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await Task.WhenAll(_killing, KillAll()).ConfigureAwait(false);
+        await Task.WhenAll(_killAfterFatalError, KillAll()).ConfigureAwait(false);
         Network.Dispose();
         foreach (var sink in _sinks)
             sink.Dispose();
-        if (_isTemporary)
+        if (_isDataDirectoryTemporary)
             Directory.Delete(DataDirectory!, recursive: true);
     }
 
@@ -291,7 +295,7 @@ internal sealed class EmbeddedCluster
         // Kill on another thread. A kill waits for the node's running callbacks, and the caller may be one of them, or
         // may hold the node's locks.
         if (Health.TryRecordFatalError(what, cause))
-            _killing = Task.Run(KillAll);
+            _killAfterFatalError = Task.Run(KillAll);
     }
 
     private Task KillAll() => Task.WhenAll(_nodes.Select(node => node.Node.Kill()));
