@@ -35,7 +35,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
     private readonly RemoteMetadata _metadata;
     private readonly ReadContext _readContext;
     private readonly LeaderContext _leaderContext;
-    private readonly DeletedTopicCleaner _deletedTopics;
+    private readonly DeletedTopicCleaner _deletedTopicCleaner;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<PartitionKey, Task> _copyTasks = [];
     private readonly Dictionary<PartitionKey, Task> _deleteTasks = [];
@@ -45,17 +45,19 @@ public sealed class RemoteLogManager : IAsyncDisposable
     public RemoteLogManager(TieringHost host, IObjectStore store)
     {
         _host = host;
-        _store = new(store, host.Time);
+        // This wrapper adds a timeout to each request.
+        _store = new DeadlineStore(store, host.Time);
         var disk = new BlockingWork("remote-copy", DiskThreads, host.Loops, host.Fault);
         var readBytesMax = (int)Math.Min(host.HeapBytes / 4, Array.MaxLength);
         var objects = new SegmentObjects(_store, host.Settings().Store, readBytesMax);
-        Activity = new(host.Time, host.Log);
-        _metadata = new(host, disk);
-        _readContext = new(host, objects, _metadata, Activity, _stopping.Token);
-        _leaderContext = new(host, objects, _metadata, Activity, disk, _stopping.Token);
-        _deletedTopics = new(_leaderContext);
+        Activity = new RemoteActivity(host.Time, host.Log);
+        _metadata = new RemoteMetadata(host, disk);
+        _readContext = new ReadContext(host, objects, _metadata, Activity, _stopping.Token);
+        _leaderContext = new LeaderContext(host, objects, _metadata, Activity, disk, _stopping.Token);
+        _deletedTopicCleaner = new DeletedTopicCleaner(_leaderContext);
     }
 
+    /// <summary>Counts the requests, bytes and failures of remote storage for each topic.</summary>
     public RemoteActivity Activity { get; }
 
     public long CachedBytes => _readContext.Cache.Bytes;
@@ -66,9 +68,16 @@ public sealed class RemoteLogManager : IAsyncDisposable
     public TieredPartition Attach(Uuid topicId, TopicPartition name, IReplica replica)
     {
         Activity.Track(name.Topic);
-        return new(_readContext, _leaderContext, new(topicId, name.Partition), name, replica);
+        return new TieredPartition(
+            _readContext,
+            _leaderContext,
+            new PartitionKey(topicId, name.Partition),
+            name,
+            replica
+        );
     }
 
+    /// <summary>Starts the background loop. An unexpected exception in it goes to the broker's fault handler.</summary>
     /// <param name="partitions">Lists the hosted replicas that have, or may still have, remote segments.</param>
     public void Start(Func<IEnumerable<TieredPartition>> partitions)
     {
@@ -82,8 +91,9 @@ public sealed class RemoteLogManager : IAsyncDisposable
         // Activity is tracked by name, so it is kept if a new topic has the same name.
         if (_host.Image().Topics.Find(topic.Name) is null)
             Activity.Forget(topic.Name);
+        // Without the metadata topic, no remote segments exist that would have to be deleted.
         if (_metadata.Topic is not null)
-            _deletedTopics.RecordDeletion(topic, _host.NowMs);
+            _deletedTopicCleaner.RecordDeletion(topic, _host.NowMs);
     }
 
     /// <summary>Abandons running reads and copies; the next leader repeats the copies.</summary>
@@ -205,10 +215,10 @@ public sealed class RemoteLogManager : IAsyncDisposable
         foreach (var key in partitions.Where(key => image.Topics.Find(key.TopicId) is null))
         {
             catalog.RemoveIfEmpty(key);
-            StartIfIdle(_deleteTasks, key, () => _deletedTopics.Delete(key, metadataTopic));
+            StartIfIdle(_deleteTasks, key, () => _deletedTopicCleaner.Delete(key, metadataTopic));
         }
 
-        _deletedTopics.ForgetOldDeletions(partitions, _host.NowMs);
+        _deletedTopicCleaner.ForgetOldDeletions(partitions, _host.NowMs);
     }
 
     private static void RemoveCompleted(Dictionary<PartitionKey, Task> tasks)

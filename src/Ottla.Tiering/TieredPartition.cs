@@ -52,9 +52,9 @@ public sealed class TieredPartition : IRemoteCopies
         Key = key;
         Name = name;
         Replica = replica;
-        _reader = new(context, key, name, replica);
-        Copier = new(leaderContext, key, name, replica);
-        Expiry = new(leaderContext, key, name, replica);
+        _reader = new RemoteReader(context, key, name, replica);
+        Copier = new SegmentCopier(leaderContext, key, name, replica);
+        Expiry = new SegmentExpiry(leaderContext, key, name, replica);
     }
 
     public TopicPartition Name { get; }
@@ -161,7 +161,14 @@ public sealed class TieredPartition : IRemoteCopies
         var (lagSegments, lagBytes) = log.Settings.CopiesToRemote ? SegmentCopier.CopyLag(log, segments) : default;
         var obsolete = Expiry.GetSegmentsToDelete(log, epoch);
         var obsoleteBytes = obsolete.Sum(static segment => (long)segment.Bytes);
-        return new(segments.Count, segments.Finished.Bytes, lagSegments, lagBytes, obsolete.Count, obsoleteBytes)
+        return new RemoteUsage(
+            segments.Count,
+            segments.Finished.Bytes,
+            lagSegments,
+            lagBytes,
+            obsolete.Count,
+            obsoleteBytes
+        )
         {
             LacksMetadata = log.Settings.IsTiered && Expiry.LacksMetadata,
         };
@@ -190,8 +197,8 @@ public sealed class TieredPartition : IRemoteCopies
     }
 
     /// <summary>
-    /// The periodic work of every replica. It attaches itself to the log each time, because a move between log
-    /// directories replaces the log object.
+    /// The periodic work of every replica. It registers this object with the log, whose local retention queries it for
+    /// remote copies. It does so each time, because a move between log directories replaces the log object.
     /// </summary>
     internal void Maintain()
     {
@@ -201,7 +208,7 @@ public sealed class TieredPartition : IRemoteCopies
 
     /// <summary>Records that the metadata topic was read to its end after the log received these settings.</summary>
     internal void RecordSynced(LogSettings? settings, Func<PartitionKey, bool> isSynced) =>
-        _lastSync = new(settings, isSynced);
+        _lastSync = new SyncPoint(settings, isSynced);
 
     /// <summary>The end of the consecutive remote copies from an offset that may replace local segments.</summary>
     private Offset EndOfCopiesThatCanReplaceLocal(PartitionLog log, Offset from) =>

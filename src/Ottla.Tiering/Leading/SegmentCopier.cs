@@ -18,6 +18,10 @@ namespace Ottla.Tiering.Leading;
 /// COPY_SEGMENT_STARTED is committed before the first byte is uploaded, so a kill leaves no object that the metadata do
 /// not name. COPY_SEGMENT_FINISHED is committed after the last, and only that allows replicas to delete their local
 /// segments.
+/// <para>
+/// An existing remote copy counts only if it meets <c>CopyRequirement.CanReplaceLocal</c>: it is not marked for
+/// deletion, and its leader epochs match this log's up to its end.
+/// </para>
 /// </remarks>
 internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, TopicPartition name, IReplica replica)
 {
@@ -34,7 +38,10 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     public static (int Segments, long Bytes) CopyLag(PartitionLog log, RemoteSegmentList remote)
     {
         var segments = log.State.Segments;
-        var waiting = segments[IndexOfFirstUncopied(log, segments, remote, CopyRequirement.CanReplaceLocal)..^1];
+        var firstUncopied = IndexOfFirstUncopied(log, segments, remote, CopyRequirement.CanReplaceLocal);
+
+        // The last segment is the active one.
+        var waiting = segments[firstUncopied..^1];
         return (waiting.Length, waiting.Sum(static segment => (long)segment.Bytes));
     }
 
@@ -91,12 +98,13 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         // Batches of the old message formats have no epoch.
         var epochs =
             local.Epochs.Length == 0
-                ? [new EpochStart(new LeaderEpoch(0), new(local.BaseOffset))]
+                ? [new EpochStart(new LeaderEpoch(0), new Offset(local.BaseOffset))]
                 : local.Epochs[first..];
         // The first epoch must cover every retained record, so its start is lowered to the log start offset if
-        // necessary, but never below the segment's base offset.
+        // necessary, but never below the segment's base offset. For example, in a segment at 100 of a log that starts
+        // at 0, an epoch from 80 or from 120 is listed from 100.
         var earliestStart = Math.Min(epochs[0].StartOffset.Value, logStart);
-        epochs[0] = epochs[0] with { StartOffset = new(Math.Max(local.BaseOffset, earliestStart)) };
+        epochs[0] = epochs[0] with { StartOffset = new Offset(Math.Max(local.BaseOffset, earliestStart)) };
         return epochs;
     }
 
@@ -192,8 +200,8 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
 
         context.Activity.RecordBytes(name.Topic, RemoteOperation.Copy, segment.Bytes);
         TieringMessages.Copied(context.Host.Log, name, segment.BaseOffset, segment.NextOffset - 1, segment.Bytes);
-        // A copy whose epochs differ from the log's does not count as copied, so Run would upload the segment again at
-        // once.
+        // A copy whose epochs differ from the log's does not count as copied. Throw, because Run would otherwise upload
+        // the segment again and again.
         var firstLocal = Math.Max(segment.BaseOffset, log.LocalLogStartOffset.Value);
         if (EpochHistory.Of(log).MatchingEndOffset(segment, firstLocal) < segment.NextOffset)
             throw new RemoteStorageException(
@@ -207,7 +215,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         {
             // Flush first, or a power failure could lose local records whose remote copy is already committed.
             if (log.RecoveryPoint.Value < segments[index + 1].BaseOffset)
-                log.Flush(new(segments[index + 1].BaseOffset));
+                log.Flush(new Offset(segments[index + 1].BaseOffset));
         }
         catch (FlushFailedException fault)
         {
@@ -215,7 +223,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
             throw;
         }
 
-        return new(log.State, segments, index);
+        return new ClosedSegment(log.State, segments, index);
     }
 
     /// <summary>
@@ -258,9 +266,11 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
             MayHaveAborts = !local.TransactionIndex.IsEmpty,
         };
         await CommitMetadata(SegmentRecords.EncodeSegment(segment)).ConfigureAwait(false);
-        return _attempt = new(epoch, segment, blocks);
+        _attempt = new CopyAttempt(epoch, segment, blocks);
+        return _attempt;
     }
 
+    /// <summary>Uploads the segment's objects.</summary>
     /// <returns>
     /// False if the leadership ended meanwhile. The log may have been truncated then, so the upload is discarded.
     /// </returns>

@@ -16,6 +16,10 @@ namespace Ottla.Tiering.Metadata;
 /// back. A caller that relies on a segment's absence must call <see cref="Sync(PartitionKey, CancellationToken)"/>
 /// first. If the topic loses records, as in an unclean election, the replay restarts. The catalog then keeps its
 /// segments, because it may be the only remaining record of them.
+/// <para>
+/// A "tiered partition" (<see cref="PartitionKey"/>) belongs to a user's topic. All its records are in one partition of
+/// `__remote_log_metadata`, its "metadata partition".
+/// </para>
 /// </remarks>
 internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
 {
@@ -180,7 +184,10 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     {
         Task loading;
         lock (_gate)
-            loading = _snapshotLoad ??= disk.Run(LoadSnapshot, CancellationToken.None);
+        {
+            _snapshotLoad ??= disk.Run(LoadSnapshot, CancellationToken.None);
+            loading = _snapshotLoad;
+        }
         await loading.ConfigureAwait(false);
         var (position, lossCount) = ResetIfRecreatedAndGetPosition(topic, partition);
 
@@ -211,7 +218,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     /// Returns a partition's replay position and the loss count. If the topic was recreated, it first resets all
     /// positions.
     /// </summary>
-    private (ReplayPosition Position, int Losses) ResetIfRecreatedAndGetPosition(TopicImage topic, int partition)
+    private (ReplayPosition Position, int LossCount) ResetIfRecreatedAndGetPosition(TopicImage topic, int partition)
     {
         lock (_gate)
         {
@@ -221,7 +228,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             {
                 if (!_state.TopicId.IsZero)
                     RecordLoss(static _ => true, $"{TieringHost.MetadataTopicName} was deleted and created again");
-                _state = new(topic.Id, [], Catalog);
+                _state = new CatalogSnapshot(topic.Id, [], Catalog);
             }
 
             return (PositionOf(partition), _lossCount);
@@ -291,7 +298,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
                     if (!reader.Header.IsControl)
                         ReplayBatch(Catalog, partition, reader.Current, nextOffset);
                     nextOffset = reader.Header.NextOffset.Value;
-                    _state.Positions[partition] = new(nextOffset, reader.Header.PartitionLeaderEpoch);
+                    _state.Positions[partition] = new ReplayPosition(nextOffset, reader.Header.PartitionLeaderEpoch);
                 }
             }
             catch (Exception unreadable) when (unreadable is MalformedMessageException or UnsupportedVersionException)
@@ -319,12 +326,16 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             }
             catch (MalformedMessageException malformed)
             {
-                // The batch's checksum is valid, so a client produced this by mistake.
+                // Unlike an unreadable batch, this is safe to skip: the checksum is valid, so the record is not damaged
+                // metadata, but something that a client produced by mistake.
                 TieringMessages.MetadataRecordIgnored(host.Log, partition, record.Offset.Value, malformed.Message);
             }
         }
     }
 
+    /// <summary>
+    /// Loads the saved catalog. Returns false if there is no usable snapshot, so that the topic is read from its start.
+    /// </summary>
     private bool LoadSnapshot()
     {
         try

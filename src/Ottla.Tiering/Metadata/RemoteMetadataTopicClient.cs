@@ -33,7 +33,7 @@ internal sealed class RemoteMetadataTopicClient(TieringHost host)
     {
         using var builder = new BatchBuilder(new BatchOptions());
         foreach (var value in values)
-            builder.Append(host.NowMs, default, value);
+            builder.Append(host.NowMs, key: default, value);
         var request = new ProduceRequest
         {
             Acks = -1,

@@ -14,7 +14,9 @@ internal readonly record struct BatchEnd(int EndPosition, long NextOffset);
 
 /// <summary>A validated block.</summary>
 /// <param name="Batches">At least one.</param>
-/// <param name="HasTransactions">A reader of committed records needs the aborted transactions.</param>
+/// <param name="HasTransactions">
+/// Whether a batch is transactional, in which case a read_committed fetch also needs the aborted transactions.
+/// </param>
 /// <param name="IsFullyVerified">
 /// False if the block has no checksum and its offsets are not contiguous. A batch's CRC does not cover its base offset,
 /// so the caller must read the block again to tell a real gap from a corrupted read.
@@ -60,7 +62,9 @@ internal static class SegmentBlocks
             };
         }
 
-        if (verifier.IsAtEnd && (segment.MayHaveGaps || verifier.NextOffset == segment.NextOffset))
+        // In a segment that may have offset gaps, the last batch can end before the next segment's base offset.
+        var hasExpectedEndOffset = segment.MayHaveGaps || verifier.NextOffset == segment.NextOffset;
+        if (verifier.IsAtEnd && hasExpectedEndOffset)
             return [.. blocks];
         // The scan has stopped early or at the wrong offset. Have the background scrubber verify the segment, unless
         // its damage is already known.
@@ -80,6 +84,7 @@ internal static class SegmentBlocks
         var previousEntry = blockStart;
         for (; index.Length >= OffsetIndex.EntryBytes; index = index[OffsetIndex.EntryBytes..])
         {
+            // An entry has a 4-byte relative offset and a 4-byte position.
             var offset = segment.BaseOffset + BinaryPrimitives.ReadInt32BigEndian(index);
             var position = BinaryPrimitives.ReadInt32BigEndian(index[4..]);
 
@@ -157,7 +162,7 @@ internal static class SegmentBlocks
             matchesIndexEntry |= header.LastOffset.Value == range.Offset;
             hasTransactions |= header.IsTransactional;
             nextOffset = header.NextOffset.Value;
-            batches.Add(new(reader.Position, nextOffset));
+            batches.Add(new BatchEnd(reader.Position, nextOffset));
         }
 
         if (reader.End != BatchesEnd.Whole)
@@ -168,7 +173,7 @@ internal static class SegmentBlocks
             throw Invalid("the batches do not match the offset index");
         var isLastBlock = range.Position + range.Length == segment.Bytes;
         hasGaps |= isLastBlock && nextOffset != segment.NextOffset;
-        return new(batches, hasTransactions, IsFullyVerified: hasChecksum || !hasGaps);
+        return new BlockContents(batches, hasTransactions, IsFullyVerified: hasChecksum || !hasGaps);
 
         RemoteStorageException Invalid(string why) =>
             new($"the store returned wrong bytes for segment {segment} from position {range.Position} on: {why}");

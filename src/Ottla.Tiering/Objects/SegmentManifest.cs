@@ -109,6 +109,11 @@ internal sealed record SegmentManifest(IndexRange[] Indexes, BlockRange[]? Block
         }
     }
 
+    /// <summary>Serializes the manifest as JSON.</summary>
+    /// <param name="chunkBytes">
+    /// The fixed size of the chunks in which Aiven's plugin reads a segment. It is written for that plugin; Ottla reads
+    /// blocks instead.
+    /// </param>
     public byte[] Format(RemoteSegment segment, int chunkBytes)
     {
         var output = new ArrayBufferWriter<byte>();
@@ -154,8 +159,8 @@ internal sealed record SegmentManifest(IndexRange[] Indexes, BlockRange[]? Block
             .GetProperty("segmentLeaderEpochs")
             .EnumerateObject()
             .Select(static entry => new EpochStart(
-                new(int.Parse(entry.Name, CultureInfo.InvariantCulture)),
-                new(entry.Value.GetInt64())
+                new LeaderEpoch(int.Parse(entry.Name, CultureInfo.InvariantCulture)),
+                new Offset(entry.Value.GetInt64())
             ));
         return new()
         {
@@ -233,7 +238,7 @@ internal sealed record SegmentManifest(IndexRange[] Indexes, BlockRange[]? Block
                     : (range.GetProperty("position").GetInt32(), range.GetProperty("size").GetInt32());
             if (position < 0 || length < 0)
                 throw new FormatException("An index has a negative position or size.");
-            indexes[kind] = new(position, length, checksums?.GetProperty("indexes")[kind].GetUInt32());
+            indexes[kind] = new IndexRange(position, length, checksums?.GetProperty("indexes")[kind].GetUInt32());
         }
 
         return indexes;

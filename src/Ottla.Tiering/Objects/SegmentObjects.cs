@@ -10,7 +10,11 @@ using Ottla.Tiering.Stores;
 namespace Ottla.Tiering.Objects;
 
 /// <summary>Writes, reads and deletes the objects of segments, and validates what it reads. Thread-safe.</summary>
-/// <remarks>Bytes that no checksum covers, in segments that Apache Kafka copied, are read twice and compared.</remarks>
+/// <remarks>
+/// A segment's log is read in blocks, which are runs of whole batches. Ottla stores a checksum for each block and
+/// index. A segment that Apache Kafka copied has none, so bytes that cannot be validated otherwise are read twice and
+/// compared.
+/// </remarks>
 /// <param name="store">Where the objects are.</param>
 /// <param name="settings">For keys and manifests.</param>
 /// <param name="readBytesMax">The largest block or index that fits into memory.</param>
@@ -48,7 +52,7 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
         var ranges = new IndexRange[parts.Length];
         for (var kind = 0; kind < parts.Length; kind++)
         {
-            ranges[kind] = new(indexes.WrittenCount, parts[kind].Length, Crc32C.Compute(parts[kind].Span));
+            ranges[kind] = new IndexRange(indexes.WrittenCount, parts[kind].Length, Crc32C.Compute(parts[kind].Span));
             indexes.Write(parts[kind].Span);
         }
 
@@ -107,11 +111,12 @@ internal sealed class SegmentObjects(IObjectStore store, RemoteStoreSettings set
         CancellationToken cancellation
     )
     {
-        var blocks = manifest.Blocks
-            ?? SegmentBlocks.SplitByOffsetIndex(
-                segment,
-                await ReadIndex(segment, manifest, IndexKind.Offset, cancellation).ConfigureAwait(false)
-            );
+        var blocks = manifest.Blocks;
+        if (blocks is null)
+        {
+            var offsetIndex = await ReadIndex(segment, manifest, IndexKind.Offset, cancellation).ConfigureAwait(false);
+            blocks = SegmentBlocks.SplitByOffsetIndex(segment, offsetIndex);
+        }
         foreach (var block in blocks)
             ThrowIfTooLargeForMemory(segment, block.Length);
         return blocks;

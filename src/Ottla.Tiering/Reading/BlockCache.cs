@@ -71,6 +71,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     private readonly List<CachedBlock> _blocksWithBuffer = [];
     private int _runningLoads;
 
+    /// <summary>The memory that counts against the capacity, for all loading and loaded blocks.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The number of blocks that wait for memory or for a load slot.</summary>
@@ -156,9 +157,10 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         lock (_gate)
         {
             var now = time.MonotonicMs();
-            foreach (
-                var block in _blocksWithBuffer.FindAll(static block => block is { Contents: not null, PinCount: 0 })
-            )
+            var loadedAndUnpinned = _blocksWithBuffer.FindAll(static block =>
+                block is { Contents: not null, PinCount: 0 }
+            );
+            foreach (var block in loadedAndUnpinned)
             {
                 if (now - block.LastUsedMs >= (block.IsNeeded ? NeededIdleTimeoutMs : IdleTimeoutMs))
                     Remove(block);
@@ -210,7 +212,8 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
 
         var now = time.MonotonicMs();
         // This is null until the waiting reader has fetched often enough for idle blocks to count as abandoned.
-        if (waiting.RecordFetch(now) is not { } waitingSinceMs)
+        var earlierFetchMs = waiting.RecordFetch(now);
+        if (earlierFetchMs is not { } waitingSinceMs)
             return;
         var idle = _blocksWithBuffer.FindAll(block =>
             block is { Contents: not null, IsNeeded: true }
@@ -249,6 +252,9 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         _blocksAwaitingBuffer.RemoveAll(static block => block.Buffer is not null);
     }
 
+    /// <summary>
+    /// Whether loading the block keeps its topic within its share of both the load slots and the memory.
+    /// </summary>
     private bool IsWithinTopicShare(CachedBlock block)
     {
         var bytes = 0L;
@@ -285,7 +291,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         byte[]? reusableBuffer = null;
         while (Bytes > 0 && Bytes + ChargedBytes(block) > capacity)
         {
-            if (FindVictim(block.IsRequested) is not { } victim)
+            if (FindVictim(mayEvictReadAhead: block.IsRequested) is not { } victim)
                 return false;
             if (victim.Buffer!.Length == BufferBytes(block))
                 reusableBuffer = victim.Buffer;
@@ -297,6 +303,8 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         _blocksWithBuffer.Add(block);
         Bytes += ChargedBytes(block);
         _runningLoads++;
+
+        // The load runs in the background, and an unexpected exception goes to the fault handler.
         Unawaited.Watch(Load(block), fault);
         return true;
     }

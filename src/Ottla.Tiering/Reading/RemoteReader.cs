@@ -13,7 +13,9 @@ namespace Ottla.Tiering.Reading;
 /// <param name="MaxBytes">The limit for the records.</param>
 /// <param name="UpTo">The high watermark or the last stable offset.</param>
 /// <param name="AtLeastOneBatch">The first batch is returned even if it is larger than the limit.</param>
-/// <param name="IsCommitted">The reader needs the aborted transactions.</param>
+/// <param name="IsCommitted">
+/// Whether the isolation level is read_committed, which needs the aborted transactions.
+/// </param>
 public readonly record struct RemoteRequest(
     Offset From,
     int MaxBytes,
@@ -76,7 +78,10 @@ internal sealed class RemoteReader
     private readonly IReplica _replica;
     private readonly Action<int> _onServed;
 
-    /// <summary>Also serves as the lock, for itself and for <see cref="_nextLoad"/>.</summary>
+    /// <summary>
+    /// The segments that were read lately, each with its block table and aborted transactions. The dictionary is also
+    /// the lock for itself and for <see cref="_nextLoad"/>.
+    /// </summary>
     private readonly Dictionary<Uuid, OpenSegment> _openSegments = [];
     private readonly BackgroundValue<RemoteSegmentList> _metadataRefresh;
     private TaskCompletionSource? _nextLoad;
@@ -88,7 +93,7 @@ internal sealed class RemoteReader
         _name = name;
         _replica = replica;
         _onServed = OnServed;
-        _metadataRefresh = new(context.Host, WakeReaders, failure =>
+        _metadataRefresh = new BackgroundValue<RemoteSegmentList>(context.Host, WakeReaders, failure =>
             context.Activity.RecordFailure(name, RemoteOperation.Fetch, failure)
         );
     }
@@ -102,7 +107,10 @@ internal sealed class RemoteReader
         get
         {
             lock (_openSegments)
-                return (_nextLoad ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            {
+                _nextLoad ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                return _nextLoad.Task;
+            }
         }
     }
 
@@ -129,6 +137,8 @@ internal sealed class RemoteReader
 
             // The cache uses the pauses between requests to keep a slow consumer's blocks longer.
             openSegment.RecordRequest(from);
+
+            // The first access starts the table's download, and it is null until that completes.
             var blockTable = openSegment.Blocks;
             if (blockTable is null)
                 return PendingSlice(from);
@@ -171,11 +181,10 @@ internal sealed class RemoteReader
         var now = _context.Host.Time.MonotonicMs();
         lock (_openSegments)
         {
-            foreach (
-                var openSegment in _openSegments
-                    .Values.Where(openSegment => now - openSegment.LastUsedMs >= IdleTimeoutMs)
-                    .ToArray()
-            )
+            var idleSegments = _openSegments
+                .Values.Where(segment => now - segment.LastUsedMs >= IdleTimeoutMs)
+                .ToArray();
+            foreach (var openSegment in idleSegments)
                 _openSegments.Remove(openSegment.SegmentId);
         }
     }
@@ -276,7 +285,7 @@ internal sealed class RemoteReader
             last.EndPosition - startPosition,
             _onServed
         );
-        return new(records, new Offset(last.NextOffset), aborted);
+        return new RemoteSlice(records, new Offset(last.NextOffset), aborted);
     }
 
     /// <summary>
@@ -345,7 +354,8 @@ internal sealed class RemoteReader
             {
                 if (_openSegments.Count == OpenSegmentsMax)
                     _openSegments.Remove(_openSegments.Values.MinBy(static other => other.LastUsedMs)!.SegmentId);
-                _openSegments[segment.Id] = openSegment = new(_context, segment, WakeReaders);
+                openSegment = new OpenSegment(_context, segment, WakeReaders);
+                _openSegments[segment.Id] = openSegment;
             }
 
             openSegment.LastUsedMs = _context.Host.Time.MonotonicMs();

@@ -3,6 +3,7 @@ using Ottla.Log;
 using Ottla.Log.Reading;
 using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
+using Ottla.Protocol.Primitives;
 using Ottla.Tiering.Objects;
 using Ottla.Tiering.Segments;
 using Ottla.Tiering.Stores;
@@ -92,7 +93,8 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
         int decompressedBytesMax
     )
     {
-        for (var batch = new BatchReader(batches); batch.Next(); )
+        var batch = new BatchReader(batches);
+        while (batch.Next())
         {
             if (batch.Header.MaxTimestamp < timestampMs)
                 continue;
@@ -168,9 +170,9 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             // Get the task before the read, so that a load that completes in between is not missed.
             var nextLoad = reader.NextLoadCompleted;
             var request = new RemoteRequest(
-                From: new(from),
+                From: new Offset(from),
                 MaxBytes: int.MaxValue,
-                UpTo: new(part.End),
+                UpTo: new Offset(part.End),
                 AtLeastOneBatch: true,
                 IsCommitted: false
             )
@@ -182,6 +184,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             {
                 using (records)
                 {
+                    // The lookup will not return to these batches, so the cache may evict their block.
                     records.MarkConsumed();
                     var firstRetainedOffset = Math.Max(part.From, log.LogStartOffset.Value);
                     var found = FindInBatches(

@@ -14,7 +14,9 @@ internal readonly record struct OffsetRange(long From, long End)
 
 /// <summary>How the objects of a partition differ from its segment metadata.</summary>
 /// <param name="Recoverable">Complete segments that the metadata do not list as finished, by offset.</param>
-/// <param name="Skipped">A clause for each unlisted segment that cannot be used.</param>
+/// <param name="Skipped">
+/// For each unlisted segment that cannot be used, its object name and the reason, as "name: reason".
+/// </param>
 /// <param name="Expired">How many unlisted segments are below the log start offset.</param>
 /// <param name="Gaps">Offsets that are only remote, and that neither a listed nor a recoverable segment has.</param>
 internal sealed record ScanResult(
@@ -30,8 +32,9 @@ internal sealed record ScanResult(
 /// only reports what can be recovered, and changes nothing.
 /// </summary>
 /// <remarks>
-/// A segment is unlisted if the store has its objects but the metadata topic has no record of it. The store must be
-/// listed before the metadata is read, so that a copy in progress is never mistaken for an unlisted one.
+/// A segment is unlisted if the store has its objects but the metadata topic has no record of it. The caller must
+/// enumerate the store's objects (<c>listing</c>) before it reads the metadata, so that a copy in progress is never
+/// mistaken for an unlisted one.
 /// </remarks>
 internal sealed class PartitionScan(
     SegmentObjects objects,
@@ -80,7 +83,9 @@ internal sealed class PartitionScan(
 
         // Expired segments are not recovered: brokers would delete them immediately, and they may be the last copy of
         // records that an operator still needs.
-        var expired = recoverable.RemoveAll(segment => segment.NextOffset <= remoteOnly.From);
+        var expiredCount = recoverable.RemoveAll(segment => segment.NextOffset <= remoteOnly.From);
+
+        // Only a segment that overlaps another one is downloaded and verified in full.
         var segmentsToVerify = recoverable
             .Intersect(FindOverlappingSegments([.. listedAndPresent, .. recoverable]))
             .ToArray();
@@ -98,7 +103,8 @@ internal sealed class PartitionScan(
             }
         }
 
-        return new(recoverable, skipped, expired, FindGaps([.. listedAndPresent, .. recoverable], remoteOnly));
+        var remainingGaps = FindGaps([.. listedAndPresent, .. recoverable], remoteOnly);
+        return new ScanResult(recoverable, skipped, expiredCount, remainingGaps);
     }
 
     private static List<OffsetRange> FindGaps(List<RemoteSegment> segments, OffsetRange range)
@@ -108,12 +114,12 @@ internal sealed class PartitionScan(
         foreach (var segment in segments.Where(range.Overlaps).OrderBy(static segment => segment.FirstOffset))
         {
             if (segment.FirstOffset > coveredUpTo)
-                gaps.Add(new(coveredUpTo, segment.FirstOffset));
+                gaps.Add(new OffsetRange(coveredUpTo, segment.FirstOffset));
             coveredUpTo = Math.Max(coveredUpTo, segment.NextOffset);
         }
 
         if (coveredUpTo < range.End)
-            gaps.Add(new(coveredUpTo, range.End));
+            gaps.Add(new OffsetRange(coveredUpTo, range.End));
         return gaps;
     }
 
@@ -171,7 +177,10 @@ internal sealed class PartitionScan(
             throw new RemoteStorageException("its manifest describes another segment");
         // This only validates the rest of the manifest.
         SegmentManifest.Parse(json, segment);
-        return DescribeMissingObject(segment) is { } missing ? throw new RemoteStorageException(missing) : segment;
+        if (DescribeMissingObject(segment) is { } missing)
+            throw new RemoteStorageException(missing);
+
+        return segment;
     }
 
     private async Task Verify(RemoteSegment segment, CancellationToken cancellation)

@@ -90,7 +90,7 @@ internal sealed class RemoteSegmentList
             finished = finished?.TryAppend(after);
         else if (after is not null)
             unfinished = unfinished.Add(after);
-        return finished is null ? null : new(finished, unfinished) { DeletedEnd = deletedEnd };
+        return finished is null ? null : new RemoteSegmentList(finished, unfinished) { DeletedEnd = deletedEnd };
     }
 
     /// <summary>The readable copy of an offset that reaches furthest; null if there is none.</summary>
@@ -105,8 +105,11 @@ internal sealed class RemoteSegmentList
     /// <summary>The readable copies that follow each other without a gap from an offset on.</summary>
     public IEnumerable<SegmentPart> ConsecutiveParts(long offset, EpochHistory epochHistory)
     {
-        for (; Find(offset, epochHistory) is { } part; offset = part.End)
+        while (Find(offset, epochHistory) is { } part)
+        {
             yield return part;
+            offset = part.End;
+        }
     }
 
     /// <summary>
@@ -150,11 +153,10 @@ internal sealed class RemoteSegmentList
         while (FindFurthestCopy(offset, epochHistory, requirement) is { } copy)
         {
             var (firstIndex, matchingEnd) = copy;
-            // Skip a whole run of adjacent segments with the same leader epoch at once.
-            var epochEnd = Math.Min(
-                epochHistory.LogEndOffset,
-                EpochHistory.FindEpochAt(epochHistory.Epochs, matchingEnd - 1).Next
-            );
+            // Adjacent segments within one leader epoch (a run) all match the history up to that epoch's end. Skipping
+            // them at once avoids a search for each segment.
+            var nextEpochStart = EpochHistory.FindEpochAt(epochHistory.Epochs, matchingEnd - 1).Next;
+            var epochEnd = Math.Min(epochHistory.LogEndOffset, nextEpochStart);
             var lastIndexInRun = Finished.IndexOfLastInRun(firstIndex, epochEnd);
             bytes += Finished.BytesOf(firstIndex, lastIndexInRun);
             offset = lastIndexInRun == firstIndex ? matchingEnd : Finished[lastIndexInRun].NextOffset;

@@ -10,8 +10,10 @@ namespace Ottla.Tiering.Segments;
 /// <remarks>
 /// A state change that is not allowed is ignored, as in Apache Kafka. So a copy that finishes after its deletion began
 /// stays deleted.
-/// A segment is fenced if tiering was disabled after its copy began,
-/// so that it may be about to be deleted.
+/// <para>
+/// A segment is "fenced" if tiering was disabled after its copy began. It may be about to be deleted, so replicas must
+/// not delete their local segment on its account.
+/// </para>
 /// </remarks>
 internal sealed class SegmentCatalog
 {
@@ -36,7 +38,8 @@ internal sealed class SegmentCatalog
         {
             if (!_partitions.TryGetValue(partition, out var entry))
                 return RemoteSegmentList.Empty;
-            return entry.Sorted ??= new(entry.Segments.Values) { DeletedEnd = entry.DeletedEnd };
+            entry.Sorted ??= new RemoteSegmentList(entry.Segments.Values) { DeletedEnd = entry.DeletedEnd };
+            return entry.Sorted;
         }
     }
 
@@ -85,7 +88,8 @@ internal sealed class SegmentCatalog
             }
 
             // Use the entry's instance of an equal topic name, so that all segments share one string.
-            entry.Replace(null, segment.Topic == entry.Topic ? segment with { Topic = entry.Topic } : segment);
+            var added = segment.Topic == entry.Topic ? segment with { Topic = entry.Topic } : segment;
+            entry.Replace(before: null, after: added);
             SegmentCount++;
         }
     }
@@ -131,8 +135,16 @@ internal sealed class SegmentCatalog
         }
     }
 
-    private PartitionEntry GetOrAddEntry(PartitionKey partition) =>
-        _partitions.GetValueOrDefault(partition) ?? (_partitions[partition] = new());
+    private PartitionEntry GetOrAddEntry(PartitionKey partition)
+    {
+        if (!_partitions.TryGetValue(partition, out var entry))
+        {
+            entry = new PartitionEntry();
+            _partitions[partition] = entry;
+        }
+
+        return entry;
+    }
 
     private void Update(RemoteLogSegmentMetadataUpdateRecord update)
     {
@@ -159,7 +171,7 @@ internal sealed class SegmentCatalog
                     entry.Replace(segment, segment with { State = newState, CustomMetadata = custom });
                     break;
                 case (SegmentState.DeleteStarted, SegmentState.DeleteFinished):
-                    entry.Replace(segment, null);
+                    entry.Replace(before: segment, after: null);
                     SegmentCount--;
                     break;
             }
