@@ -138,7 +138,7 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
                 {
                     var page = await client.ListObjectsV2Async(request, cancellation).ConfigureAwait(false);
                     foreach (var entry in page.S3Objects ?? [])
-                        objects.Add(new(entry.Key, entry.Size ?? 0));
+                        objects.Add(new StoredObject(entry.Key, entry.Size ?? 0));
                     request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;
                 } while (request.ContinuationToken is not null);
                 return objects;
@@ -243,26 +243,30 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
             if (NewHttpHandler is not null)
                 config.HttpClientFactory = AWSConfigs.HttpClientFactory = new HttpClients(NewHttpHandler);
             if (settings.Endpoint is { } endpoint)
-                (config.ServiceURL, config.AuthenticationRegion) = (
-                    endpoint.OriginalString,
-                    settings.Region ?? "us-east-1"
-                );
+            {
+                config.ServiceURL = endpoint.OriginalString;
+
+                // A request signature needs a region, even for a server that has none.
+                config.AuthenticationRegion = settings.Region ?? "us-east-1";
+            }
             else if (settings.Region is { } region)
                 config.RegionEndpoint = RegionEndpoint.GetBySystemName(region);
-            // Without an access key, the SDK searches its default credential chain.
-            return _client = settings switch
-            {
-                { AccessKeyId: null } => new(config),
-                { SessionToken: null } => new(
-                    new BasicAWSCredentials(settings.AccessKeyId, settings.SecretAccessKey),
-                    config
-                ),
-                _ => new(
-                    new SessionAWSCredentials(settings.AccessKeyId, settings.SecretAccessKey, settings.SessionToken),
-                    config
-                ),
-            };
+            var client = CreateClient(config);
+            _client = client;
+            return client;
         }
+    }
+
+    private AmazonS3Client CreateClient(AmazonS3Config config)
+    {
+        // Without an access key, the SDK searches its default credential chain.
+        if (settings.AccessKeyId is null)
+            return new AmazonS3Client(config);
+
+        AWSCredentials credentials = settings.SessionToken is null
+            ? new BasicAWSCredentials(settings.AccessKeyId, settings.SecretAccessKey)
+            : new SessionAWSCredentials(settings.AccessKeyId, settings.SecretAccessKey, settings.SessionToken);
+        return new AmazonS3Client(credentials, config);
     }
 
     private sealed class HttpClients(Func<SocketsHttpHandler> newHandler) : HttpClientFactory
