@@ -10,9 +10,15 @@ namespace Ottla.Broker.Coordination.ShareState;
 /// </summary>
 /// <remarks>
 /// Only the partition's event loop uses it. Its keys are share partitions: a group ID, a topic ID and a partition
-/// index. The topic is not compacted: each share partition gets a snapshot after a number of updates, and the log is
+/// index. The state of a share partition is its start offset and the delivery states of the offset ranges after it
+/// (Kafka's state batches).
+/// <para>
+/// The topic is not compacted: each share partition gets a snapshot after a number of updates, and the log is
 /// deleted up to the oldest snapshot that is still needed. An idle share partition would hold that offset back forever,
-/// so it gets a new ("cold") snapshot from time to time.
+/// so it gets a new ("cold") snapshot from time to time. For example, if the latest snapshots of two share partitions
+/// are at offsets 10 and 900, the log can only be deleted (pruned) below 10. After a cold snapshot of the first one, it
+/// can be pruned below 900.
+/// </para>
 /// </remarks>
 /// <param name="settings">Snapshot and prune intervals.</param>
 /// <param name="topics">Which partitions exist.</param>
@@ -29,6 +35,7 @@ internal sealed class ShareStateShard(
     /// </summary>
     public const int RangesMax = 50_000;
 
+    /// <summary>The state of each share partition, by the text form of its key.</summary>
     private readonly Dictionary<string, StoredShareState> _states = [];
     private Offset _logEndOffset = Offset.Zero;
 
@@ -50,6 +57,7 @@ internal sealed class ShareStateShard(
         var stored = _states.GetValueOrDefault(operation.Key.Text);
         if (Validate(operation, stored) is { } failure)
             return failure;
+        // Validate has rejected a read or a write for which no state is stored.
         switch (operation.Action)
         {
             case ShareStateAction.Initialize:
@@ -96,7 +104,7 @@ internal sealed class ShareStateShard(
                 // After pruning, the log can begin with updates; a later snapshot or tombstone replaces their result.
                 if (!_states.TryGetValue(key.Text, out var stored))
                 {
-                    stored = new(key, offset);
+                    stored = new StoredShareState(key, offset);
                     _states[key.Text] = stored;
                 }
 
@@ -122,7 +130,7 @@ internal sealed class ShareStateShard(
 
     public void OnLoaded(string key, Decision decision)
     {
-        // A share partition has no work in progress.
+        // This overload is called for each loaded key. A share partition has no unfinished work to resume.
     }
 
     /// <summary>
@@ -147,6 +155,7 @@ internal sealed class ShareStateShard(
             return;
         }
 
+        // A snapshot record is built from a write operation, so express the whole stored state as one.
         var fullState = stored.ToWriteWithoutRanges() with { Ranges = stored.Ranges };
         decision.Append(
             ShareStateRecords.Snapshot(fullState, stored.SnapshotEpoch + 1, stored.SnapshotCreatedMs, decision.NowMs)
@@ -167,6 +176,8 @@ internal sealed class ShareStateShard(
     private void SetPeriodicDeadline(DeadlineKind kind, Decision decision)
     {
         var intervalMs = kind == DeadlineKind.SharePruning ? settings.PruneIntervalMs : settings.ColdSnapshotIntervalMs;
+
+        // The key and the member are empty because the deadline belongs to the whole shard.
         Deadlines.Set(new DeadlineKey(kind, Key: "", Member: ""), decision.MonotonicMs + intervalMs);
     }
 
@@ -187,7 +198,7 @@ internal sealed class ShareStateShard(
 
     public void OnStepFailed(string key)
     {
-        // A step changes nothing before its records are in the log.
+        // A failed operation leaves nothing to undo, because only Replay changes a share partition.
     }
 
     public void Resign()

@@ -51,12 +51,17 @@ internal sealed class ConfiguredTopology
     /// <summary>The version of the topic catalog that was used.</summary>
     public long CatalogVersion { get; }
 
+    /// <summary>
+    /// A hash of the metadata of the topics that the topology requires, to detect that they have changed.
+    /// </summary>
     public long MetadataHash { get; }
 
-    /// <summary>Why no set of topics can ever satisfy the topology.</summary>
+    /// <summary>A permanent error: no set of topics can satisfy the topology. Null if none was found.</summary>
     public GroupError? InvalidTopologyError { get; private set; }
 
-    /// <summary>What is wrong with the topics at present.</summary>
+    /// <summary>
+    /// A problem that creating or changing topics can fix, such as a missing topic. Null if none was found.
+    /// </summary>
     public (StreamsStatus Status, string Detail)? TopicProblem { get; private set; }
 
     public IReadOnlyList<CreateTopicsRequest.CreatableTopic> TopicsToCreate { get; private set; } = [];
@@ -81,7 +86,7 @@ internal sealed class ConfiguredTopology
         }
 
         if (missing.Count > 0)
-            return FailWithProblem(
+            return FailWithTopicProblem(
                 StreamsStatus.MissingSourceTopics,
                 $"Source topics {Summarize(missing)} are missing."
             );
@@ -100,14 +105,11 @@ internal sealed class ConfiguredTopology
         var repartitionSources = Topology
             .Subtopologies.SelectMany(static subtopology => subtopology.RepartitionSourceTopics)
             .ToList();
+
+        // A partition count of 0 means that the topology leaves the count to the broker.
         foreach (var topic in repartitionSources.Where(static topic => topic.Partitions > 0))
             _partitionCounts.TryAdd(topic.Name, topic.Partitions);
-        var writersByTopic = Topology
-            .Subtopologies.SelectMany(
-                static subtopology => subtopology.RepartitionSinkTopics,
-                static (subtopology, sink) => (subtopology, sink)
-            )
-            .ToLookup(static pair => pair.sink, static pair => pair.subtopology);
+        var writersByTopic = SubtopologiesBySinkTopic();
         var unsized = repartitionSources
             .Select(static topic => topic.Name)
             .Where(name => !_partitionCounts.ContainsKey(name))
@@ -142,6 +144,15 @@ internal sealed class ConfiguredTopology
             writersByTopic[topic].SelectMany(static writer => writer.InputTopics()).Select(PartitionCountOf);
     }
 
+    /// <summary>Returns the subtopologies that write to each repartition topic.</summary>
+    private ILookup<string, StreamsGroupTopologyValue.Subtopology> SubtopologiesBySinkTopic() =>
+        Topology
+            .Subtopologies.SelectMany(
+                static subtopology => subtopology.RepartitionSinkTopics,
+                static (subtopology, sink) => (subtopology, sink)
+            )
+            .ToLookup(static pair => pair.sink, static pair => pair.subtopology);
+
     private bool TryAlignCopartitionedTopics()
     {
         foreach (var subtopology in Topology.Subtopologies)
@@ -174,19 +185,21 @@ internal sealed class ConfiguredTopology
             return FailAsInvalid(
                 $"A copartition group of subtopology {Quote.Of(subtopology.SubtopologyId)} refers to an unknown topic."
             );
-        var repartitioned = group.RepartitionSourceTopics.ConvertAll(index =>
+        var repartitionTopics = group.RepartitionSourceTopics.ConvertAll(index =>
             subtopology.RepartitionSourceTopics[index]
         );
+
+        // The broker cannot choose the size of a source topic, or of a repartition topic whose count the topology sets.
         var fixedSizeTopics = group
             .SourceTopics.Select(index => subtopology.SourceTopics[index])
-            .Union(repartitioned.Where(static topic => topic.Partitions > 0).Select(static topic => topic.Name))
+            .Union(repartitionTopics.Where(static topic => topic.Partitions > 0).Select(static topic => topic.Name))
             .ToList();
         if (fixedSizeTopics.Select(PartitionCountOf).Distinct().Count() > 1)
         {
             var counts = fixedSizeTopics
                 .Order(StringComparer.Ordinal)
                 .Select(name => $"{name}={PartitionCountOf(name)}");
-            return FailWithProblem(
+            return FailWithTopicProblem(
                 StreamsStatus.IncorrectlyPartitionedTopics,
                 $"Following topics do not have the same number of partitions: [{{{Quote.Of(string.Join(", ", counts))}}}]"
             );
@@ -196,8 +209,8 @@ internal sealed class ConfiguredTopology
         var count =
             fixedSizeTopics.Count > 0
                 ? PartitionCountOf(fixedSizeTopics[0])
-                : repartitioned.Select(topic => PartitionCountOf(topic.Name)).DefaultIfEmpty().Max();
-        foreach (var topic in repartitioned)
+                : repartitionTopics.Select(topic => PartitionCountOf(topic.Name)).DefaultIfEmpty().Max();
+        foreach (var topic in repartitionTopics)
             _partitionCounts[topic.Name] = count;
 
         return true;
@@ -217,10 +230,12 @@ internal sealed class ConfiguredTopology
         }
 
         // A source topic can serve as a changelog, and keeps its size then.
-        var sized = _partitionCounts.Keys.ToHashSet();
+        var inputTopics = _partitionCounts.Keys.ToHashSet();
         foreach (var subtopology in Topology.Subtopologies)
         {
-            foreach (var changelog in subtopology.StateChangelogTopics.Where(topic => !sized.Contains(topic.Name)))
+            foreach (
+                var changelog in subtopology.StateChangelogTopics.Where(topic => !inputTopics.Contains(topic.Name))
+            )
                 _partitionCounts[changelog.Name] = Math.Max(
                     PartitionCountOf(changelog.Name),
                     _taskCounts[subtopology.SubtopologyId]
@@ -249,7 +264,7 @@ internal sealed class ConfiguredTopology
             }
             else if (existing.Partitions != expected)
             {
-                FailWithProblem(
+                FailWithTopicProblem(
                     StreamsStatus.IncorrectlyPartitionedTopics,
                     $"Existing topic {topic.Name} has different number of partitions: expected {expected}, found {existing.Partitions}"
                 );
@@ -260,7 +275,7 @@ internal sealed class ConfiguredTopology
         if (missing.Count == 0)
             return;
         TopicsToCreate = missing;
-        FailWithProblem(
+        FailWithTopicProblem(
             StreamsStatus.MissingInternalTopics,
             $"Internal topics are missing: {Summarize(missing.ConvertAll(static topic => topic.Name))}"
         );
@@ -292,7 +307,7 @@ internal sealed class ConfiguredTopology
             names.Count > TopicNamesInMessageMax ? $" and {names.Count - TopicNamesInMessageMax} additional topics" : ""
         );
 
-    private bool FailWithProblem(StreamsStatus status, string detail)
+    private bool FailWithTopicProblem(StreamsStatus status, string detail)
     {
         TopicProblem = (status, detail);
         return false;
@@ -300,7 +315,7 @@ internal sealed class ConfiguredTopology
 
     private bool FailAsInvalid(string message)
     {
-        InvalidTopologyError = new(ErrorCode.StreamsInvalidTopology, message);
+        InvalidTopologyError = new GroupError(ErrorCode.StreamsInvalidTopology, message);
         return false;
     }
 }

@@ -6,7 +6,7 @@ namespace Ottla.Broker.Coordination.Streams;
 
 /// <summary>What the assignor knows about a member.</summary>
 /// <param name="Member">Its process and tags.</param>
-/// <param name="PreviousTarget">Its current target.</param>
+/// <param name="PreviousTarget">Its tasks in the target assignment that is being replaced.</param>
 /// <param name="TasksWithLocalState">The tasks for which it has reported state on its disk.</param>
 internal sealed record AssignorInput(
     StreamsMember Member,
@@ -35,23 +35,7 @@ internal sealed class StickyTaskAssignor
 
     private StickyTaskAssignor(IEnumerable<AssignorInput> members)
     {
-        Dictionary<string, Process> processes = [];
-        Process GetOrAddProcess(string processId)
-        {
-            if (!processes.TryGetValue(processId, out var process))
-                processes[processId] = process = new Process();
-
-            return process;
-        }
-
-        _assignees =
-        [
-            .. members
-                .OrderBy(static input => input.Member.Id, StringComparer.Ordinal)
-                .Select(input => new Assignee(input, GetOrAddProcess(input.Member.ProcessId))),
-        ];
-        foreach (var assignee in _assignees)
-            assignee.Process.Members.Add(assignee);
+        _assignees = CreateAssignees(members);
         var previous = _assignees
             .SelectMany(
                 static assignee => assignee.Input.PreviousTarget.Tasks,
@@ -64,6 +48,7 @@ internal sealed class StickyTaskAssignor
         _previousStandbyOwners = previous
             .Where(static p => p.Task.Role != TaskRole.Active)
             .ToLookup(static p => p.Task.Id, static p => p.Owner);
+        // A process has a task's state if one of its members had the task before, or has reported its state on disk.
         var fromPreviousTasks = previous.Select(static p => (p.Task.Id, p.Owner.Process));
         var fromReportedState = _assignees.SelectMany(
             static assignee => assignee.Input.TasksWithLocalState,
@@ -101,6 +86,30 @@ internal sealed class StickyTaskAssignor
         );
     }
 
+    /// <summary>Creates the assignees in order of member ID, and links each one with its process.</summary>
+    private static Assignee[] CreateAssignees(IEnumerable<AssignorInput> members)
+    {
+        Dictionary<string, Process> processes = [];
+        List<Assignee> assignees = [];
+        foreach (var input in members.OrderBy(static member => member.Member.Id, StringComparer.Ordinal))
+        {
+            if (!processes.TryGetValue(input.Member.ProcessId, out var process))
+            {
+                process = new Process();
+                processes[input.Member.ProcessId] = process;
+            }
+
+            var assignee = new Assignee(input, process);
+            process.Members.Add(assignee);
+            assignees.Add(assignee);
+        }
+
+        return [.. assignees];
+    }
+
+    /// <summary>
+    /// Lists the stateful or the stateless tasks. A task is stateful if its subtopology has a changelog.
+    /// </summary>
     private static List<TaskId> TasksOf(ConfiguredTopology topology, bool isStateful) =>
         [
             .. topology
@@ -117,7 +126,8 @@ internal sealed class StickyTaskAssignor
     {
         // With 7 tasks and 3 members, the quota is 2, and one member may get an extra task. When the stateless tasks
         // are assigned, the stateful ones count too, so some members may already have an extra task.
-        var (quota, extraTasksLeft) = Math.DivRem(_assigneesByTask.Count + tasks.Count, _assignees.Length);
+        var alreadyAssignedCount = _assigneesByTask.Count;
+        var (quota, extraTasksLeft) = Math.DivRem(alreadyAssignedCount + tasks.Count, _assignees.Length);
         extraTasksLeft -= _assignees.Count(assignee => assignee.Tasks.Count > quota);
 
         // Go in partition order, so that a member that gives up tasks keeps some of every subtopology.
@@ -215,9 +225,11 @@ internal sealed class StickyTaskAssignor
 
     private void Place(TaskId task, TaskRole role, Assignee assignee)
     {
-        assignee.Tasks.Add(new(task, role));
+        assignee.Tasks.Add(new AssignedTask(task, role));
         assignee.Process.TaskCount++;
-        (CollectionsMarshal.GetValueRefOrAddDefault(_assigneesByTask, task, out _) ??= []).Add(assignee);
+        ref var holders = ref CollectionsMarshal.GetValueRefOrAddDefault(_assigneesByTask, task, out _);
+        holders ??= [];
+        holders.Add(assignee);
     }
 
     /// <summary>One instance of the Streams application. Its members share their local state.</summary>

@@ -29,6 +29,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     private readonly Dictionary<TaskId, List<(StreamsMember Member, TaskRole Role)>> _holdersByTask = [];
     private ConfiguredTopology? _cachedConfiguredTopology;
 
+    /// <summary>Null until the group's topology record has been replayed.</summary>
     public StreamsGroupTopologyValue? Topology { get; set; }
 
     /// <summary>
@@ -73,6 +74,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         }
     }
 
+    /// <summary>The retention period of a committed offset starts at the time of its commit.</summary>
     public override Func<OffsetAndMetadata, long>? RetentionStartOf => static offset => offset.CommitTimestampMs;
 
     /// <summary>Checks a topology against the current topics. The result is reused until either changes.</summary>
@@ -107,9 +109,11 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
         if (member.InstanceId is not null)
             _memberIdsByInstanceId[member.InstanceId] = member.Id;
         foreach (var task in member.Assigned.Tasks.Concat(member.PendingRevocation.Tasks))
-            (CollectionsMarshal.GetValueRefOrAddDefault(_holdersByTask, task.Id, out _) ??= []).Add(
-                (member, task.Role)
-            );
+        {
+            ref var holders = ref CollectionsMarshal.GetValueRefOrAddDefault(_holdersByTask, task.Id, out _);
+            holders ??= [];
+            holders.Add((member, task.Role));
+        }
     }
 
     public void RemoveMember(string memberId)
@@ -142,16 +146,26 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
             return ErrorCode.StaleMemberEpoch;
 
         // A commit with an earlier epoch is valid for the tasks that the member has had since then (KIP-1251).
+        // The request as a whole is accepted, and the callback checks each of its partitions.
         return new CommitValidation(ErrorCode.None, (topicId, partition) =>
-        {
-            if (!topics.TryGet(topicId, out var topic) || FindSubtopologyIdThatReads(topic.Name) is not { } subtopology)
-                return ErrorCode.StaleMemberEpoch;
-            var id = new TaskId(subtopology, partition);
-            var task = member.Assigned.Find(id, TaskRole.Active) ?? member.PendingRevocation.Find(id, TaskRole.Active);
-            // This is false if the member does not own the task.
-            var wasAssignedByThen = generationOrEpoch >= task?.Epoch;
-            return wasAssignedByThen ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
-        });
+            ValidateCommitWithEarlierEpoch(member, generationOrEpoch, topicId, partition)
+        );
+    }
+
+    /// <summary>
+    /// Accepts the commit if the member has owned the partition's active task since <paramref name="commitEpoch"/> or
+    /// earlier.
+    /// </summary>
+    private ErrorCode ValidateCommitWithEarlierEpoch(StreamsMember member, int commitEpoch, Uuid topicId, int partition)
+    {
+        if (!topics.TryGet(topicId, out var topic) || FindSubtopologyIdThatReads(topic.Name) is not { } subtopologyId)
+            return ErrorCode.StaleMemberEpoch;
+
+        var taskId = new TaskId(subtopologyId, partition);
+        var task = member.Assigned.Find(taskId, TaskRole.Active)
+            ?? member.PendingRevocation.Find(taskId, TaskRole.Active);
+        var wasAssignedByThen = task is { } ownedTask && commitEpoch >= ownedTask.Epoch;
+        return wasAssignedByThen ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
     }
 
     public override ErrorCode ValidateOffsetFetch(string? memberId, int memberEpoch)
@@ -181,9 +195,9 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
     public override void AppendTombstones(Decision decision)
     {
         Invariant.That(IsEmpty);
-        decision.Append(new(new StreamsGroupTargetAssignmentMetadataKey { GroupId = Id }, null));
-        decision.Append(new(new StreamsGroupTopologyKey { GroupId = Id }, null));
-        decision.Append(new(new StreamsGroupMetadataKey { GroupId = Id }, null));
+        decision.Append(new CoordinatorRecord(new StreamsGroupTargetAssignmentMetadataKey { GroupId = Id }, null));
+        decision.Append(new CoordinatorRecord(new StreamsGroupTopologyKey { GroupId = Id }, null));
+        decision.Append(new CoordinatorRecord(new StreamsGroupMetadataKey { GroupId = Id }, null));
     }
 
     private string? FindSubtopologyIdThatReads(string topic) =>
@@ -191,6 +205,7 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
 
     private void RemoveFromLookups(StreamsMember member)
     {
+        // The instance ID may already belong to the member that has replaced this one.
         if (member.InstanceId is not null && _memberIdsByInstanceId.GetValueOrDefault(member.InstanceId) == member.Id)
             _memberIdsByInstanceId.Remove(member.InstanceId);
         foreach (var task in member.Assigned.Tasks.Concat(member.PendingRevocation.Tasks))

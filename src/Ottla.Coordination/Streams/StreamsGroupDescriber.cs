@@ -14,11 +14,14 @@ internal static class StreamsGroupDescriber
             GroupEpoch = group.Epoch,
             AssignmentEpoch = group.AssignmentEpoch,
             AssignorName = StickyTaskAssignor.Name,
-            Topology = group.Topology is { } topology ? Describe(group.ConfigureTopology(topology)) : null,
-            Members = [.. group.Members.Values.Select(member => Describe(group, member))],
+            Topology = group.Topology is { } topology ? DescribeTopology(group.ConfigureTopology(topology)) : null,
+            Members = [.. group.Members.Values.Select(member => DescribeMember(group, member))],
         };
 
-    /// <summary>The input partitions behind each user endpoint, for interactive queries.</summary>
+    /// <summary>
+    /// Lists the input partitions that each user endpoint (<c>application.server</c>) serves, so that the application
+    /// can route interactive queries. The members of one process share an endpoint.
+    /// </summary>
     public static List<StreamsGroupHeartbeatResponse.EndpointToPartitions> Endpoints(
         IEnumerable<StreamsMember> members,
         ConfiguredTopology topology
@@ -70,7 +73,7 @@ internal static class StreamsGroupDescriber
         }
     }
 
-    private static StreamsGroupDescribeResponse.Topology Describe(ConfiguredTopology configured)
+    private static StreamsGroupDescribeResponse.Topology DescribeTopology(ConfiguredTopology configured)
     {
         var sorted = configured.Topology.Subtopologies.OrderBy(
             static subtopology => subtopology.SubtopologyId,
@@ -79,11 +82,11 @@ internal static class StreamsGroupDescriber
         return new()
         {
             Epoch = configured.Topology.Epoch,
-            Subtopologies = [.. sorted.Select(subtopology => Describe(configured, subtopology))],
+            Subtopologies = [.. sorted.Select(subtopology => DescribeSubtopology(configured, subtopology))],
         };
     }
 
-    private static StreamsGroupDescribeResponse.Subtopology Describe(
+    private static StreamsGroupDescribeResponse.Subtopology DescribeSubtopology(
         ConfiguredTopology configured,
         StreamsGroupTopologyValue.Subtopology subtopology
     ) =>
@@ -122,7 +125,7 @@ internal static class StreamsGroupDescriber
                 }),
         ];
 
-    private static StreamsGroupDescribeResponse.Member Describe(StreamsGroup group, StreamsMember member)
+    private static StreamsGroupDescribeResponse.Member DescribeMember(StreamsGroup group, StreamsMember member)
     {
         var offsets = group.ReportedOffsets.GetValueOrDefault(member.Id, TaskOffsets.None);
         return new()
@@ -146,14 +149,16 @@ internal static class StreamsGroupDescriber
                     Value = tag.Value,
                 }),
             ],
-            TaskOffsets = [.. offsets.Offsets.Select(Describe)],
-            TaskEndOffsets = [.. offsets.EndOffsets.Select(Describe)],
-            Assignment = Describe(member.Assigned),
-            TargetAssignment = Describe(group.TargetOf(member.Id)),
+            TaskOffsets = [.. offsets.Offsets.Select(DescribeTaskOffset)],
+            TaskEndOffsets = [.. offsets.EndOffsets.Select(DescribeTaskOffset)],
+            Assignment = DescribeAssignment(member.Assigned),
+            TargetAssignment = DescribeAssignment(group.TargetOf(member.Id)),
         };
     }
 
-    private static StreamsGroupDescribeResponse.TaskOffset Describe(StreamsGroupHeartbeatRequest.TaskOffset offset) =>
+    private static StreamsGroupDescribeResponse.TaskOffset DescribeTaskOffset(
+        StreamsGroupHeartbeatRequest.TaskOffset offset
+    ) =>
         new()
         {
             SubtopologyId = offset.SubtopologyId,
@@ -161,7 +166,7 @@ internal static class StreamsGroupDescriber
             Offset = offset.Offset,
         };
 
-    private static StreamsGroupDescribeResponse.Assignment Describe(TaskSet tasks)
+    private static StreamsGroupDescribeResponse.Assignment DescribeAssignment(TaskSet tasks)
     {
         return new()
         {

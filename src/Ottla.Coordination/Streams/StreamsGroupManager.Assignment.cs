@@ -13,14 +13,18 @@ namespace Ottla.Broker.Coordination.Streams;
 internal sealed partial class StreamsGroupManager
 {
     /// <summary>A heartbeat that has passed all checks.</summary>
-    /// <param name="Group">Not in the table yet if this heartbeat creates it.</param>
+    /// <param name="Group">
+    /// The group. If this heartbeat creates it, it is not in the coordinator's group table yet.
+    /// </param>
     /// <param name="ExistingMember">
     /// The member's current state, if any. It has a different ID if a static member rejoins.
     /// </param>
     /// <param name="UpdatedMember">The member with the metadata of this request.</param>
     /// <param name="Request">The request.</param>
-    /// <param name="OwnedTasks">The tasks that it reports, if any.</param>
-    /// <param name="Configured">The group's topology, or the first member's.</param>
+    /// <param name="OwnedTasks">The tasks that the member reports to own, or null if the request omits them.</param>
+    /// <param name="Configured">
+    /// The group's topology (the request's, if the group has none yet), checked against the existing topics.
+    /// </param>
     /// <param name="Settings">The group's settings.</param>
     private sealed record ValidHeartbeat(
         StreamsGroup Group,
@@ -95,6 +99,8 @@ internal sealed partial class StreamsGroupManager
         var group = heartbeat.Group;
         var existing = heartbeat.ExistingMember;
         var member = heartbeat.UpdatedMember;
+
+        // A static member that returns under a new member ID replaces its old records, and inherits its target.
         var isReplacement = heartbeat.StoredMemberId != member.Id;
         if (isReplacement)
             AppendMemberTombstones(group, heartbeat.StoredMemberId, decision);
@@ -108,6 +114,9 @@ internal sealed partial class StreamsGroupManager
             );
     }
 
+    /// <summary>
+    /// Gives a member that must revoke tasks its rebalance timeout to do so. After that, it is removed.
+    /// </summary>
     private void UpdateRevocationTimer(StreamsGroup group, StreamsMember member, Decision decision)
     {
         if (member.State != StreamsMemberState.UnrevokedTasks)
@@ -192,7 +201,7 @@ internal sealed partial class StreamsGroupManager
     private string? StartOrCheckAssignmentDelay(StreamsGroup group, StreamsGroupSettings settings, Decision decision)
     {
         // The initial delay lasts for as long as this deadline is set.
-        var initialDelayKey = new DeadlineKey(DeadlineKind.StreamsInitialDelay, group.Id, "");
+        var initialDelayKey = new DeadlineKey(DeadlineKind.StreamsInitialDelay, group.Id, Member: "");
         if (group.IsEmpty && settings.InitialRebalanceDelayMs > 0 && !table.Deadlines.IsSet(initialDelayKey))
             table.Deadlines.Set(initialDelayKey, decision.MonotonicMs + settings.InitialRebalanceDelayMs);
 
@@ -219,7 +228,7 @@ internal sealed partial class StreamsGroupManager
             var offsets = offsetsInRequest
                 ?? group.ReportedOffsets.GetValueOrDefault(groupMember.Id, TaskOffsets.None).Offsets;
             var previous = group.TargetOf(isSender ? heartbeat.StoredMemberId : groupMember.Id);
-            return new(
+            return new AssignorInput(
                 groupMember,
                 previous,
                 offsets.Select(static offset => new TaskId(offset.SubtopologyId, offset.Partition))
@@ -240,7 +249,7 @@ internal sealed partial class StreamsGroupManager
             return;
         var existing = group.ReportedOffsets.GetValueOrDefault(request.MemberId, TaskOffsets.None);
         // The client chooses the length of these lists, so they are capped to bound the memory.
-        group.ReportedOffsets[request.MemberId] = new(
+        group.ReportedOffsets[request.MemberId] = new TaskOffsets(
             [.. (request.TaskOffsets ?? existing.Offsets).Take(ConfiguredTopology.TasksMax)],
             [.. (request.TaskEndOffsets ?? existing.EndOffsets).Take(ConfiguredTopology.TasksMax)]
         );
@@ -258,15 +267,15 @@ internal sealed partial class StreamsGroupManager
             );
         }
 
-        if (topology.TopicProblem is var (status, detail))
-            heartbeat.AddStatus(status, detail);
-        var requester = heartbeat.Group.ShutdownRequestedBy
+        if (topology.TopicProblem is { } problem)
+            heartbeat.AddStatus(problem.Status, problem.Detail);
+        var shutdownRequester = heartbeat.Group.ShutdownRequestedBy
             ?? (heartbeat.Request.ShutdownApplication ? member.Id : null);
-        if (requester is not null)
+        if (shutdownRequester is not null)
         {
             heartbeat.AddStatus(
                 StreamsStatus.ShutdownApplication,
-                $"Streams group member {Quote.Of(requester)} encountered a fatal error and requested a shutdown for the entire application."
+                $"Streams group member {Quote.Of(shutdownRequester)} encountered a fatal error and requested a shutdown for the entire application."
             );
         }
 
@@ -322,9 +331,11 @@ internal sealed partial class StreamsGroupManager
             response.WarmupTasks = TasksOf(TaskRole.Warmup);
         }
 
+        // The endpoint epoch changes only when this heartbeat's records are replayed, so it does not yet reflect a
+        // change of the sender's own tasks.
         var hasStaleEndpoints = heartbeat.Request.EndpointInformationEpoch != group.EndpointEpoch;
-        var mayChangeOwnEndpoint = sendsTasks && reconciled.Endpoint is not null;
-        if (hasStaleEndpoints || mayChangeOwnEndpoint)
+        var ownEndpointMayHaveNewTasks = sendsTasks && reconciled.Endpoint is not null;
+        if (hasStaleEndpoints || ownEndpointMayHaveNewTasks)
             response.PartitionsByUserEndpoint = StreamsGroupDescriber.Endpoints(
                 heartbeat.MembersWith(reconciled),
                 heartbeat.Configured

@@ -15,7 +15,10 @@ internal sealed record StreamsHeartbeatResult(
 )
 {
     public static StreamsHeartbeatResult Failed(GroupError error) =>
-        new(new() { ErrorCode = error.Code, ErrorMessage = error.Message }, []);
+        new(
+            new StreamsGroupHeartbeatResponse { ErrorCode = error.Code, ErrorMessage = error.Message },
+            TopicsToCreate: []
+        );
 }
 
 /// <summary>
@@ -33,6 +36,7 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
     {
         if (StreamsHeartbeatValidator.Check(request) is { } invalid)
             return StreamsHeartbeatResult.Failed(invalid);
+        // Streams groups use the same special member epochs for joining and leaving as consumer groups.
         var isJoining = request.MemberEpoch == ConsumerMember.JoinEpoch;
         var existingGroup = table.All.GetValueOrDefault(request.GroupId);
 
@@ -44,29 +48,32 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
         var settings = table.Settings.StreamsSettingsOf(group.Id);
         var owned = OwnedTasks(request);
         var staticMember = request.InstanceId is null ? null : group.FindStaticMember(request.InstanceId);
-        var existing = staticMember ?? group.FindMember(request.MemberId);
-        if (CheckMember(group, existing, request, owned, settings) is { } memberError)
+        var existingMember = staticMember ?? group.FindMember(request.MemberId);
+        if (CheckMember(group, existingMember, request, owned, settings) is { } memberError)
             return StreamsHeartbeatResult.Failed(memberError);
         // A negative epoch means that the member leaves: -1 for good, or -2 for a static member that will return.
         if (request.MemberEpoch < 0)
-            return Leave(group, existing!, request, decision);
+            return Leave(group, existingMember!, request, decision);
 
         if (ResolveTopology(group, request, owned, out var configured) is { } topologyError)
             return StreamsHeartbeatResult.Failed(topologyError);
-        if (existing is null && table.MemoryUsage.AdmitMember(group.Id, decision) is { } limitError)
-            return StreamsHeartbeatResult.Failed(new(ErrorCode.GroupMaxSizeReached, limitError));
+        // A new member must also fit into the coordinator's memory limit.
+        if (existingMember is null && table.MemoryUsage.AdmitMember(group.Id, decision) is { } limitError)
+            return StreamsHeartbeatResult.Failed(new GroupError(ErrorCode.GroupMaxSizeReached, limitError));
+        // Delete the empty classic group that had this ID, if there is one.
         if (isNewGroup)
             existingGroup?.AppendTombstones(decision);
         var heartbeat = new ValidHeartbeat(
             group,
-            existing,
-            ApplyRequest(existing, request, caller),
+            existingMember,
+            ApplyRequest(existingMember, request, caller),
             request,
             owned,
             configured!,
             settings
         );
-        return new(UpdateAndReconcile(heartbeat, caller.ApiVersion, decision), heartbeat.Configured.TopicsToCreate);
+        var response = UpdateAndReconcile(heartbeat, caller.ApiVersion, decision);
+        return new StreamsHeartbeatResult(response, heartbeat.Configured.TopicsToCreate);
     }
 
     public StreamsGroupDescribeResponse.DescribedGroup Describe(string groupId)
@@ -82,6 +89,10 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
         };
     }
 
+    /// <summary>
+    /// Starts the members' timers after the group was loaded from the log. Timers are not stored, so each gets its full
+    /// timeout.
+    /// </summary>
     public void OnLoaded(StreamsGroup group, Decision decision)
     {
         var timeoutMs = table.Settings.StreamsSettingsOf(group.Id).SessionTimeoutMs;
@@ -123,7 +134,7 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
     private static TaskSet? OwnedTasks(StreamsGroupHeartbeatRequest request) =>
         request.ActiveTasks is null
             ? null
-            : new([
+            : new TaskSet([
                 .. request.ActiveTasks.SelectMany(static tasks =>
                     TaskSet.Expand(TaskRole.Active, tasks.SubtopologyId, tasks.Partitions)
                 ),
@@ -173,59 +184,59 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
 
     private static GroupError? CheckMember(
         StreamsGroup group,
-        StreamsMember? existing,
+        StreamsMember? existingMember,
         StreamsGroupHeartbeatRequest request,
         TaskSet? owned,
         StreamsGroupSettings settings
     )
     {
         if (request.MemberEpoch == ConsumerMember.JoinEpoch)
-            return CheckJoiningMember(group, existing, request, settings);
-        if (request.InstanceId is not null && existing?.InstanceId != request.InstanceId)
+            return CheckJoiningMember(group, existingMember, request, settings);
+        if (request.InstanceId is not null && existingMember?.InstanceId != request.InstanceId)
             return new(ErrorCode.UnknownMemberId, $"Instance id {Quote.Of(request.InstanceId)} is unknown.");
-        if (existing is null)
+        if (existingMember is null)
             return GroupError.UnknownMember(group.Id, request.MemberId);
-        if (existing.Id != request.MemberId)
+        if (existingMember.Id != request.MemberId)
         {
             return new(
                 ErrorCode.FencedInstanceId,
-                $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(request.InstanceId)} was fenced by member {Quote.Of(existing.Id)}."
+                $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(request.InstanceId)} was fenced by member {Quote.Of(existingMember.Id)}."
             );
         }
 
         // A member with the previous epoch has missed a response, which is harmless if it runs no task that it has
         // lost.
         var missedResponse =
-            request.MemberEpoch == existing.PreviousEpoch
-            && request.MemberEpoch < existing.Epoch
+            request.MemberEpoch == existingMember.PreviousEpoch
+            && request.MemberEpoch < existingMember.Epoch
             && owned is not null
-            && owned.Tasks.All(existing.Assigned.Contains);
+            && owned.Tasks.All(existingMember.Assigned.Contains);
         var isLeaving = request.MemberEpoch < 0;
-        return isLeaving || request.MemberEpoch == existing.Epoch || missedResponse
+        return isLeaving || request.MemberEpoch == existingMember.Epoch || missedResponse
             ? null
-            : GroupError.FencedEpoch(GroupKind.Streams, request.MemberEpoch, existing.Epoch);
+            : GroupError.FencedEpoch(GroupKind.Streams, request.MemberEpoch, existingMember.Epoch);
     }
 
     private static GroupError? CheckJoiningMember(
         StreamsGroup group,
-        StreamsMember? existing,
+        StreamsMember? existingMember,
         StreamsGroupHeartbeatRequest request,
         StreamsGroupSettings settings
     )
     {
-        if (existing is null)
+        if (existingMember is null)
             return group.Members.Count < settings.MaxSize ? null : GroupError.Full(GroupKind.Streams, settings.MaxSize);
         // A static member may take over its instance ID under a new, unused member ID only after the old one has
         // left.
         var isInstanceReleased =
-            existing.Epoch == ConsumerMember.LeaveStaticEpoch && group.FindMember(request.MemberId) is null;
-        if (existing.Id == request.MemberId || isInstanceReleased)
+            existingMember.Epoch == ConsumerMember.LeaveStaticEpoch && group.FindMember(request.MemberId) is null;
+        if (existingMember.Id == request.MemberId || isInstanceReleased)
             return null;
 
         return new(
             ErrorCode.UnreleasedInstanceId,
             $"Static member {Quote.Of(request.MemberId)} with instance id {Quote.Of(request.InstanceId)} cannot join the group "
-                + $"because the instance id is owned by {Quote.Of(existing.Id)} member."
+                + $"because the instance id is owned by {Quote.Of(existingMember.Id)} member."
         );
     }
 
@@ -233,12 +244,12 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
     /// Returns the member with the request's metadata. Fields that the request leaves out keep their value.
     /// </summary>
     private static StreamsMember ApplyRequest(
-        StreamsMember? existing,
+        StreamsMember? existingMember,
         StreamsGroupHeartbeatRequest request,
         Caller caller
     )
     {
-        var member = existing ?? new(request.MemberId);
+        var member = existingMember ?? new StreamsMember(request.MemberId);
 
         // A returning static member takes over its former state under its new ID.
         if (member.Epoch == ConsumerMember.LeaveStaticEpoch)
@@ -321,6 +332,10 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
         table.Metrics.RecordStreamsRebalance();
     }
 
+    /// <summary>
+    /// Deletes a member's records. Its timers are cancelled only if the append succeeds, because otherwise it is still
+    /// a member.
+    /// </summary>
     private void AppendMemberTombstones(StreamsGroup group, string memberId, Decision decision)
     {
         StreamsRecords.AppendMemberTombstones(decision, group.Id, memberId);

@@ -47,24 +47,32 @@ internal sealed class StreamsReplay(GroupTable table)
         }
 
         var before = group.FindMember(memberId);
-        ReplayMember(group, before ?? new(memberId), record);
+        ReplayMember(group, before ?? new StreamsMember(memberId), record);
         var after = group.FindMember(memberId);
-        // The endpoint itself has changed, or the tasks behind it have.
+        // The endpoint information lists which tasks each member serves at its endpoint for interactive queries. It
+        // changes with the endpoint, or with the tasks of a member that has one.
         var hasEndpointInfoChanged =
             before?.Endpoint != after?.Endpoint
             || (after?.Endpoint is not null && !after.Assigned.IsSameAs(before!.Assigned));
         // Members compare this epoch to detect new endpoint information. It is not stored, so it is derived from the
-        // log offset, which gives the next coordinator the same values.
+        // log offset, which gives the next coordinator the same values. The result is always a positive int, so it
+        // differs from the initial epoch 0.
         if (hasEndpointInfoChanged)
             group.EndpointEpoch = (int)(offset.Value % int.MaxValue) + 1;
     }
 
+    /// <summary>
+    /// Applies a record about the whole group. A tombstone has a null value, so it is recognized by the type of its
+    /// key.
+    /// </summary>
     private void ReplayGroup(StreamsGroup group, CoordinatorRecord record)
     {
         switch (record.Key, record.Value)
         {
             case (_, StreamsGroupMetadataValue value):
-                (group.LastMetadataRecord, group.Epoch, group.MetadataHash) = (value, value.Epoch, value.MetadataHash);
+                group.LastMetadataRecord = value;
+                group.Epoch = value.Epoch;
+                group.MetadataHash = value.MetadataHash;
                 break;
             case (StreamsGroupMetadataKey, null):
                 table.Remove(group.Id);
@@ -94,7 +102,9 @@ internal sealed class StreamsReplay(GroupTable table)
                         RebalanceTimeoutMs = value.RebalanceTimeoutMs,
                         TopologyEpoch = value.TopologyEpoch,
                         ProcessId = value.ProcessId,
-                        Endpoint = value.UserEndpoint is { } endpoint ? new(endpoint.Host, endpoint.Port) : null,
+                        Endpoint = value.UserEndpoint is { } endpoint
+                            ? new UserEndpoint(endpoint.Host, endpoint.Port)
+                            : null,
                         Tags = StreamsMember.SortTags(
                             value.ClientTags.Select(static tag => KeyValuePair.Create(tag.Key, tag.Value))
                         ),

@@ -16,8 +16,9 @@ namespace Ottla.Broker.Coordination.Transactions;
 /// completes the transaction when all of them are written.
 /// </para>
 /// <para>
-/// A producer epoch is a 16-bit number. The highest value, 32767, is reserved so that the coordinator can always fence
-/// a producer. At 32766 a producer's epochs are exhausted, and its next bump gives it a new producer ID with epoch 0.
+/// A producer epoch is a 16-bit number. The highest value, 32767 (<see cref="Transaction.ReservedFencingEpoch"/>), is
+/// reserved so that the coordinator can always fence a producer. At 32766 a producer's epochs are exhausted, and its
+/// next bump gives it a new producer ID with epoch 0.
 /// </para>
 /// </remarks>
 internal sealed class EndTransactionOperations(
@@ -73,8 +74,9 @@ internal sealed class EndTransactionOperations(
             return;
         }
 
-        if (GetImmediateResponse(request, transaction, isRetry) is not { } response)
+        if (ResponseIfNothingToEnd(request, transaction, isRetry) is not { } response)
         {
+            // The normal case: there is a transaction to end.
             PrepareAndRespond(request, transaction, newProducerId, reply, decision);
             return;
         }
@@ -134,8 +136,9 @@ internal sealed class EndTransactionOperations(
     }
 
     /// <summary>
-    /// Fences the producer with a higher epoch and aborts its transaction. Another producer has taken over, so the last
-    /// epoch is cleared: the old producer must not be able to claim the new epoch as a retry of its own bump.
+    /// Fences the producer with a higher epoch and aborts its transaction. Another producer has taken over, so
+    /// <see cref="Transaction.LastEpoch"/> (the epoch before the bump) is cleared. Otherwise the old producer could
+    /// present that epoch in InitProducerId and receive the new one.
     /// </summary>
     public void Fence(Transaction ongoing, Decision decision) =>
         AppendPrepareAndSendMarkers(
@@ -212,10 +215,12 @@ internal sealed class EndTransactionOperations(
     }
 
     /// <summary>Returns the response if no state change is needed, or null if there is a transaction to end.</summary>
-    private static ProducerIdResult? GetImmediateResponse(in Request request, Transaction transaction, bool isRetry)
+    private static ProducerIdResult? ResponseIfNothingToEnd(in Request request, Transaction transaction, bool isRetry)
     {
-        // With epoch bumps, a request that has the current epoch is no retry. It ends the next transaction, which has
-        // no partitions yet. That holds even if the previous transaction did not use epoch bumps.
+        // If no transaction is ongoing, the epoch shows which transaction a client with epoch bumps means. Suppose that
+        // the last EndTxn bumped the epoch from 5 to 6. A request with epoch 5 is a retry. A request with epoch 6 ends
+        // the next transaction, which has no partitions yet. The current epoch means the next transaction even if the
+        // previous one did not use epoch bumps.
         var isNextTransaction = request.BumpsEpoch && !isRetry;
         switch (transaction.Status)
         {
@@ -224,6 +229,7 @@ internal sealed class EndTransactionOperations(
             case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort when isNextTransaction:
                 return ProducerIdResult.Failure(ErrorCode.ConcurrentTransactions);
             case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort:
+                // The markers are still being written. CONCURRENT_TRANSACTIONS makes the client retry until they are.
                 var matchesPreparedOutcome =
                     request.IsCommit == (transaction.Status == TransactionStatus.PrepareCommit);
                 return ProducerIdResult.Failure(
@@ -284,7 +290,7 @@ internal sealed class EndTransactionOperations(
             commits: false,
             epoch,
             ongoing.ClientTransactionVersion,
-            ProducerId.None,
+            nextProducer: ProducerId.None,
             decision.NowMs
         );
     }

@@ -66,7 +66,7 @@ internal sealed class ProducerInitializer(TransactionTable table, EndTransaction
 
         // If the epoch was already bumped for this client, return it without another bump, unless it is the reserved
         // epoch.
-        if (HasPreviousEpoch(request, current) && current.Epoch != Transaction.ReservedFencingEpoch)
+        if (HasMissedEpochBump(request, current) && current.Epoch != Transaction.ReservedFencingEpoch)
         {
             decision.Respond(reply, ProducerIdResult.Of(current));
             return;
@@ -110,20 +110,22 @@ internal sealed class ProducerInitializer(TransactionTable table, EndTransaction
     private static ErrorCode CheckProducer(in Request request, Transaction current)
     {
         var isCurrent = request.Producer == current.Producer && request.Epoch == current.Epoch;
-        return isCurrent || HasPreviousEpoch(request, current) ? ErrorCode.None : ErrorCode.ProducerFenced;
+        return isCurrent || HasMissedEpochBump(request, current) ? ErrorCode.None : ErrorCode.ProducerFenced;
     }
 
     /// <summary>
     /// Whether the client has the previous epoch, because it missed a response or its transaction timed out. False
     /// during an ongoing transaction, because another producer may be using the current epoch.
     /// </summary>
-    private static bool HasPreviousEpoch(in Request request, Transaction current)
+    private static bool HasMissedEpochBump(in Request request, Transaction current)
     {
         if (!request.HasProducerId || current.LastEpoch == Transaction.NoEpoch || request.Epoch != current.LastEpoch)
             return false;
         if (current.Status == TransactionStatus.Ongoing)
             return false;
 
+        // If the missed bump exhausted the epochs, it also replaced the producer ID, and the client still has the old
+        // ID.
         var hasReplacedId = request.Producer == current.PreviousProducer && request.Epoch >= Transaction.ExhaustedEpoch;
         return request.Producer == current.Producer || hasReplacedId;
     }
@@ -161,11 +163,13 @@ internal sealed class ProducerInitializer(TransactionTable table, EndTransaction
         {
             PreviousProducer = current.Producer,
             Epoch = (short)(current.Epoch + 1),
-            // Only a producer that bumps its own epoch may retry with the old one. A new producer fences it.
+            // Only a producer that bumps its own epoch may retry with the old one. After a new producer has taken over,
+            // the old epoch is fenced.
             LastEpoch = request.HasProducerId ? current.Epoch : Transaction.NoEpoch,
             TimeoutMs = request.TimeoutMs,
             Status = TransactionStatus.Empty,
             Partitions = TransactionPartitions.None,
+            // No transaction has started yet.
             StartMs = -1,
             UpdatedMs = decision.NowMs,
         };
@@ -189,6 +193,7 @@ internal sealed class ProducerInitializer(TransactionTable table, EndTransaction
             Producer = newProducerId,
             PreviousProducer = current?.Producer ?? newProducerId,
             Epoch = 0,
+            // As in BumpEpoch, only a producer that has requested the bump itself may retry with its old epoch.
             LastEpoch = current is not null && request.HasProducerId ? request.Epoch : Transaction.NoEpoch,
             TimeoutMs = request.TimeoutMs,
             Status = TransactionStatus.Empty,

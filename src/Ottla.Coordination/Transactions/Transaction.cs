@@ -29,7 +29,7 @@ internal sealed record Transaction(string Id)
     /// <summary>
     /// The producer ID before this record. It differs from the current one only if this record replaced an ID whose
     /// epochs were exhausted. A client that missed the change retries with the old ID, possibly at another coordinator,
-    /// which may be Apache Kafka.
+    /// so the ID is stored in the log, in the same field as in Apache Kafka.
     /// </summary>
     public ProducerId PreviousProducer { get; init; } = ProducerId.None;
 
@@ -63,6 +63,7 @@ internal sealed record Transaction(string Id)
 
     public bool BumpsEpochPerTransaction => ClientTransactionVersion >= FirstVersionWithEpochBumps;
 
+    /// <summary>Whether a producer may use this epoch now. The reserved epoch is never valid in a request.</summary>
     public bool IsCurrentEpoch(short epoch) => epoch == Epoch && epoch != ReservedFencingEpoch;
 
     /// <summary>
@@ -138,9 +139,9 @@ internal sealed record Transaction(string Id)
     private static Transaction Decode(string id, TransactionLogValue value) =>
         new(id)
         {
-            Producer = new(value.ProducerId),
-            PreviousProducer = new(value.PreviousProducerId),
-            NextProducer = new(value.NextProducerId),
+            Producer = new ProducerId(value.ProducerId),
+            PreviousProducer = new ProducerId(value.PreviousProducerId),
+            NextProducer = new ProducerId(value.NextProducerId),
             Epoch = value.ProducerEpoch,
             TimeoutMs = value.TransactionTimeoutMs,
             Status = (TransactionStatus)value.TransactionStatus,

@@ -53,7 +53,10 @@ internal sealed class TransactionCoordinator(
 
     private const int CompletionRetryMsMax = 1_000;
 
-    private readonly SharedTable<int, ShardHost<TransactionShard>> _shards = [];
+    /// <summary>
+    /// A thread-safe map from partition to shard host, which loads the shard, runs its steps and appends their records.
+    /// </summary>
+    private readonly SharedTable<int, ShardHost<TransactionShard>> _shardHosts = [];
     private readonly StepFaultLogger _faultLogger = new(StateTopic, time, logger);
     private readonly ShardOptions _options = new(
         StateTopic,
@@ -62,18 +65,19 @@ internal sealed class TransactionCoordinator(
         GcTrigger: ShardOptions.CreateGcTrigger(time)
     );
     private volatile bool _isStopped;
-    private int _completionRetries;
+    private int _pendingCompletionRetries;
 
+    /// <summary>Limits the memory that transactional IDs may take on this node. Null means no limit.</summary>
     public StateLimits? StateLimits { get; init; }
 
     /// <summary>
     /// The number of transactions whose markers are all written, but whose completion record failed and awaits a retry.
     /// </summary>
-    public int PendingCompletionRetries => Volatile.Read(ref _completionRetries);
+    public int PendingCompletionRetries => Volatile.Read(ref _pendingCompletionRetries);
 
     /// <summary>The shards in partition order, which keeps simulations deterministic.</summary>
-    private IEnumerable<ShardHost<TransactionShard>> Shards =>
-        _shards.OrderBy(static s => s.Key).Select(static s => s.Value);
+    private IEnumerable<ShardHost<TransactionShard>> OrderedShardHosts =>
+        _shardHosts.OrderBy(static s => s.Key).Select(static s => s.Value);
 
     /// <summary>
     /// Starts loading a partition that this node now leads. The task completes when its transactional IDs are served or
@@ -83,7 +87,7 @@ internal sealed class TransactionCoordinator(
     {
         if (_isStopped)
             return Task.CompletedTask;
-        if (_shards.TryGetValue(partition, out var existing))
+        if (_shardHosts.TryGetValue(partition, out var existing))
         {
             if (existing.Epoch >= epoch)
                 return Task.CompletedTask;
@@ -101,7 +105,7 @@ internal sealed class TransactionCoordinator(
             logger,
             _faultLogger
         );
-        _shards[partition] = host;
+        _shardHosts[partition] = host;
         return host.Load();
     }
 
@@ -110,7 +114,7 @@ internal sealed class TransactionCoordinator(
     /// </summary>
     public void OnResigned(int partition)
     {
-        if (_shards.TryRemove(partition, out var host))
+        if (_shardHosts.TryRemove(partition, out var host))
             _ = host.Resign();
     }
 
@@ -118,7 +122,7 @@ internal sealed class TransactionCoordinator(
     public async Task Stop()
     {
         _isStopped = true;
-        await Task.WhenAll(Shards.Select(static host => host.Resign())).ConfigureAwait(false);
+        await Task.WhenAll(OrderedShardHosts.Select(static host => host.Resign())).ConfigureAwait(false);
     }
 
     /// <summary>Partition of `__transaction_state` to which a transactional id belongs.</summary>
@@ -191,6 +195,8 @@ internal sealed class TransactionCoordinator(
         if (pattern is not null && !TopicPattern.TryParse(pattern, out _, out _))
             return new ListTransactionsResponse { ErrorCode = ErrorCode.InvalidRegularExpression };
         var unknownStates = request.StateFilters.Except(TransactionStatuses.Names, StringComparer.Ordinal).ToList();
+
+        // A filter that has only unknown states matches no transaction.
         var areAllStatesUnknown =
             unknownStates.Count > 0
             && unknownStates.Count == request.StateFilters.Distinct(StringComparer.Ordinal).Count();
@@ -199,10 +205,14 @@ internal sealed class TransactionCoordinator(
         void ListOnShard(TransactionShard shard, Reply<ListTransactionsResponse> reply, Decision decision) =>
             decision.Respond(
                 reply,
-                new() { TransactionStates = shard.Listing.List(request, ParsePattern(pattern), decision.NowMs) }
+                new ListTransactionsResponse
+                {
+                    TransactionStates = shard.Listing.List(request, ParsePattern(pattern), decision.NowMs),
+                }
             );
 
-        var shardRequests = Shards.Select(host =>
+        // A step's scope names the transactional IDs that it uses. A listing reads all of them.
+        var shardRequests = OrderedShardHosts.Select(host =>
             host.Submit<ListTransactionsResponse>(
                 StepScope.All,
                 caller,
@@ -234,10 +244,14 @@ internal sealed class TransactionCoordinator(
     {
         for (var failures = 1; !_isStopped; failures++)
         {
-            if (!_shards.TryGetValue(command.StatePartition, out var host) || host.Epoch != command.CoordinatorEpoch)
+            if (
+                !_shardHosts.TryGetValue(command.StatePartition, out var host)
+                || host.Epoch != command.CoordinatorEpoch
+            )
                 return;
             var result = await host.Submit<CompletionResult>(
                     new StepScope(command.Id),
+                    // No client request is behind this step.
                     caller: default,
                     static error => new CompletionResult(error),
                     (shard, reply, decision) =>
@@ -251,10 +265,10 @@ internal sealed class TransactionCoordinator(
             // because a coordinator with a full disk returns it and stays the coordinator.
             if (result.Error is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress)
                 return;
-            Interlocked.Increment(ref _completionRetries);
+            Interlocked.Increment(ref _pendingCompletionRetries);
             var pauseMs = ExponentialDelay.After(failures, CompletionRetryMs, CompletionRetryMsMax);
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time).ConfigureAwait(false);
-            Interlocked.Decrement(ref _completionRetries);
+            Interlocked.Decrement(ref _pendingCompletionRetries);
         }
     }
 
@@ -328,7 +342,7 @@ internal sealed class TransactionCoordinator(
     {
         if (id.Length == 0)
             return Task.FromResult(errorResponse(ErrorCode.InvalidRequest));
-        return _shards.TryGetValue(PartitionOf(id), out var host)
+        return _shardHosts.TryGetValue(PartitionOf(id), out var host)
             ? host.Submit(new StepScope(id), caller, errorResponse, step)
             : Task.FromResult(errorResponse(ErrorCode.NotCoordinator));
     }

@@ -8,7 +8,7 @@ namespace Ottla.Broker.Coordination.Transactions.Markers;
 /// <param name="Leader">The partition's leader, or <see cref="BrokerId.None"/> if it has none.</param>
 internal readonly record struct MarkerDestination(bool Exists, BrokerId Leader)
 {
-    public static readonly MarkerDestination Deleted = new(false, BrokerId.None);
+    public static readonly MarkerDestination Deleted = new(Exists: false, BrokerId.None);
 }
 
 /// <summary>
@@ -34,6 +34,9 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     /// <summary>Limits a request to a few hundred KiB of topic names.</summary>
     public const int PartitionsPerRequestMax = 2_000;
 
+    /// <summary>
+    /// The transactions with unwritten markers, by <c>__transaction_state</c> partition and transactional ID.
+    /// </summary>
     private readonly Dictionary<(int StatePartition, string Id), PendingTransaction> _transactions = [];
     private readonly Dictionary<BrokerId, BrokerQueue> _brokerQueues = [];
     private readonly Queue<Marker> _parked = new();
@@ -67,7 +70,10 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     internal sealed class Batch(BrokerId node)
     {
         /// <summary>One entry for each transaction, with the partitions that get its marker in this request.</summary>
-        private readonly List<(PendingTransaction Transaction, List<TopicPartition> Partitions)> _markers = [];
+        private readonly List<(
+            PendingTransaction Transaction,
+            List<TopicPartition> Partitions
+        )> _partitionsByTransaction = [];
 
         public BrokerId Node => node;
 
@@ -78,18 +84,18 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
         internal bool IsAbandoned { get; set; }
 
         public IEnumerable<(MarkerCommand Command, IReadOnlyList<TopicPartition> Partitions)> Markers =>
-            _markers.Select(static marker =>
+            _partitionsByTransaction.Select(static marker =>
                 (marker.Transaction.Command, (IReadOnlyList<TopicPartition>)marker.Partitions)
             );
 
         internal IEnumerable<(
             PendingTransaction Transaction,
             List<TopicPartition> Partitions
-        )> PartitionsByTransaction => _markers;
+        )> PartitionsByTransaction => _partitionsByTransaction;
 
         internal void Add(PendingTransaction transaction, TopicPartition partition)
         {
-            foreach (var entry in _markers)
+            foreach (var entry in _partitionsByTransaction)
             {
                 if (entry.Transaction != transaction)
                     continue;
@@ -97,7 +103,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
                 return;
             }
 
-            _markers.Add((transaction, [partition]));
+            _partitionsByTransaction.Add((transaction, [partition]));
         }
     }
 
@@ -127,7 +133,9 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
         var transaction = new PendingTransaction(command);
         _transactions[key] = transaction;
         foreach (var partition in command.Partitions.All)
-            Route(new(transaction, partition));
+            Route(new Marker(transaction, partition));
+
+        // The transaction is already done if it has no partitions, or if all of them were deleted.
         CompleteIfDone(transaction, completed);
     }
 
@@ -156,6 +164,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     /// </summary>
     public void Reroute(List<MarkerCommand> completed)
     {
+        // Park every marker that may have a new leader. Unpark then routes them all again.
         foreach (var brokerQueue in _brokerQueues.Values)
         {
             while (brokerQueue.Waiting.TryDequeue(out var marker))
@@ -264,7 +273,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
                 RemoveTransaction(transaction);
                 break;
             default:
-                _parked.Enqueue(new(transaction, partition));
+                _parked.Enqueue(new Marker(transaction, partition));
                 break;
         }
     }
@@ -274,21 +283,21 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     /// </summary>
     private void Route(Marker marker)
     {
-        var target = findDestination(marker.Partition);
-        if (!target.Exists)
+        var destination = findDestination(marker.Partition);
+        if (!destination.Exists)
         {
             marker.Transaction.RemainingPartitions.Remove(marker.Partition);
             return;
         }
 
-        if (target.Leader == BrokerId.None)
+        if (destination.Leader == BrokerId.None)
         {
             _parked.Enqueue(marker);
             return;
         }
 
-        if (!_brokerQueues.TryGetValue(target.Leader, out var brokerQueue))
-            _brokerQueues[target.Leader] = brokerQueue = new BrokerQueue();
+        if (!_brokerQueues.TryGetValue(destination.Leader, out var brokerQueue))
+            _brokerQueues[destination.Leader] = brokerQueue = new BrokerQueue();
         brokerQueue.Waiting.Enqueue(marker);
     }
 
@@ -319,35 +328,29 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
                     TransactionResult = marker.Command.Commits,
                     CoordinatorEpoch = marker.Command.CoordinatorEpoch.Value,
                     TransactionVersion = marker.Command.TransactionVersion,
-                    Topics =
-                    [
-                        .. marker
-                            .Partitions.GroupBy(
-                                static partition => partition.Topic,
-                                static partition => partition.Partition
-                            )
-                            .Select(static topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
-                            {
-                                Name = topic.Key,
-                                PartitionIndexes = [.. topic],
-                            }),
-                    ],
+                    Topics = [.. marker.Partitions.GroupBy(static partition => partition.Topic).Select(ToRequestTopic)],
                 }),
             ],
         };
 
+    private static WriteTxnMarkersRequest.WritableTxnMarkerTopic ToRequestTopic(
+        IGrouping<string, TopicPartition> topic
+    ) => new() { Name = topic.Key, PartitionIndexes = [.. topic.Select(static partition => partition.Partition)] };
+
     /// <summary>
-    /// Returns a lookup of each partition's error code in the response, with REQUEST_TIMED_OUT for a missing partition.
+    /// Returns a lookup of each partition's error code in the response, with REQUEST_TIMED_OUT for a missing partition,
+    /// so that its marker is retried.
     /// </summary>
     public static Func<MarkerCommand, TopicPartition, ErrorCode> ErrorsOf(WriteTxnMarkersResponse response)
     {
-        var errors = new Dictionary<(long, TopicPartition), ErrorCode>();
+        var errors = new Dictionary<(long ProducerId, TopicPartition Partition), ErrorCode>();
         foreach (var marker in response.Markers)
         {
             foreach (var topic in marker.Topics)
             {
                 foreach (var partition in topic.Partitions)
-                    errors[(marker.ProducerId, new(topic.Name, partition.PartitionIndex))] = partition.ErrorCode;
+                    errors[(marker.ProducerId, new TopicPartition(topic.Name, partition.PartitionIndex))] =
+                        partition.ErrorCode;
             }
         }
 
