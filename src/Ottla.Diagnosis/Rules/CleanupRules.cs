@@ -19,6 +19,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     private const string CheckIntervalConfig = "log.retention.check.interval.ms";
     private const string DiskEffect =
         "The topic takes more disk space than its configs suggest, and consumers can still read the old records.";
+
+    /// <summary>The smallest <c>segment.bytes</c> that Kafka allows.</summary>
     private const long SegmentBytesMin = 1 << 20;
     private const long DefaultCheckIntervalMs = 5 * 60_000;
     private const long DayMs = 24 * 60 * 60_000;
@@ -30,10 +32,13 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 
     private string Topic => log.Partition.Topic;
 
-    private long Bytes => cluster.SizeOf(log.Partition);
+    private long PartitionBytes => cluster.SizeOf(log.Partition);
 
     private long OldestAgeMs => (cluster.NowMs - log.OldestTimestampMs) ?? 0;
 
+    /// <summary>
+    /// Whether the user has named this topic with <c>--topic</c>. Minor findings are reported only then.
+    /// </summary>
     private bool IsTopicRequestedByUser => cluster.Options.Topic == Topic;
 
     /// <summary>Null if there is no such limit.</summary>
@@ -45,7 +50,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     /// <summary>Retention deletes whole segments, so only twice the limit counts as exceeding it.</summary>
     private bool ExceedsRetentionMs => (OldestAgeMs - GraceMs) / 2 > RetentionMs;
 
-    private bool ExceedsRetentionBytes => (Bytes - SegmentBytesMin) / 2 > RetentionBytes;
+    /// <summary>Whether the partition is larger than twice the limit plus one segment of the smallest size.</summary>
+    private bool ExceedsRetentionBytes => (PartitionBytes - SegmentBytesMin) / 2 > RetentionBytes;
 
     public static IEnumerable<Finding> FindAll(ClusterSnapshot cluster)
     {
@@ -54,6 +60,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
                 (broker.Activity?.UncleanableLogs ?? []).Select(failed => UncleanableLogFinding(broker.Id, failed))
             )
             .ToList();
+
+        // A failure of the log cleaner already explains a topic, so the other checks skip that topic.
         var samples = cluster.LogSamples.Values.Where(sample =>
             !uncleanable.Exists(finding => finding.Concerns(Subject.Topic(sample.Partition.Topic)))
         );
@@ -101,7 +109,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     private Finding RetentionExceededFinding(string rule)
     {
         var excess = ExceedsRetentionBytes
-            ? $"holds {Size(Bytes)} despite {_configs.NameAndValue("retention.bytes")}"
+            ? $"holds {Size(PartitionBytes)} despite {_configs.NameAndValue("retention.bytes")}"
             : $"holds records that are {Duration(OldestAgeMs)} old despite {_configs.NameAndValue("retention.ms")}";
         return new Finding(Severity.Warning, rule, $"{log.Partition} {excess}")
         {
@@ -162,8 +170,9 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 
     private Finding? CheckSegmentBytes()
     {
-        var suitableBytes = Math.Max(SegmentBytesMin, RetentionBytes / 4 ?? 0);
-        var isExcessWithinOneSegment = Bytes - RetentionBytes <= _configs.Number("segment.bytes");
+        // With segments of a quarter of the limit, the partition exceeds the limit by about a quarter at most.
+        var suggestedSegmentBytes = Math.Max(SegmentBytesMin, (RetentionBytes ?? 0) / 4);
+        var isExcessWithinOneSegment = PartitionBytes - RetentionBytes <= _configs.Number("segment.bytes");
         if (!ExceedsRetentionBytes || !isExcessWithinOneSegment)
             return null;
 
@@ -175,7 +184,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             Remedy =
                 $"Use smaller segments. The large one is deleted once {Size(RetentionBytes!.Value)} of "
                 + "newer records follow it.",
-            Command = cluster.Commands.SetTopicConfigs(Topic, $"segment.bytes={suitableBytes}"),
+            Command = cluster.Commands.SetTopicConfigs(Topic, $"segment.bytes={suggestedSegmentBytes}"),
         };
     }
 
@@ -189,7 +198,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
 
         // Rule out that the old records are in a closed segment that only awaits the next retention check.
         var hasSurvivedRetentionCheck = OldestAgeMs - RetentionMs > cluster.BrokerConfigs.Number(CheckIntervalConfig);
-        var fitsInOneSegment = Bytes < _configs.Number("segment.bytes");
+        var fitsInOneSegment = PartitionBytes < _configs.Number("segment.bytes");
         if (!hasSurvivedRetentionCheck && !fitsInOneSegment)
             return null;
 
@@ -218,6 +227,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         };
     }
 
+    /// <summary>Reports a retention limit that was set on a topic whose cleanup policy lacks <c>delete</c>.</summary>
     private Finding? CheckIgnoredRetention()
     {
         var exceedsExplicitLimit =
@@ -265,8 +275,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     /// </summary>
     private Finding? AddCompactionCause(Finding finding)
     {
-        var broker = cluster.LeaderOf(log.Partition)?.Configs ?? ConfigValues.Empty;
-        if (broker.Text("log.cleaner.enable") == "false" || broker.Number("log.cleaner.threads") == 0)
+        var leaderConfigs = cluster.LeaderOf(log.Partition)?.Configs ?? ConfigValues.Empty;
+        if (leaderConfigs.Text("log.cleaner.enable") == "false" || leaderConfigs.Number("log.cleaner.threads") == 0)
             return finding with
             {
                 Cause = "The log cleaner is disabled.",
@@ -281,7 +291,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             };
 
         var spanMs = log.NewestTimestampMs - log.OldestTimestampMs;
-        var hasOneSegment = Bytes < _configs.Number("segment.bytes") && spanMs < _configs.Number("segment.ms");
+        var hasOneSegment = PartitionBytes < _configs.Number("segment.bytes") && spanMs < _configs.Number("segment.ms");
         var hasShortMaxLag = _configs.Number("max.compaction.lag.ms") <= DayMs;
         if (hasShortMaxLag && IsTopicRequestedByUser)
             return finding with
@@ -289,6 +299,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
                 Cause = $"Compaction may wait for {_configs.NameAndValue("max.compaction.lag.ms")}.",
                 Remedy = "Wait, or lower that config.",
             };
+        // The cleaner gets to the log by itself if it has a closed segment, or when the short maximum lag expires.
         if (!hasOneSegment || hasShortMaxLag)
             return null;
 
@@ -321,6 +332,6 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             Topic.StartsWith('_')
             || Topic.EndsWith("-changelog", StringComparison.Ordinal)
             || Topic.Contains("connect", StringComparison.Ordinal);
-        return !isFrameworkTopic && Bytes >= SegmentBytesMin && log.SampledRecords >= 20 * log.SampledKeys;
+        return !isFrameworkTopic && PartitionBytes >= SegmentBytesMin && log.SampledRecords >= 20 * log.SampledKeys;
     }
 }

@@ -18,9 +18,12 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
 {
     public const string OfflineRule = "broker-offline";
 
-    private const string LeaderRate = "leader.replication.throttled.rate";
-    private const string FollowerRate = "follower.replication.throttled.rate";
+    private const string LeaderRateConfig = "leader.replication.throttled.rate";
+    private const string FollowerRateConfig = "follower.replication.throttled.rate";
 
+    /// <summary>
+    /// Client errors with these codes are attributed to the findings of this class (<see cref="Finding.Explains"/>).
+    /// </summary>
     private static readonly ErrorCode[] _errorsCausedByMissingReplicas =
     [
         ErrorCode.NotEnoughReplicas,
@@ -44,13 +47,12 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             )
             .Select(partition => partition.Name)
             .ToList();
-        var brokersMissingInMetadata = unhealthy
-            .SelectMany(partition => StateOf(partition).Replicas)
-            .Where(broker => !cluster.Brokers.ContainsKey(broker));
-        var offline = cluster.FencedBrokers.Union(brokersMissingInMetadata).Order().ToList();
-        var withOfflineReplica = unhealthy.FindAll(partition => StateOf(partition).Replicas.Any(offline.Contains));
-        if (offline.Count > 0)
-            findings.Add(OfflineBrokersFinding(offline, withOfflineReplica));
+        var offlineBrokers = FindOfflineBrokers(unhealthy);
+        var withOfflineReplica = unhealthy.FindAll(partition =>
+            StateOf(partition).Replicas.Any(offlineBrokers.Contains)
+        );
+        if (offlineBrokers.Count > 0)
+            findings.Add(OfflineBrokersFinding(offlineBrokers, withOfflineReplica));
 
         var withAllBrokersRunning = unhealthy.Except(withOfflineReplica).ToList();
         var moving = withAllBrokersRunning.Where(IsOnlyBeingMoved).ToList();
@@ -64,13 +66,28 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         foreach (var partitions in byBroker.OrderBy(partitions => partitions.Key))
             AddForRunningBroker(findings, partitions.Key, [.. partitions]);
 
-        var unexplained = withAllBrokersRunning.Where(partition => !RunningBrokersOutOfSync(partition).Any()).ToList();
-        if (unexplained.Count > 0)
-            findings.Add(LeaderlessFinding(unexplained));
+        // If no broker is offline or out of sync, the partition can only be unhealthy because it has no leader.
+        var withoutEligibleLeader = withAllBrokersRunning
+            .Where(partition => !RunningBrokersOutOfSync(partition).Any())
+            .ToList();
+        if (withoutEligibleLeader.Count > 0)
+            findings.Add(LeaderlessFinding(withoutEligibleLeader));
         if (unhealthy.Count == 0)
             findings.Add(AllInSync());
-        if (offline.Count == 0)
+        // An offline broker also holds back the removal of tombstones, but it has already been reported.
+        if (offlineBrokers.Count == 0)
             findings.AddRange(CheckRetainedTombstones());
+    }
+
+    /// <summary>
+    /// Returns the fenced brokers, and those that host one of the partitions but are missing from the metadata.
+    /// </summary>
+    private List<int> FindOfflineBrokers(List<TopicPartition> partitions)
+    {
+        var missingInMetadata = partitions
+            .SelectMany(partition => StateOf(partition).Replicas)
+            .Where(broker => !cluster.Brokers.ContainsKey(broker));
+        return cluster.FencedBrokers.Union(missingInMetadata).Order().ToList();
     }
 
     private PartitionMetadata StateOf(TopicPartition partition) =>
@@ -84,6 +101,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         return failing.Where(cluster.Brokers.ContainsKey);
     }
 
+    /// <summary>Whether the only replicas that are out of sync are those that a reassignment is adding.</summary>
     private bool IsOnlyBeingMoved(TopicPartition partition) =>
         StateOf(partition).HasLeader
         && cluster.Reassignments.TryGetValue(partition, out var move)
@@ -155,12 +173,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     private void AddForRunningBroker(List<Finding> findings, int broker, List<TopicPartition> partitions)
     {
         var existingIndex = findings.FindIndex(finding =>
-            finding.Rule
-                is DiskRules.OfflineRule
-                    or DiskRules.FullRule
-                    or DiskRules.SlowRule
-                    or BrokerRules.DemotionRule
-            && finding.Concerns(Subject.Broker(broker))
+            IsAboutUnhealthyBroker(finding) && finding.Concerns(Subject.Broker(broker))
         );
         if (existingIndex >= 0)
         {
@@ -178,6 +191,9 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         };
         findings.Add(WithThrottleAsCause(finding, partitions));
     }
+
+    private static bool IsAboutUnhealthyBroker(Finding finding) =>
+        finding.Rule is DiskRules.OfflineRule or DiskRules.FullRule or DiskRules.SlowRule or BrokerRules.DemotionRule;
 
     private Finding LeaderlessFinding(List<TopicPartition> partitions)
     {
@@ -264,9 +280,9 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         var configs = cluster.ConfigsOf(partition.Topic);
         List<(int Broker, string Config)> candidates = [];
         if (configs.Text("leader.replication.throttled.replicas") is { Length: > 0 })
-            candidates.Add((StateOf(partition).Leader, LeaderRate));
+            candidates.Add((StateOf(partition).Leader, LeaderRateConfig));
         if (configs.Text("follower.replication.throttled.replicas") is { Length: > 0 })
-            candidates.AddRange(RunningBrokersOutOfSync(partition).Select(broker => (broker, FollowerRate)));
+            candidates.AddRange(RunningBrokersOutOfSync(partition).Select(broker => (broker, FollowerRateConfig)));
 
         foreach (var (broker, config) in candidates)
         {

@@ -25,6 +25,10 @@ namespace Ottla.Diagnosis.Rules.Groups;
 /// Evidence that is unavailable is null, as the commit history is with Apache Kafka. A comparison with null is false.
 /// </para>
 /// </remarks>
+/// <param name="lags">
+/// The group's progress in each partition. <c>LogOffsets</c> has the log's start, last stable and end offset in the
+/// latest sample, and <c>EarlierLogOffsets</c> has those of the sample before it.
+/// </param>
 internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group, List<PartitionLag> lags)
 {
     /// <summary>
@@ -46,7 +50,10 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// <summary>A record is late once it has waited this long, plus two of the group's commit intervals.</summary>
     private const int LateMsMin = 30_000;
 
-    /// <summary>A slow group consumes less than this share of what is produced. Commits blur the measurement.</summary>
+    /// <summary>
+    /// A slow group consumes less than this share of what is produced. It is well below 1, because periodic commits
+    /// show the consumption rate only roughly.
+    /// </summary>
     private const double SlowRateFraction = 0.7;
 
     /// <summary>Where the next record is unknown, a smaller lag may consist of transaction markers.</summary>
@@ -58,17 +65,24 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// </summary>
     private const int BacklogMin = 1_000;
 
-    public bool NeedSecondSample =>
-        RelevantLags.Any(IsSuspect)
-        || HasBacklogOfUnknownAge
-        || (cluster.Options.LagMax is null && lags.Sum(lag => lag.Lag) > DiagnosisOptions.DefaultLagMax);
+    public bool NeedSecondSample => RelevantLags.Any(IsSuspect) || HasBacklogOfUnknownAge || ExceedsDefaultLagLimit;
+
+    /// <summary>
+    /// A lag above the default limit is not reported while it shrinks, which takes two samples to see. A limit that the
+    /// user has set has no such exception.
+    /// </summary>
+    private bool ExceedsDefaultLagLimit =>
+        cluster.Options.LagMax is null && lags.Sum(lag => lag.Lag) > DiagnosisOptions.DefaultLagMax;
 
     private bool HasBacklogOfUnknownAge =>
         RelevantLags.Any(lag => lag.Lag >= BacklogMin) && lags.TrueForAll(lag => lag.NextRecordAgeMs is null);
 
     private bool IsRequestedByUser => group.Id == cluster.Options.Group;
 
-    /// <summary>Leaves out the offsets of topics that the group's members no longer subscribe to.</summary>
+    /// <summary>
+    /// Leaves out the offsets of topics that the group's members no longer subscribe to. The throwaway group of a
+    /// console consumer is ignored entirely, unless the user has named it.
+    /// </summary>
     private IEnumerable<PartitionLag> RelevantLags
     {
         get
@@ -83,23 +97,26 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// <summary>For how long a record has waited without the offset changing; 0 if nothing is known to wait.</summary>
     private static long StuckForMs(PartitionLag lag)
     {
-        var readable = lag.LogOffsets.LastStable - lag.Position.Offset;
+        var readableRecords = lag.LogOffsets.LastStable - lag.Position.Offset;
 
         // If the next record was not fetched, judge by the lag. If it was, a null offset means that only markers and
         // aborted records remain.
-        var isRecordWaiting = lag.NextRecord is null ? readable >= UnverifiedLagMin : lag.NextRecord.Offset is not null;
+        var isRecordWaiting = lag.NextRecord is null
+            ? readableRecords >= UnverifiedLagMin
+            : lag.NextRecord.Offset is not null;
         var hasOffsetMoved = lag.ConsumedBetweenSamples is not null && lag.ConsumedBetweenSamples != 0;
         if (!isRecordWaiting || hasOffsetMoved)
             return 0;
 
-        // The wait began when the record arrived or when the offset last moved, whichever was later.
+        // The wait began when the record arrived or when the offset last moved, whichever was later. Min ignores a
+        // null.
         long?[] upperBounds = [lag.NextRecordAgeMs, lag.CommitHistory?.UnchangedMs];
         return upperBounds.Min() ?? 0;
     }
 
     private bool IsStuck(PartitionLag lag)
     {
-        if (!HasWaitedTooLong(lag))
+        if (!ExceedsStuckThreshold(lag))
             return false;
 
         var lagsAtSameOffsetInBothSamples =
@@ -180,17 +197,20 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         };
     }
 
-    private static bool HasWaitedTooLong(PartitionLag lag) =>
+    /// <summary>
+    /// Whether a record has waited for longer than the group's commit interval can explain, without the offset moving.
+    /// </summary>
+    private static bool ExceedsStuckThreshold(PartitionLag lag) =>
         StuckForMs(lag) >= Math.Clamp(2L * (lag.CommitHistory?.IntervalMs ?? 0), StuckMsMin, StuckMsMax);
 
-    private static bool IsLate(PartitionLag lag) =>
+    private static bool IsNextRecordLate(PartitionLag lag) =>
         lag.NextRecordAgeMs >= LateMsMin + (2L * (lag.CommitHistory?.IntervalMs ?? 0));
 
     private static bool IsSuspect(PartitionLag lag)
     {
         var isOutOfRange = lag.Committed < lag.LogOffsets.Start || lag.Committed > lag.LogOffsets.End;
 
-        return isOutOfRange || IsLate(lag) || HasWaitedTooLong(lag);
+        return isOutOfRange || IsNextRecordLate(lag) || ExceedsStuckThreshold(lag);
     }
 
     /// <summary>
@@ -282,6 +302,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
                 affected.Select(lag => lag.Partition.Partition),
                 "--to-earliest"
             ),
+            // Client errors with this code are attributed to this finding.
             Explains = [ErrorCode.OffsetOutOfRange],
         };
 
@@ -314,8 +335,9 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private Finding? CheckAbandoned(List<PartitionLag> stuck)
     {
         var backlog = stuck.Sum(lag => lag.Lag);
-        var matters = IsRequestedByUser || backlog >= BacklogMin || stuck.Exists(lag => lag.ProducedBetweenSamples > 0);
-        if (stuck is not [var first, ..] || !matters)
+        var isWorthReporting =
+            IsRequestedByUser || backlog >= BacklogMin || stuck.Exists(lag => lag.ProducedBetweenSamples > 0);
+        if (stuck is not [var first, ..] || !isWorthReporting)
             return null;
 
         var topics = NameList.Of(stuck.Select(lag => lag.Partition.Topic).Distinct());
@@ -341,12 +363,13 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         var slow = topicLags.FindAll(FallsBehind);
         var waitingMs = slow.Max(lag => lag.NextRecordAgeMs);
-        if (slow.Count == 0 || (waitingMs is not null && !slow.Exists(IsLate)))
+        var isKnownToBeOnTime = waitingMs is not null && !slow.Exists(IsNextRecordLate);
+        if (slow.Count == 0 || isKnownToBeOnTime)
             return null;
 
         var topic = topicLags[0].Partition.Topic;
         var owners = slow.Select(lag => lag.Owner).OfType<MemberSnapshot>().Distinct().ToList();
-        var canShareWork =
+        var wouldMoreConsumersHelp =
             owners.Count == 0
             || owners.Exists(owner => owner.Assignment.Count(partition => partition.Topic == topic) > 1);
         return Warning(
@@ -364,7 +387,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
                     + $"and it consumes {slow.Sum(ConsumedPerSecond):#,0.#}.",
                 owners.Count == 0 ? null : $"They are read by {NameList.Of(owners.Select(owner => owner.Name))}."
             ),
-            Remedy = canShareWork
+            Remedy = wouldMoreConsumersHelp
                 ? "Make the processing faster, or add consumers, up to the number of partitions."
                 : "Make the processing faster. Each of these partitions already has its own consumer, "
                     + "so more consumers need more partitions.",
@@ -373,31 +396,36 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
 
     private static bool FallsBehind(PartitionLag lag)
     {
-        var (produced, consumed) = (ProducedPerSecond(lag), ConsumedPerSecond(lag));
-        var readable = lag.LogOffsets.LastStable - lag.Position.Offset;
+        var producedPerSecond = ProducedPerSecond(lag);
+        var consumedPerSecond = ConsumedPerSecond(lag);
+        var readableRecords = lag.LogOffsets.LastStable - lag.Position.Offset;
         // The backlog must have built up over some time. Otherwise a short burst would count.
-        var backlogMs = 1000 * readable / produced;
-        return consumed > 0
-            && consumed < SlowRateFraction * produced
+        var backlogMs = 1000 * readableRecords / producedPerSecond;
+        return consumedPerSecond > 0
+            && consumedPerSecond < SlowRateFraction * producedPerSecond
             && backlogMs >= LateMsMin + (lag.CommitHistory?.IntervalMs ?? 0);
     }
 
-    private static double ProducedPerSecond(PartitionLag lag) =>
-        1000.0 * lag.ProducedBetweenSamples / (lag.LogOffsets.AtMs - lag.EarlierLogOffsets?.AtMs) ?? 0;
+    /// <summary>The rate between the two samples, or 0 if there is only one.</summary>
+    private static double ProducedPerSecond(PartitionLag lag)
+    {
+        var elapsedMs = lag.LogOffsets.AtMs - lag.EarlierLogOffsets?.AtMs;
+        return (1000.0 * lag.ProducedBetweenSamples / elapsedMs) ?? 0;
+    }
 
     /// <summary>
     /// For a group that commits less often than the samples are apart, this is the rate of its last commit.
     /// </summary>
     private static double ConsumedPerSecond(PartitionLag lag)
     {
-        if (lag.CommitHistory is { } progress)
+        if (lag.CommitHistory is { } history)
         {
-            var commitsRarely = progress.IntervalMs > lag.SampleIntervalMs;
-            var isStillCommitting = progress.UnchangedMs < 2L * progress.IntervalMs;
+            var commitsRarely = history.IntervalMs > lag.SampleIntervalMs;
+            var isStillCommitting = history.UnchangedMs < 2L * history.IntervalMs;
 
             // Step is the number of offsets by which the last commit advanced.
             if (commitsRarely && isStillCommitting)
-                return 1000.0 * progress.Step / progress.IntervalMs;
+                return 1000.0 * history.Step / history.IntervalMs;
         }
 
         return (1000.0 * lag.ConsumedBetweenSamples / lag.SampleIntervalMs) ?? 0;
@@ -411,7 +439,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
 
         var isUnmeasured = topicLags.TrueForAll(lag => lag.ConsumedBetweenSamples is null);
         var isShrinking = topicLags.Sum(ConsumedPerSecond) > topicLags.Sum(ProducedPerSecond);
-        var isRecent = topicLags.Exists(lag => lag.NextRecordAgeMs is not null) && !topicLags.Exists(IsLate);
+        var isRecent = topicLags.Exists(lag => lag.NextRecordAgeMs is not null) && !topicLags.Exists(IsNextRecordLate);
         var isHarmless = isShrinking || (group.HasMembers && (isRecent || isUnmeasured));
 
         // If the user has set a lag limit, any lag above it is reported.
