@@ -11,8 +11,10 @@ namespace Ottla.Extensions.Hosting;
 /// <remarks>A handler or middleware type is registered as scoped unless it is registered already.</remarks>
 public sealed class KafkaBuilder
 {
+    /// <summary>Keeps trimming from removing the constructors that dependency injection calls.</summary>
     private const DynamicallyAccessedMemberTypes Constructors = DynamicallyAccessedMemberTypes.PublicConstructors;
 
+    /// <summary>The client's service key, or null if it was registered without one.</summary>
     private readonly string? _clientKey;
 
     internal KafkaBuilder(IServiceCollection services, string? key) => (Services, _clientKey) = (services, key);
@@ -28,7 +30,7 @@ public sealed class KafkaBuilder
     /// </summary>
     /// <remarks>It is flushed when the host is disposed.</remarks>
     public KafkaBuilder AddProducer<TKey, TValue>(Action<KafkaProducerOptions<TKey, TValue>>? configure = null) =>
-        Add(client => client.CreateProducer(OwnedByHost(configure)));
+        RegisterProducer(client => client.CreateProducer(WithCloseAtShutdown(configure)));
 
     /// <summary>Registers an <see cref="IKafkaProducer{TKey, TValue}"/> whose values are JSON.</summary>
     public KafkaBuilder AddProducer<TKey, TValue>(
@@ -37,7 +39,7 @@ public sealed class KafkaBuilder
     )
     {
         ArgumentNullException.ThrowIfNull(valueType);
-        return Add(client => client.CreateProducer(valueType, OwnedByHost(configure)));
+        return RegisterProducer(client => client.CreateProducer(valueType, WithCloseAtShutdown(configure)));
     }
 
     /// <summary>Runs a consumer as a hosted service.</summary>
@@ -68,7 +70,15 @@ public sealed class KafkaBuilder
         string topic,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Record, groupId, topic, null, AsBatchHandler(handler), configure);
+    ) =>
+        RegisterHostedConsumer(
+            HandlerKind.Record,
+            groupId,
+            topic,
+            valueDeserializer: null,
+            AsBatchHandler(handler),
+            configure
+        );
 
     /// <summary>Runs a consumer for JSON values, with a delegate that receives the services of a new scope.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -78,7 +88,15 @@ public sealed class KafkaBuilder
         JsonTypeInfo<TValue> valueType,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Record, groupId, topic, KafkaSerializers.Json(valueType), AsBatchHandler(handler), configure);
+    ) =>
+        RegisterHostedConsumer(
+            HandlerKind.Record,
+            groupId,
+            topic,
+            KafkaSerializers.Json(valueType),
+            AsBatchHandler(handler),
+            configure
+        );
 
     /// <summary>Runs a batch consumer as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -108,7 +126,7 @@ public sealed class KafkaBuilder
         string topic,
         Func<IReadOnlyList<KafkaRecord<TKey, TValue>>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Batch, groupId, topic, null, handler, configure);
+    ) => RegisterHostedConsumer(HandlerKind.Batch, groupId, topic, valueDeserializer: null, handler, configure);
 
     /// <summary>
     /// Runs a batch consumer for JSON values, with a delegate that receives the services of a new scope.
@@ -120,7 +138,8 @@ public sealed class KafkaBuilder
         JsonTypeInfo<TValue> valueType,
         Func<IReadOnlyList<KafkaRecord<TKey, TValue>>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Batch, groupId, topic, KafkaSerializers.Json(valueType), handler, configure);
+    ) =>
+        RegisterHostedConsumer(HandlerKind.Batch, groupId, topic, KafkaSerializers.Json(valueType), handler, configure);
 
     /// <summary>Runs a member of a share group as a hosted service.</summary>
     /// <exception cref="ArgumentException">An option is invalid.</exception>
@@ -150,7 +169,15 @@ public sealed class KafkaBuilder
         string topic,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Queue, groupId, topic, null, AsBatchHandler(handler), configure);
+    ) =>
+        RegisterHostedConsumer(
+            HandlerKind.Queue,
+            groupId,
+            topic,
+            valueDeserializer: null,
+            AsBatchHandler(handler),
+            configure
+        );
 
     /// <summary>
     /// Runs a member of a share group for JSON values, with a delegate that receives the services of a new scope.
@@ -162,7 +189,15 @@ public sealed class KafkaBuilder
         JsonTypeInfo<TValue> valueType,
         Func<KafkaRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handler,
         Action<KafkaHandlerOptions<TKey, TValue>>? configure = null
-    ) => Add(HandlerKind.Queue, groupId, topic, KafkaSerializers.Json(valueType), AsBatchHandler(handler), configure);
+    ) =>
+        RegisterHostedConsumer(
+            HandlerKind.Queue,
+            groupId,
+            topic,
+            KafkaSerializers.Json(valueType),
+            AsBatchHandler(handler),
+            configure
+        );
 
     /// <summary>
     /// Wraps each attempt of all handlers of this client. The middleware that is added first runs outermost.
@@ -187,7 +222,7 @@ public sealed class KafkaBuilder
         );
     }
 
-    private static Action<T> OwnedByHost<T>(Action<T>? configure)
+    private static Action<T> WithCloseAtShutdown<T>(Action<T>? configure)
         where T : KafkaProducerOptions =>
         options =>
         {
@@ -195,6 +230,10 @@ public sealed class KafkaBuilder
             configure?.Invoke(options);
         };
 
+    /// <summary>
+    /// Adapts a single-record handler to the list signature that all kinds of consumer share. Its list always has
+    /// exactly one record.
+    /// </summary>
     private static Func<IReadOnlyList<T>, IServiceProvider, CancellationToken, Task> AsBatchHandler<T>(
         Func<T, IServiceProvider, CancellationToken, Task> handler
     )
@@ -228,7 +267,7 @@ public sealed class KafkaBuilder
             scope.GetRequiredService<THandler>().HandleAsync(records, cancellationToken);
     }
 
-    private KafkaBuilder Add<TKey, TValue>(Func<IKafkaClient, IKafkaProducer<TKey, TValue>> create)
+    private KafkaBuilder RegisterProducer<TKey, TValue>(Func<IKafkaClient, IKafkaProducer<TKey, TValue>> create)
     {
         HasProducerOrConsumer = true;
         Services.AddKeyedSingleton(_clientKey, (services, _) =>
@@ -237,7 +276,7 @@ public sealed class KafkaBuilder
         return this;
     }
 
-    private KafkaBuilder Add<TKey, TValue>(
+    private KafkaBuilder RegisterHostedConsumer<TKey, TValue>(
         HandlerKind kind,
         string groupId,
         string topic,
@@ -251,12 +290,16 @@ public sealed class KafkaBuilder
         var options = new KafkaHandlerOptions<TKey, TValue> { Topics = { topic } };
         configure?.Invoke(options);
         options.Validate(kind);
-        new HandlerTopics(
+
+        // Registering the topics throws if this consumer would share a retry topic with a different handler of its
+        // group.
+        var handlerTopics = new HandlerTopics(
             _clientKey,
             groupId,
             [.. options.Topics],
             [.. options.RetryTopics.Select(retry => retry.Topic)]
-        ).AddTo(Services);
+        );
+        handlerTopics.AddTo(Services);
         HasProducerOrConsumer = true;
         var hosted = new HostedHandler<TKey, TValue>(_clientKey, groupId, kind, options, valueDeserializer, handler);
         // AddHostedService would drop a second consumer with the same key and value types.

@@ -48,6 +48,10 @@ internal sealed class RecordProcessor<TKey, TValue>(
             await WriteToRetryOrDeadLetterTopic(record, failure).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Processes one record for a consumer that runs several handlers concurrently. It differs from
+    /// <see cref="Process"/> only at shutdown.
+    /// </summary>
     public async Task ProcessInParallel(KafkaRecord<TKey, TValue> record)
     {
         try
@@ -83,8 +87,9 @@ internal sealed class RecordProcessor<TKey, TValue>(
         var failure = await HandleWithRetries(records, _options.MaxAttempts).ConfigureAwait(false);
         if (failure is null)
             return;
+        // Without a topic for failed records, finding the bad record would not help: it could not be skipped.
         if (failedRecordWriter is null)
-            throw CannotProcess(records, failure.Error);
+            throw CannotProcessException(records, failure.Error);
 
         // A batch of one record has already had its own attempts.
         var knownFailure = records.Count == 1 ? failure : null;
@@ -142,7 +147,10 @@ internal sealed class RecordProcessor<TKey, TValue>(
     private static KafkaRecord<object?, object?> Untyped(KafkaRecord<TKey, TValue> record) =>
         new(record.Source, record.Key, record.Value) { Headers = record.Headers };
 
-    private InvalidOperationException CannotProcess(List<KafkaRecord<TKey, TValue>> records, Exception error) =>
+    private InvalidOperationException CannotProcessException(
+        List<KafkaRecord<TKey, TValue>> records,
+        Exception error
+    ) =>
         new(
             $"Group {handler.GroupId} cannot process {Describe(records)}, which was not committed. "
                 + $"Fix the cause, or set DeadLetterTopic to skip such records. {error.Message}",
@@ -171,9 +179,12 @@ internal sealed class RecordProcessor<TKey, TValue>(
         // used.
         var retryIndex = _options.RetryIndexOf(record.Topic);
         var nextRetry = failure.IsRetriable ? _options.RetryTopics.ElementAtOrDefault(retryIndex + 1) : null;
+        // The loop repeats after a retriable write error, and when it falls back to the dead-letter topic.
         while (true)
         {
-            var topic = nextRetry?.Topic ?? _options.DeadLetterTopic ?? throw CannotProcess([record], failure.Error);
+            var topic = nextRetry?.Topic
+                ?? _options.DeadLetterTopic
+                ?? throw CannotProcessException([record], failure.Error);
             try
             {
                 // Only a dead letter may omit the contents of a record that is too large, because a retry needs them.
@@ -204,12 +215,21 @@ internal sealed class RecordProcessor<TKey, TValue>(
             {
                 // Like consuming, the write is retried for as long as the cluster is unavailable.
                 LogDeadLetterFailed(log, handler.GroupId, record.ToString(), topic, failed.Message);
-                if (!await retryWaiter.IsStillOwned(record, _options.MaxRetryDelay).ConfigureAwait(false))
+                // This call also waits for MaxRetryDelay. If the partition is revoked meanwhile, its new owner gets the
+                // record.
+                var isOwnedAfterDelay = await retryWaiter
+                    .IsStillOwned(record, _options.MaxRetryDelay)
+                    .ConfigureAwait(false);
+                if (!isOwnedAfterDelay)
                     return;
             }
         }
     }
 
+    /// <summary>
+    /// Runs the handler with retries, and returns the failure, if any. A record that could not be deserialized fails
+    /// without an attempt.
+    /// </summary>
     private async Task<Failure?> HandleRecord(KafkaRecord<TKey, TValue> record)
     {
         var failure = record.Error is { } invalid
