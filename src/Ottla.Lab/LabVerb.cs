@@ -25,6 +25,8 @@ public sealed class LabVerb(
 {
     private const string SecureFlag = "--secure";
     private const int NodesByDefault = 3;
+
+    /// <summary>The read limit for the port file and the plan file.</summary>
     private const int SmallFileBytesMax = 4096;
     private const int FailureExitCode = 1;
 
@@ -87,7 +89,13 @@ public sealed class LabVerb(
             var directory = Path.GetFullPath(
                 keepDirectory ?? Path.Combine(temporaryDirectory, $"ottla-lab-{user}-{context.Random.Next():x}")
             );
-            return await RunLab(directory, nodeCount, keepDirectory is not null, args.Contains(SecureFlag), context)
+            return await RunLab(
+                    directory,
+                    nodeCount,
+                    keepsData: keepDirectory is not null,
+                    secure: args.Contains(SecureFlag),
+                    context
+                )
                 .ConfigureAwait(false);
         }
         catch (IOException fault)
@@ -132,11 +140,7 @@ public sealed class LabVerb(
 
     private async Task<int> SendToRunningLab(string line, CliContext context)
     {
-        var response = ReadCommandPort(context.Files) is { } port
-            ? await LabCommandListener
-                .SendCommand(context.Transport, port, line, context.Cancelled)
-                .ConfigureAwait(false)
-            : null;
+        var response = await TrySendCommand(line, context).ConfigureAwait(false);
         if (response is null)
         {
             context.Error.WriteLine("You have no lab running on this machine. Start one with ottla lab.");
@@ -158,11 +162,18 @@ public sealed class LabVerb(
     /// was killed leaves it behind.
     /// </summary>
     private async Task<bool> IsLabRunning(CliContext context) =>
-        ReadCommandPort(context.Files) is { } port
-        && await LabCommandListener
-            .SendCommand(context.Transport, port, "help", context.Cancelled)
-            .ConfigureAwait(false)
-            is not null;
+        await TrySendCommand("help", context).ConfigureAwait(false) is not null;
+
+    /// <summary>Sends a command to the running lab. Returns its response, or null if no lab responds.</summary>
+    private async Task<string?> TrySendCommand(string line, CliContext context)
+    {
+        if (ReadCommandPort(context.Files) is not { } port)
+            return null;
+
+        return await LabCommandListener
+            .SendCommand(context.Transport, port, line, context.Cancelled)
+            .ConfigureAwait(false);
+    }
 
     private int? ReadCommandPort(IFileSystem files)
     {
@@ -187,7 +198,7 @@ public sealed class LabVerb(
 
         var files = context.Files;
 
-        // Write the nodes' properties files and format their data directories.
+        // Write the nodes' properties files and format their data directories. The result is an error message or null.
         if (await LabFiles.Prepare(plan, plan.Nodes, context).ConfigureAwait(false) is { } formatError)
         {
             context.Error.WriteLine(formatError);
@@ -210,7 +221,8 @@ public sealed class LabVerb(
                 Print(context, await cluster.Run("status").ConfigureAwait(false));
                 PrintOutputOfEndedNodes(cluster, context);
 
-                // Ctrl-C during startup is not a failure.
+                // Ctrl-C during startup is not a failure. The prompt below then returns at once, and the lab stops
+                // normally.
                 if (!context.Cancelled.IsCancellationRequested)
                     return FailureExitCode;
             }
@@ -284,10 +296,8 @@ public sealed class LabVerb(
         plan = LabPlan.Create(directory, []);
         if (context.Files.FileExists(file))
         {
-            if (
-                LabPlan.Parse(directory, Encoding.UTF8.GetString(context.Files.ReadAll(file, SmallFileBytesMax)))
-                is not { } savedPlan
-            )
+            var planText = Encoding.UTF8.GetString(context.Files.ReadAll(file, SmallFileBytesMax));
+            if (LabPlan.Parse(directory, planText) is not { } savedPlan)
                 return $"{file} is not a valid lab file. Nothing was changed.";
             plan = PortAllocator.AssignRegistryPorts(context.Transport, savedPlan) with
             {
@@ -308,6 +318,8 @@ public sealed class LabVerb(
             Security = secure ? security : null,
         };
         context.Files.CreateDirectory(directory);
+
+        // A secure lab needs certificates and credentials. All its nodes have the same host name.
         plan.Security?.Create(
             [.. plan.Nodes.Select(_ => LabPlan.Host)],
             plan.BootstrapServers,
@@ -343,12 +355,12 @@ public sealed class LabVerb(
 
     private static async Task RunPrompt(LabCluster cluster, CliContext context)
     {
-        var signal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var cancelled = context.Cancelled.UnsafeRegister(
+        var cancelRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var cancelRegistration = context.Cancelled.UnsafeRegister(
             static state => ((TaskCompletionSource)state!).TrySetResult(),
-            signal
+            cancelRequested
         );
-        var stopRequested = Task.WhenAny(signal.Task, cluster.QuitRequested);
+        var stopRequested = Task.WhenAny(cancelRequested.Task, cluster.QuitRequested);
         while (true)
         {
             if (context.Interactive)
