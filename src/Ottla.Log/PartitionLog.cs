@@ -43,6 +43,7 @@ public sealed class PartitionLog
 
     internal LogState State => _state;
 
+    /// <summary>Tracks whether the log is damaged, and whether gaps between its offsets are legitimate.</summary>
     internal LogIntegrity Integrity => _state.Integrity;
 
     public TopicPartition Partition => _state.Partition;
@@ -82,8 +83,14 @@ public sealed class PartitionLog
     /// The recovery point to write to the checkpoint. Reading it has a side effect: the log records the value as
     /// checkpointed.
     /// </summary>
-    internal Offset RecoveryPointForCheckpoint =>
-        new(_state.Durability.RecordCheckpointed(_state.Durability.RecoveryPointForCheckpoint(_state)));
+    internal Offset RecoveryPointForCheckpoint
+    {
+        get
+        {
+            var recoveryPoint = _state.Durability.RecoveryPointForCheckpoint(_state);
+            return new Offset(_state.Durability.RecordCheckpointed(recoveryPoint));
+        }
+    }
 
     /// <summary>Bytes of all segments' batches.</summary>
     public long SizeInBytes
@@ -108,8 +115,8 @@ public sealed class PartitionLog
         SegmentFacts Describe(Segment segment, int index)
         {
             var segmentEnd = index + 1 < segments.Length ? new Offset(segments[index + 1].BaseOffset) : end;
-            return new(
-                new(segment.BaseOffset),
+            return new SegmentFacts(
+                new Offset(segment.BaseOffset),
                 segmentEnd,
                 segment.Bytes,
                 RetentionRules.LargestTimestampMs(segment),
@@ -147,12 +154,12 @@ public sealed class PartitionLog
             return
             [
                 .. producers.Entries.Select(entry => new ActiveProducer(
-                    new(entry.ProducerId),
+                    new ProducerId(entry.ProducerId),
                     entry.Epoch,
                     entry.LastSequence,
                     entry.LastTimestamp,
                     entry.CoordinatorEpoch,
-                    new(entry.TransactionFirstOffset)
+                    new Offset(entry.TransactionFirstOffset)
                 )),
             ];
         }
@@ -222,7 +229,13 @@ public sealed class PartitionLog
             partition,
             topicId,
             settings,
-            new(logStartOffset.Value, recoveryPoint.Value, cleanShutdown, cleanedUpTo.Value, ShutdownRecord: null)
+            new LogCheckpointState(
+                logStartOffset.Value,
+                recoveryPoint.Value,
+                cleanShutdown,
+                cleanedUpTo.Value,
+                ShutdownRecord: null
+            )
         );
 
     internal static PartitionLog Open(
@@ -235,7 +248,8 @@ public sealed class PartitionLog
     )
     {
         PartitionLog? opened = null;
-        // If the disk is full, this frees reserved space and runs the action again.
+        // The disk reserve is a file that sets space aside. If the disk is full, this shrinks that file and runs the
+        // action again.
         DiskReserve.RunBorrowingIfDiskFull(context.Reserve, settings.UsesReserve, () =>
         {
             // Close the log of a failed earlier attempt. Its open files would keep their space even after they are
@@ -494,8 +508,9 @@ public sealed class PartitionLog
     {
         if (upTo > LogEndOffset)
             return ErrorCode.OffsetOutOfRange;
-        // If startup doubted the log start offset and kept the records below it, this confirms that they may be
-        // deleted.
+        // Startup keeps the records below a checkpointed log start offset that it cannot confirm, in case the
+        // checkpoint is wrong. This request proves that they may be deleted, even if it does not advance the log start
+        // offset.
         LogRetention.ConfirmDeletedBelow(_state, upTo.Value);
         if (upTo <= LogStartOffset)
             return ErrorCode.None;
@@ -575,7 +590,9 @@ public sealed class PartitionLog
     /// Closes the log. A clean close seals the indexes, snapshots the producers and flushes, so that the next startup
     /// needs no recovery.
     /// </summary>
-    /// <param name="clean">False where the files are not to be touched.</param>
+    /// <param name="clean">
+    /// False to only close the file handles and write nothing, as for a log that is being deleted.
+    /// </param>
     /// <param name="flush">
     /// False if the caller flushes the whole volume afterwards, and does not use the recovery point before that.
     /// </param>
@@ -590,6 +607,8 @@ public sealed class PartitionLog
         {
             // Close the handles even if the flush has failed.
             _state.Folder.IsClosed = true;
+
+            // The producers of a closed log no longer count against the node's limit.
             _state.Producers.UpdateNodeProducerCount(_state);
             foreach (var segment in _state.Segments)
                 segment.CloseHandles();

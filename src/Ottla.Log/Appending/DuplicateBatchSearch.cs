@@ -9,7 +9,7 @@ namespace Ottla.Log.Appending;
 /// <remarks>
 /// <para>
 /// A <see cref="ProducerEntry"/> remembers a producer's last five batches, because a producer has up to five in flight
-/// per connection. After a load from a producer snapshot, it remembers only the last one.
+/// per connection. An entry that was loaded from a producer snapshot remembers only the last one.
 /// </para>
 /// <para>
 /// That is not always enough. The Java producer writes to a new leader while its requests to the former leader are
@@ -41,7 +41,7 @@ internal sealed class DuplicateBatchSearch
     private const int FirstWindowOffsets = 64;
 
     private readonly Segment[] _segments;
-    private readonly ProducerEntry _producer;
+    private readonly ProducerEntry _producerEntry;
     private readonly BatchHeader _retriedBatch;
     private readonly int _headerBudget;
     private int _headersRead;
@@ -55,7 +55,7 @@ internal sealed class DuplicateBatchSearch
     private DuplicateBatchSearch(Segment[] segments, ProducerEntry entry, in BatchHeader retry)
     {
         _segments = segments;
-        _producer = entry;
+        _producerEntry = entry;
         _retriedBatch = retry;
         _headerBudget = Math.Min(HeadersPerSearchMax, HeadersPerProducerMax - entry.DuplicateSearchHeadersRead);
     }
@@ -83,15 +83,16 @@ internal sealed class DuplicateBatchSearch
         var search = new DuplicateBatchSearch(log.Segments, entry, incoming);
         search.SearchLeaderEpochs(log, Math.Min(oldestKnown.FirstOffset, log.LogEndOffset));
         entry.DuplicateSearchHeadersRead += search._headersRead;
-        var isSame =
+        var hasSameSequences =
             search._candidate?.FirstSequence == incoming.BaseSequence
             && search._candidate?.LastSequence == incoming.LastSequence;
-        return isSame ? search._candidate : null;
+        return hasSameSequences ? search._candidate : null;
     }
 
     /// <summary>Whether a sequence precedes another. Sequences wrap around, so the shorter distance decides.</summary>
     private static bool IsSequenceBefore(int sequence, int other)
     {
+        // The mask takes the difference modulo 2^31. From int.MaxValue to 0, the distance is 1.
         var forwardDistance = (other - sequence) & int.MaxValue;
         return forwardDistance is > 0 and <= int.MaxValue / 2;
     }
@@ -112,8 +113,9 @@ internal sealed class DuplicateBatchSearch
             // The oldest epoch extends down to the log start, which ends the loop. A log without epochs (i is -1) is
             // one range.
             var epochStart = i > 0 ? Math.Max(logStart, epochs[i].StartOffset.Value) : logStart;
-            // Batches that the entry has count toward the five that can be retried from this epoch.
-            var batchesLeft = ProducerEntry.BatchesMax - _producer.CountBatchesIn(epochStart, epochEnd);
+            // Batches that the entry has count toward the five that can be retried from this epoch. If the entry has
+            // two of this epoch's batches, only three more need to be read from the log.
+            var batchesLeft = ProducerEntry.BatchesMax - _producerEntry.CountBatchesIn(epochStart, epochEnd);
             SearchRangeBackwards(epochStart, Math.Min(epochEnd, searchEndOffset), batchesLeft);
             epochEnd = epochStart;
         }
@@ -130,11 +132,11 @@ internal sealed class DuplicateBatchSearch
         var headersReadLimit = _headersRead + (remainingBudget + 1) / 2;
 
         // A segment can only be scanned forwards, so the range is read in windows that move towards its start.
-        var window = FirstWindowOffsets;
+        var windowOffsets = FirstWindowOffsets;
         while (end > start && batchesLeft > 0 && _headersRead < headersReadLimit)
         {
             var segment = _segments[LogState.FloorSegmentIndex(_segments, end - 1)];
-            var from = Math.Max(Math.Max(start, segment.BaseOffset), end - window);
+            var from = Math.Max(Math.Max(start, segment.BaseOffset), end - windowOffsets);
             var batches = ReadWindow(segment, from, end);
             while (batchesLeft > 0 && batches.TryPop(out var batch))
             {
@@ -149,7 +151,9 @@ internal sealed class DuplicateBatchSearch
             }
 
             end = from;
-            window = Math.Min(2 * window, headersReadLimit - _headersRead);
+
+            // A window of N offsets has at most N batches, so the headers that are left also limit its size.
+            windowOffsets = Math.Min(2 * windowOffsets, headersReadLimit - _headersRead);
         }
     }
 
@@ -178,12 +182,17 @@ internal sealed class DuplicateBatchSearch
 
             _headersRead++;
             var isFromProducer =
-                header.ProducerId.Value == _producer.ProducerId
-                && header.ProducerEpoch == _producer.Epoch
+                header.ProducerId.Value == _producerEntry.ProducerId
+                && header.ProducerEpoch == _producerEntry.Epoch
                 && !header.IsControl;
             if (isFromProducer && header.LastOffset.Value >= from)
                 batches.Push(
-                    new(header.LastSequence, header.LastOffsetDelta, header.LastOffset.Value, header.MaxTimestamp)
+                    new ProducedBatch(
+                        header.LastSequence,
+                        header.LastOffsetDelta,
+                        header.LastOffset.Value,
+                        header.MaxTimestamp
+                    )
                 );
         }
 

@@ -36,9 +36,13 @@ internal static class LogAppender
     }
 
     /// <summary>
-    /// Appends to a log that the node needs in order to free disk space. If the disk is full, it borrows space from the
-    /// directory's reserve file and retries.
+    /// Appends to an internal log that must stay writable on a full disk, because the node needs it in order to free
+    /// space.
     /// </summary>
+    /// <remarks>
+    /// The disk reserve is a file that sets aside space in each log directory. If the disk is full, this method shrinks
+    /// that file (it borrows space) and retries.
+    /// </remarks>
     private static void AppendWithReserve(
         LogState log,
         Span<PendingBatch> batches,
@@ -112,7 +116,7 @@ internal static class LogAppender
     }
 
     /// <summary>
-    /// The disk reserve is a file that sets aside space for internal logs and recovery on a full disk. If space was
+    /// The reserve is only for internal logs and recovery. If space was
     /// borrowed from the reserve, this tries to grow the file back. Until that succeeds, ordinary appends fail, because
     /// producers would otherwise take that space.
     /// </summary>
@@ -129,7 +133,8 @@ internal static class LogAppender
     /// </summary>
     private static void RemoveImportedProducers(LogState log)
     {
-        // RemoveWhere never removes a producer with an open transaction.
+        // Imported producers have their own range of IDs, from FirstProducerId up. RemoveWhere never removes a producer
+        // with an open transaction.
         log.Producers.StateOrNull?.RemoveWhere(static entry => entry.ProducerId >= ImportBatches.FirstProducerId);
     }
 
@@ -186,7 +191,7 @@ internal static class LogAppender
         var marker = ReadTransactionMarker(batch);
 
         var needsProducerCheck = header.HasProducerId && !isFollower && !isImport;
-        if (needsProducerCheck && !CheckProducer(log, ref batch, marker, origin, staged))
+        if (needsProducerCheck && !TryAcceptProducerBatch(log, ref batch, marker, origin, staged))
             return;
 
         var baseOffset = isFollower ? header.BaseOffset.Value : staged.NextOffset;
@@ -214,7 +219,10 @@ internal static class LogAppender
         if (batch.IsOfNewProducer)
             log.Producers.State.Find(header.ProducerId.Value)!.WasAdmittedAsLeader = true;
         var batchEpoch = isFollower ? header.PartitionLeaderEpoch : epoch;
-        staged.Add(batch.Bytes, new(index, baseOffset, lastOffset, batchEpoch, completedTransaction));
+        staged.Add(
+            batch.Bytes,
+            new StagedAppend.AcceptedBatch(index, baseOffset, lastOffset, batchEpoch, completedTransaction)
+        );
         batch.BaseOffset = new Offset(baseOffset);
         batch.LogAppendTime =
             header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : BatchHeader.NoTimestamp;
@@ -237,7 +245,8 @@ internal static class LogAppender
 
     /// <summary>
     /// Validates a fetched batch. It may also change an empty log: if DeleteRecords has moved the log start offset into
-    /// the middle of that batch, the base offset is lowered so that the whole batch fits. The log start offset stays.
+    /// the middle of that batch, the base offset is lowered so that the whole batch fits. For example, if the empty log
+    /// starts at 15 and the batch has offsets 10 to 19, the segment then begins at 10. The log start offset stays 15.
     /// </summary>
     private static ErrorCode CheckAsFollowerAndAlignEmptyLog(
         LogState log,
@@ -262,7 +271,7 @@ internal static class LogAppender
     /// Validates a batch against the producer state. Returns false if it must not be written, because it has an error
     /// or is a duplicate.
     /// </summary>
-    private static bool CheckProducer(
+    private static bool TryAcceptProducerBatch(
         LogState log,
         ref PendingBatch batch,
         TransactionMarker? marker,
@@ -290,7 +299,8 @@ internal static class LogAppender
             return false;
         }
 
-        // In a log without producer state, only a transactional batch needs to be checked.
+        // In a log without producer state, only a transactional batch needs to be checked. Reading State creates the
+        // producer state, and reading StateOrNull does not.
         var isTransactionalData = header is { IsTransactional: true, IsControl: false };
         var producers = isTransactionalData ? log.Producers.State : log.Producers.StateOrNull;
         if (producers is null)
@@ -351,7 +361,8 @@ internal static class LogAppender
                 log.Durability.MarkDirectoryDirty();
             segment.Write(staged.Buffers, staged.Bytes);
             endPosition = IndexStagedBatches(log, segment, batches, staged);
-            // Only the first leader epoch checkpoint is written here. Later epochs are saved through EpochBegan below.
+            // Create the leader epoch checkpoint if startup found none and none has been written since. Later epochs
+            // are saved in the background, through EpochBegan below.
             if (!log.HasEpochFile && !log.Epochs.HasWrittenFile)
                 log.Epochs.Save(log.Context, log.Folder, durable: false);
         }
@@ -362,8 +373,10 @@ internal static class LogAppender
             throw;
         }
 
+        // Remember the file position of the new batches for their readers. That is the segment's current end, so this
+        // must precede PublishEnd.
         log.CacheAppendPosition(staged.Batches[0].BaseOffset);
-        segment.PublishEnd(new(staged.NextOffset, endPosition));
+        segment.PublishEnd(new SegmentEnd(staged.NextOffset, endPosition));
         log.AdvanceLogEndOffset(staged.NextOffset);
         if (log.Epochs.TakeUnsavedChange())
             log.Context.EpochBegan?.Invoke(log.Owner);
@@ -389,6 +402,8 @@ internal static class LogAppender
                 header.SizeInBytes,
                 log.Settings.IndexIntervalBytes
             );
+
+            // Without record timestamps, the segment's age is measured from its last write.
             if (header.MaxTimestamp < 0)
                 segment.UpdateLastWriteTime();
             if (accepted.Completed is { IsAborted: true } aborted)

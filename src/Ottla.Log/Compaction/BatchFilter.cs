@@ -25,6 +25,8 @@ internal readonly record struct BatchFilterResult(bool IsKept, long MaxTimestamp
 /// horizons.
 /// </remarks>
 /// <param name="mapLatestOffset">The last offset that the offset map covers. Later records are always retained.</param>
+/// <param name="transactions">Tracks which transactions were aborted, and which still have records.</param>
+/// <param name="lastRecords">Identifies each producer's last batch, whose header must survive.</param>
 internal sealed class BatchFilter(
     OffsetMap map,
     long mapLatestOffset,
@@ -34,7 +36,8 @@ internal sealed class BatchFilter(
     int decompressedBytesMax
 ) : IDisposable
 {
-    private readonly PooledBytes _retained = new(64 << 10);
+    /// <summary>A reused buffer for the retained records of the current batch.</summary>
+    private readonly PooledBytes _retainedRecords = new(64 << 10);
     private LeaderEpoch _lastLeaderEpoch = LeaderEpoch.None;
 
     /// <summary>Whether the current batch is the first of its leader epoch.</summary>
@@ -64,12 +67,12 @@ internal sealed class BatchFilter(
         return FilterRecords(header, batch, records, target);
     }
 
-    public void Dispose() => _retained.Dispose();
+    public void Dispose() => _retainedRecords.Dispose();
 
     private BatchFilterResult FilterMarker(in BatchHeader header, ReadOnlySpan<byte> batch, PooledBytes target)
     {
         TransactionMarker? marker = TransactionMarker.TryRead(batch, out var parsedMarker) ? parsedMarker : null;
-        // "Empty" means that no record of the marker's transaction is left. Until then, the marker must stay.
+        // The marker must stay for as long as any record of its transaction is left.
         var isTransactionEmpty = transactions.OnControlBatchRead(header, marker, out var aborted);
         if (!isTransactionEmpty)
             return RetainUnchanged(header, batch, target) with { Aborted = aborted };
@@ -93,13 +96,13 @@ internal sealed class BatchFilter(
         PooledBytes target
     )
     {
-        _retained.Clear();
+        _retainedRecords.Clear();
         var encoded = records.Encoded;
         // Nothing is copied until a record is removed. The retained records since the last removal (a run) are then
-        // copied to _retained at once.
-        int retainedCount = 0,
-            position = 0,
-            retainedRunStart = 0;
+        // copied to _retainedRecords at once.
+        var retainedCount = 0;
+        var position = 0;
+        var retainedRunStart = 0;
         var maxTimestamp = BatchHeader.NoTimestamp;
         var hasTombstones = false;
         var isPastDeleteHorizon = removals.IsPastDeleteHorizon(header);
@@ -113,7 +116,7 @@ internal sealed class BatchFilter(
             }
             else
             {
-                _retained.Write(encoded[retainedRunStart..position]);
+                _retainedRecords.Write(encoded[retainedRunStart..position]);
                 retainedRunStart = position + record.SizeInBytes;
             }
 
@@ -128,10 +131,10 @@ internal sealed class BatchFilter(
             return RetainUnchanged(header, batch, target);
         var hasRemovedRecords = retainedRunStart > 0;
         if (hasRemovedRecords)
-            _retained.Write(encoded[retainedRunStart..]);
+            _retainedRecords.Write(encoded[retainedRunStart..]);
         return Rewrite(
             header,
-            hasRemovedRecords ? _retained.Written : encoded,
+            hasRemovedRecords ? _retainedRecords.Written : encoded,
             retainedCount,
             maxTimestamp,
             newDeleteHorizon,
@@ -146,6 +149,8 @@ internal sealed class BatchFilter(
         if (key.IsNull || offset < map.GetLatestOffset(key.Span))
             return false;
 
+        // As with a marker, TryRemove refuses while a replica is out of sync, because that replica could miss the
+        // deletion.
         var removesTombstone = isTombstone && isPastDeleteHorizon && removals.TryRemove(offset);
         return !removesTombstone;
     }
@@ -159,9 +164,9 @@ internal sealed class BatchFilter(
         // The first batch of each leader epoch keeps its header while some replica is out of sync. That way, a new
         // replica that fetches this log learns where each epoch begins. If it becomes leader, the out-of-sync replica
         // needs those offsets to truncate correctly.
-        var marksEpoch = _isFirstBatchOfEpoch && !removals.AreAllReplicasInSync;
+        var preservesEpochStart = _isFirstBatchOfEpoch && !removals.AreAllReplicasInSync;
         var keepsHeader =
-            marksEpoch || lastRecords.IsLastOfProducer(header) || header.LastOffset.Value == mapLatestOffset;
+            preservesEpochStart || lastRecords.IsLastOfProducer(header) || header.LastOffset.Value == mapLatestOffset;
         if (!keepsHeader)
             return BatchFilterResult.Removed;
         target.Write(BatchBuilder.EmptyBatch(header));

@@ -22,11 +22,14 @@ internal enum CompactionStage
 /// <summary>One compaction of one log, step by step.</summary>
 /// <remarks>
 /// One cleaner's loop owns and disposes it, while the log continues to be written and read. It first builds a map of
-/// the latest offset of each dirty key, and then filters all segments up to there in groups. Each group is replaced
-/// before the next begins, so older records of a key are always removed before its tombstone.
+/// the latest offset of each dirty key, and then filters all segments up to there in groups. A group is a series of
+/// adjacent segments that are merged into one cleaned segment. Each group is replaced before the next begins, so older
+/// records of a key are always removed before its tombstone.
+/// <para>
 /// Truncating, moving or closing the log makes the run stale. It is then aborted, and groups that were already replaced
 /// stay replaced.
 /// Exceptions propagate to the cleaner. The log stays intact, and <see cref="Dispose"/> deletes the unfinished segment.
+/// </para>
 /// </remarks>
 internal sealed class CompactionRun : IDisposable
 {
@@ -50,6 +53,10 @@ internal sealed class CompactionRun : IDisposable
 
     /// <summary>The size of each segment that this run compacts. Set once the offset map is complete.</summary>
     private SegmentSize[] _segmentSizes = [];
+
+    /// <summary>
+    /// The index in <see cref="_segments"/> of the current group's first segment. All earlier ones have been replaced.
+    /// </summary>
     private int _groupStartIndex;
     private long _bytesRead;
     private long _bytesWritten;
@@ -66,7 +73,7 @@ internal sealed class CompactionRun : IDisposable
         _range = candidate.Range;
         _truncationGeneration = candidate.Generation;
         _limits = limits;
-        _tombstoneRules = new(
+        _tombstoneRules = new TombstoneRemovalRules(
             candidate.MayRemove,
             _range.FirstDirty,
             _log.Context.NowMs,
@@ -107,6 +114,9 @@ internal sealed class CompactionRun : IDisposable
     /// <summary>The fraction of the offset map's capacity that is used.</summary>
     public double MapUtilization => _map.Utilization;
 
+    /// <summary>
+    /// By how much the log had exceeded <c>max.compaction.lag.ms</c> when it was chosen; 0 if it had not.
+    /// </summary>
     public long OverdueMs => _range.OverdueMs;
 
     /// <summary>
@@ -188,6 +198,7 @@ internal sealed class CompactionRun : IDisposable
         // them can be detected even after a crash.
         if (RemovesTombstonesOrMarkers)
             _log.TombstoneRemovals.RecordRemoval(_tombstoneRules.RemovedUpTo, _truncationGeneration);
+        // Compaction leaves gaps between offsets, which must not be mistaken for lost records.
         _log.Integrity.HasOffsetGaps = true;
         // The log stores a list of its segments and their lengths to detect lost or truncated files at startup. Take
         // the originals off that list, so that their replacement is not reported as damage.
@@ -198,7 +209,7 @@ internal sealed class CompactionRun : IDisposable
     private bool TryReplace(SegmentGroupCleaner group)
     {
         // The removal history tracks below which offset the log may lack tombstones or markers, which a lagging replica
-        // would miss.
+        // would miss. It is told about the swap, so that a read that overlaps the swap can be detected.
         var removalHistory = RemovesTombstonesOrMarkers ? _log.TombstoneRemovals : null;
         removalHistory?.BeginSegmentSwap();
         try
@@ -220,9 +231,10 @@ internal sealed class CompactionRun : IDisposable
         NextDirtyOffset = mapBuilder.LatestOffset + 1;
         mapBuilder.Dispose();
         _mapBuilder = null;
-        var mappedSegments = LogState.FloorSegmentIndex(_segments, NextDirtyOffset - 1) + 1;
-        var cleanableSegments = LogState.FloorSegmentIndex(_segments, _range.FirstUncleanable);
-        var segmentsToCompact = Math.Min(mappedSegments, cleanableSegments);
+        // The segment with the last mapped offset is included, and the one with the first uncleanable offset is not.
+        var mappedSegmentCount = LogState.FloorSegmentIndex(_segments, NextDirtyOffset - 1) + 1;
+        var cleanableSegmentCount = LogState.FloorSegmentIndex(_segments, _range.FirstUncleanable);
+        var segmentsToCompact = Math.Min(mappedSegmentCount, cleanableSegmentCount);
         // A flushed record must not be removed in favor of a newer one that a power failure could still lose.
         _log.Durability.Flush(_log, _segments[segmentsToCompact].BaseOffset);
         _segmentSizes = new SegmentSize[segmentsToCompact];
@@ -262,7 +274,8 @@ internal sealed class CompactionRun : IDisposable
             settings.SegmentBytes,
             settings.SegmentIndexBytes
         );
-        // A length marker is a file that records the size of a rolled segment until that segment is flushed.
+        // A length marker is a file that records the size of a rolled segment until that segment is flushed. Flushing
+        // removes the marker, which would otherwise be applied to the smaller cleaned segment.
         foreach (var original in _segments.AsSpan(_groupStartIndex, segmentsInGroup))
             original.FlushIfHasLengthMarker();
         _groupCleaner = new SegmentGroupCleaner(

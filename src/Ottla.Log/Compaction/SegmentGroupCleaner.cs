@@ -56,7 +56,7 @@ internal sealed class SegmentGroupCleaner : IDisposable
             log.Context,
             log.Folder,
             _nextOffset,
-            new(_nextOffset, 0),
+            new SegmentEnd(_nextOffset, Bytes: 0),
             SegmentParts.None,
             SegmentFiles.Cleaned
         );
@@ -118,8 +118,10 @@ internal sealed class SegmentGroupCleaner : IDisposable
             _segmentIndex + 1 < _originals.Length
                 ? _originals.Span[_segmentIndex + 1].BaseOffset
                 : _nextSegmentBaseOffset;
+
+        // The filter must know that a transaction was aborted before it reaches the transaction's first batch.
         _transactions.AddAborted(AbortedLookup.Find(_log, segment.BaseOffset, end));
-        _reader = new SegmentBatchReader(segment, 0, _bufferBytes);
+        _reader = new SegmentBatchReader(segment, position: 0, _bufferBytes);
     }
 
     private void FilterBatch(SegmentBatchReader batches)
@@ -141,13 +143,14 @@ internal sealed class SegmentGroupCleaner : IDisposable
             _output.Length - positionInOutput,
             _log.Settings.IndexIntervalBytes
         );
-        if (outcome.Aborted is { } kept)
+        // A retained abort marker needs its entry in the new segment's transaction index.
+        if (outcome.Aborted is { } aborted)
             Cleaned.AppendAborted(
-                new(
-                    kept.ProducerId.Value,
-                    kept.FirstOffset.Value,
-                    kept.LastOffset.Value,
-                    kept.LastStableOffset.Value,
+                new CompletedTransaction(
+                    aborted.ProducerId.Value,
+                    aborted.FirstOffset.Value,
+                    aborted.LastOffset.Value,
+                    aborted.LastStableOffset.Value,
                     IsAborted: true
                 )
             );
@@ -168,7 +171,7 @@ internal sealed class SegmentGroupCleaner : IDisposable
         var batches = new BatchReader(_output.WrittenMemory.Span);
         while (batches.Next())
             Cleaned.Digest = Cleaned.Digest.With(batches.Header);
-        Cleaned.PublishEnd(new(_nextOffset, Cleaned.Bytes + bytes));
+        Cleaned.PublishEnd(new SegmentEnd(_nextOffset, Cleaned.Bytes + bytes));
         _output.Clear();
         return bytes;
     }

@@ -13,6 +13,10 @@ namespace Ottla.Log.Directories;
 /// The methods do disk I/O and can be called on any thread that may block. Those named Try... report an I/O error to
 /// the directory, which may take it offline; the others throw. Each directory has its own lock. A file is replaced as a
 /// whole, and only if it changes.
+/// <para>
+/// The directory's <c>Has...</c> flags say what still has to be written. A failed write sets them again, so that the
+/// periodic maintenance retries it. That matters for a full disk, which does not take the directory offline.
+/// </para>
 /// </remarks>
 internal sealed class DirectoryCheckpoints(HostedDirectories directories)
 {
@@ -63,14 +67,15 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         var hadNewLogStarts = directory.HasNewLogStarts;
         var hadLoweredRecoveryPoints = directory.HasLoweredRecoveryPoints;
         // Clear the flags before reading the offsets, so that a concurrent change causes another write.
-        directory.HasNewLogStarts = directory.HasLoweredRecoveryPoints = false;
+        directory.HasNewLogStarts = false;
+        directory.HasLoweredRecoveryPoints = false;
         try
         {
             WriteOffsets(directory);
         }
         catch (IOException)
         {
-            // If the disk is full, the next tick retries.
+            // Only set the flags. Assigning the old values could clear a flag that another thread has just set.
             if (hadNewLogStarts)
                 directory.HasNewLogStarts = true;
             if (hadLoweredRecoveryPoints)
@@ -88,16 +93,18 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         var logStarts = new List<KeyValuePair<TopicPartition, Offset>>();
         foreach (var hostedLog in directories.Logs.All)
         {
+            // Read the log and its directory together, because a move between directories replaces both.
             var (log, logDirectory) = hostedLog.Place;
             if (logDirectory != directory)
                 continue;
-            recoveryPoints.Add(new(hostedLog.Partition, log.RecoveryPointForCheckpoint));
-            // Without an entry, startup takes the first segment's base offset as the log start offset.
+            recoveryPoints.Add(KeyValuePair.Create(hostedLog.Partition, log.RecoveryPointForCheckpoint));
+            // Without an entry, startup takes the first segment's base offset as the log start offset. That is wrong
+            // after DeleteRecords within a segment, and for a tiered log, which may start in remote storage.
             var needsLogStartEntry = log.Settings.IsTiered || log.LogStartOffset > log.FirstSegmentBaseOffset;
             if (!needsLogStartEntry)
                 continue;
 
-            logStarts.Add(new(hostedLog.Partition, log.LogStartOffset));
+            logStarts.Add(KeyValuePair.Create(hostedLog.Partition, log.LogStartOffset));
             if (log.State.HasStartMovedSinceEpochFlush)
                 FlushLeaderEpochCheckpoint(log.State);
         }
@@ -186,7 +193,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         }
         catch (IOException)
         {
-            // If the disk is full, the next tick retries.
+            // Leave the work for the next attempt.
             directory.HasUnflushedRenames = true;
             foreach (var path in createdPaths)
                 directory.ScheduleFolderFlush(path);

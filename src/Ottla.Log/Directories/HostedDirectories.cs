@@ -83,7 +83,10 @@ internal sealed class HostedDirectories
             TryRun(directory, "checking its files", d => d.ReadCleanShutdownMarker());
     }
 
-    /// <summary>The path of the marker file that proves that only Ottla has used the directory.</summary>
+    /// <summary>
+    /// The path of the marker file that proves that only Ottla has used the directory. An operator can run Apache Kafka
+    /// on the same data between two runs of Ottla.
+    /// </summary>
     /// <remarks>
     /// Each log has a segment list, a file that records which segments should exist. Apache Kafka does not update those
     /// lists, but it deletes this marker at startup. So if the marker is missing, the lists are discarded as stale.
@@ -118,9 +121,12 @@ internal sealed class HostedDirectories
     }
 
     /// <summary>
-    /// Closes a log and renames its directory with the suffix of the given kind. A deleted log is scheduled for
-    /// removal.
+    /// Closes a log and renames its partition directory with the suffix of the given kind. A deleted log is scheduled
+    /// for removal.
     /// </summary>
+    /// <param name="place">
+    /// The log, and the log directory (an entry of <c>log.dirs</c>) that contains its partition directory.
+    /// </param>
     public ErrorCode CloseAndRename(LogPlace place, DirectoryKind kind)
     {
         var (log, directory) = place;
@@ -171,6 +177,7 @@ internal sealed class HostedDirectories
             return false;
         try
         {
+            // Time the disk calls, so that a hung disk is detected.
             using (directory.MaintenanceIo.Begin())
                 action(directory);
             return true;
@@ -186,14 +193,15 @@ internal sealed class HostedDirectories
     private void OnDirectoryFailed(LogDirectory directory)
     {
         var offlinePartitions = new List<TopicPartition>();
-        foreach (var hosted in Logs.All)
+        foreach (var hostedLog in Logs.All)
         {
-            if (hosted.Future?.Directory == directory)
-                hosted.Future = null;
-            if (hosted.Directory != directory)
+            // Future is the future replica: the copy that a move between log directories is building.
+            if (hostedLog.Future?.Directory == directory)
+                hostedLog.Future = null;
+            if (hostedLog.Directory != directory)
                 continue;
-            Logs.MarkOffline(hosted);
-            offlinePartitions.Add(hosted.Partition);
+            Logs.MarkOffline(hostedLog);
+            offlinePartitions.Add(hostedLog.Partition);
         }
 
         const int examplesMax = 5;
@@ -205,6 +213,7 @@ internal sealed class HostedDirectories
             DirectoryMessages.DirectoryUnusable(Context.Logger, directory.Path, cause);
         else
             DirectoryMessages.DirectoryFailed(Context.Logger, directory.Path, cause, offlinePartitions.Count, examples);
+        // As in Kafka, a node cannot run without any log directory, or without its metadata log.
         var mustStopNode =
             All.TrueForAll(d => !d.IsOnline)
             || string.Equals(directory.Path, _metadataLogDir, StringComparison.Ordinal);

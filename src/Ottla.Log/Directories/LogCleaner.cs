@@ -7,7 +7,12 @@ namespace Ottla.Log.Compaction;
 /// <remarks>
 /// Thread-safe: each cleaner thread gets a different log. A log that is moving to another directory is skipped until
 /// the move completes. A corrupt log is reported once and stays uncleanable until the next startup, because skipping
-/// the corrupt data could resurrect deleted keys.
+/// the corrupt data could resurrect deleted keys. It is retried earlier only if it is repaired or its first segment is
+/// deleted.
+/// <para>
+/// A <see cref="HostedLog"/> is this node's entry for a partition: its current log and log directory (<c>Place</c>),
+/// its writer lock (<c>Writer</c>), and its future replica during a move.
+/// </para>
 /// </remarks>
 public sealed class LogCleaner
 {
@@ -16,18 +21,20 @@ public sealed class LogCleaner
     private readonly KeyHash _hash;
     private readonly CleanerThrottle _throttle;
     private readonly Lock _lock = new();
-    private readonly HashSet<PartitionLog> _inProgress = [];
+    private readonly HashSet<PartitionLog> _reservedLogs = [];
     private readonly Dictionary<TopicPartition, CompactionFailure> _uncleanable = [];
     private volatile CleanerOptions _options = CleanerOptions.Default;
     private double _maxDirtyRatio;
     private long _lastScanMs;
-    private long _longestMs;
+    private long _longestCompactionMs;
     private CompactionReport _lastReport;
 
     internal LogCleaner(HostedDirectories hosted, DirectoryCheckpoints checkpoints, Random random)
     {
         _directories = hosted;
         _checkpoints = checkpoints;
+
+        // The offset map stores only hashes of keys. A random seed keeps producers from constructing keys that collide.
         _hash = new KeyHash(
             (ulong)random.NextInt64(long.MinValue, long.MaxValue),
             (ulong)random.NextInt64(long.MinValue, long.MaxValue)
@@ -74,7 +81,7 @@ public sealed class LogCleaner
     public long SinceLastLookMs => _directories.Context.NowMs - Volatile.Read(ref _lastScanMs);
 
     /// <summary>How long the longest compaction took, in ms.</summary>
-    public long LongestMs => Volatile.Read(ref _longestMs);
+    public long LongestMs => Volatile.Read(ref _longestCompactionMs);
 
     /// <summary>The statistics of the last completed compaction; all zero before the first.</summary>
     public CompactionReport Last
@@ -118,7 +125,7 @@ public sealed class LogCleaner
     }
 
     /// <summary>
-    /// Finds the log that most needs compaction, and marks it as in progress so that no other cleaner thread takes it.
+    /// Finds the log that most needs compaction, and reserves it so that no other cleaner thread takes it.
     /// Returns null if no log is due. The scan also updates the cleaner's metrics.
     /// </summary>
     private CleanableLog? ReserveMostUrgentLog(List<LogDirectory> stalledDirectories)
@@ -146,7 +153,7 @@ public sealed class LogCleaner
             Volatile.Write(ref _lastScanMs, _directories.Context.NowMs);
 
             if (best is { } chosen)
-                _inProgress.Add(chosen.Log);
+                _reservedLogs.Add(chosen.Log);
             return best;
         }
     }
@@ -176,7 +183,7 @@ public sealed class LogCleaner
     {
         lock (_lock)
         {
-            if (!_inProgress.Add(log))
+            if (!_reservedLogs.Add(log))
                 return false;
             _uncleanable.Remove(log.Partition);
             return true;
@@ -186,7 +193,7 @@ public sealed class LogCleaner
     internal void Release(PartitionLog log)
     {
         lock (_lock)
-            _inProgress.Remove(log);
+            _reservedLogs.Remove(log);
     }
 
     /// <summary>
@@ -206,7 +213,7 @@ public sealed class LogCleaner
     internal void MarkUncleanable(PartitionLog log, string reason)
     {
         lock (_lock)
-            _uncleanable[log.Partition] = new(log, log.State.Segments[0].BaseOffset, reason);
+            _uncleanable[log.Partition] = new CompactionFailure(log, log.State.Segments[0].BaseOffset, reason);
         CompactionMessages.SetAside(_directories.Context.Logger, log.Directory, reason);
     }
 
@@ -221,11 +228,11 @@ public sealed class LogCleaner
     {
         lock (_lock)
         {
-            _longestMs = Math.Max(_longestMs, report.TookMs);
+            _longestCompactionMs = Math.Max(_longestCompactionMs, report.TookMs);
             _lastReport = report;
         }
 
-        directory.CleanerOffsets.Set(partition, new(report.UpTo));
+        directory.CleanerOffsets.Set(partition, new Offset(report.UpTo));
         HostedDirectories.TryRun(directory, "writing the cleaner checkpoint", _checkpoints.WriteCleanerCheckpoint);
     }
 
@@ -237,6 +244,7 @@ public sealed class LogCleaner
                 return;
             try
             {
+                // Time the disk calls, so that a hung disk is detected.
                 using (directory.MaintenanceIo.Begin())
                     LagRolling.RollIfOverdue(log.State);
             }
@@ -254,7 +262,7 @@ public sealed class LogCleaner
         var (log, directory) = hosted.Place;
         if (!log.Settings.Compact || !IsOnlineAndNotMoving(hosted, log))
             return null;
-        if (_inProgress.Contains(log) || log.Integrity.IsDamaged)
+        if (_reservedLogs.Contains(log) || log.Integrity.IsDamaged)
             return null;
         if (_uncleanable.TryGetValue(log.Partition, out var uncleanable) && uncleanable.StillAppliesTo(log))
             return null;

@@ -12,6 +12,9 @@ namespace Ottla.Log.Directories;
 /// </remarks>
 internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpoints checkpoints)
 {
+    /// <param name="epoch">
+    /// Stored in the clean shutdown marker, so that the next registration can prove a clean shutdown (KIP-966).
+    /// </param>
     public void Close(BrokerEpoch epoch)
     {
         var startTimestamp = directories.Context.Time.GetTimestamp();
@@ -25,12 +28,13 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
             // recovery point before the volume is flushed, and such a write must not store that recovery point.
             foreach (var directory in directories.All)
                 directory.CheckpointLock.EnterScope().Dispose();
-            var flushedByVolume = FlushBusyVolumes();
+            // In these directories, one flush of the whole file system (volume) replaces the flush of each log.
+            var flushedByVolume = FlushVolumesWithManyDirtyLogs();
             // A directory stays in this set, and gets the clean shutdown marker, only if closing and flushing its logs
             // succeed.
             var cleanDirectories = new HashSet<LogDirectory>(directories.All.Where(d => d.IsOnline));
             var logs = directories.Logs.All.ToArray();
-            var closedFolders = CloseLogsInParallel(logs, flushedByVolume, cleanDirectories);
+            var foldersAtShutdown = CloseLogsInParallel(logs, flushedByVolume, cleanDirectories);
             // The second volume flush covers the indexes and snapshots that closing has written.
             foreach (var directory in flushedByVolume)
             {
@@ -44,7 +48,7 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
             foreach (var directory in directories.All.Where(cleanDirectories.Contains))
             {
                 HostedDirectories.TryRun(directory, "writing the clean shutdown marker", d =>
-                    WriteShutdownFiles(d, epoch, logs, closedFolders)
+                    WriteShutdownFiles(d, epoch, logs, foldersAtShutdown)
                 );
             }
 
@@ -64,28 +68,30 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
         HashSet<LogDirectory> cleanDirectories
     )
     {
-        var closedFolders = new FolderAtShutdown?[logs.Length];
+        var foldersAtShutdown = new FolderAtShutdown?[logs.Length];
+
+        // This is a parallel for loop: it returns when the workers have called CloseAt for every index.
         directories.Options.Loops.Share(logs.Length, directories.Options.Workers, CloseAt);
-        return closedFolders;
+        return foldersAtShutdown;
 
         void CloseAt(int index)
         {
-            var hosted = logs[index];
-            lock (hosted.Writer)
+            var hostedLog = logs[index];
+            lock (hostedLog.Writer)
             {
-                if (hosted.Future is { } future)
+                if (hostedLog.Future is { } future)
                     CloseLog(future, flushedByVolume, cleanDirectories);
 
-                // If a segment file was deleted while it is still open, save its records now, because closing would
-                // lose them.
-                var operation = $"checking {hosted.Partition}";
-                HostedDirectories.TryRun(hosted.Directory, operation, _ =>
-                    DeletedFileRestorer.RestoreBeforeClosing(hosted.Log.State)
+                // If another program has deleted a segment file that is still open here, save its records now, because
+                // closing would lose them.
+                var operation = $"checking {hostedLog.Partition}";
+                HostedDirectories.TryRun(hostedLog.Directory, operation, _ =>
+                    DeletedFileRestorer.RestoreBeforeClosing(hostedLog.Log.State)
                 );
 
-                CloseLog(hosted.Place, flushedByVolume, cleanDirectories);
-                HostedDirectories.TryRun(hosted.Directory, operation, _ =>
-                    closedFolders[index] = FolderAtShutdown.Of(hosted.Log.State)
+                CloseLog(hostedLog.Place, flushedByVolume, cleanDirectories);
+                HostedDirectories.TryRun(hostedLog.Directory, operation, _ =>
+                    foldersAtShutdown[index] = FolderAtShutdown.Of(hostedLog.Log.State)
                 );
             }
         }
@@ -99,13 +105,13 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
         LogDirectory directory,
         BrokerEpoch epoch,
         HostedLog[] logs,
-        FolderAtShutdown?[] closedFolders
+        FolderAtShutdown?[] foldersAtShutdown
     )
     {
         checkpoints.FlushDirectoryEntries(directory);
         checkpoints.WriteHighWatermarks(directory);
         checkpoints.Write(directory);
-        WriteClosedFolders(directory, epoch, logs, closedFolders);
+        RecordFoldersAtShutdown(directory, epoch, logs, foldersAtShutdown);
         directory.WriteCleanShutdownMarker(epoch);
     }
 
@@ -113,22 +119,22 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
     /// Records the state of the closed logs. A folder with pending deletions is marked to be listed at the next
     /// startup, which then finds those files.
     /// </summary>
-    private static void WriteClosedFolders(
+    private static void RecordFoldersAtShutdown(
         LogDirectory directory,
         BrokerEpoch epoch,
         HostedLog[] logs,
-        FolderAtShutdown?[] closedFolders
+        FolderAtShutdown?[] foldersAtShutdown
     )
     {
         var foldersWithPendingDeletions = directory.Deletions.Folders();
         var entries = new List<KeyValuePair<string, FolderAtShutdown>>(directory.PartitionCount);
         for (var i = 0; i < logs.Length; i++)
         {
-            if (logs[i].Directory != directory || closedFolders[i] is not { } folder)
+            if (logs[i].Directory != directory || foldersAtShutdown[i] is not { } folder)
                 continue;
             if (foldersWithPendingDeletions.Contains(logs[i].Log.Directory))
                 folder = folder.WithListingRequired();
-            entries.Add(new(DirectoryName.Current(logs[i].Partition), folder));
+            entries.Add(KeyValuePair.Create(DirectoryName.Current(logs[i].Partition), folder));
         }
 
         directory.WriteFoldersAtShutdown(epoch, entries);
@@ -138,7 +144,7 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
     /// Flushes the whole volume of each directory with many unflushed logs, which is faster than one fsync per file.
     /// Returns those directories. They need a short second flush after indexes and snapshots are written.
     /// </summary>
-    private HashSet<LogDirectory> FlushBusyVolumes()
+    private HashSet<LogDirectory> FlushVolumesWithManyDirtyLogs()
     {
         var flushed = new HashSet<LogDirectory>();
         foreach (var directory in directories.All)

@@ -14,10 +14,17 @@ namespace Ottla.Log.Directories;
 /// Lookups take no lock. Loading, creating, deleting and closing logs is serialized by one lock that is held during
 /// disk I/O, so call those on threads that may block. The metadata log `__cluster_metadata-0` can be in one of the
 /// directories but is not managed here.
+/// <para>
+/// A <see cref="HostedLog"/> is this node's entry for a partition: its current log and log directory (<c>Place</c>),
+/// its writer lock (<c>Writer</c>), and its future replica during a move. A "folder" is one partition's directory
+/// inside a log directory.
+/// </para>
+/// <para>
 /// Nothing is written before <see cref="Load"/> or after <see cref="Close"/>, so a failed startup leaves the
 /// directories and their clean shutdown markers unchanged.
 /// A disk error takes its directory offline. <c>onFailure</c> runs once, on the thread that hit the error and with
 /// locks held, so it must only post work.
+/// </para>
 /// </remarks>
 public sealed class LogDirectories
 {
@@ -42,7 +49,7 @@ public sealed class LogDirectories
     private readonly HostedDirectories _directories;
     private readonly DirectoryCheckpoints _checkpoints;
     private readonly LogLoading _loading;
-    private readonly LogMover _moving;
+    private readonly LogMover _mover;
     private readonly LogDeletion _deletion;
     private readonly List<LogMaintenance> _maintenance;
     private readonly EventLoop _diskLoop;
@@ -81,19 +88,19 @@ public sealed class LogDirectories
         IReadOnlyDictionary<string, string>? unusable = null
     )
     {
-        _directories = new(context, options, metadataLogDir, random, onFailure);
+        _directories = new HostedDirectories(context, options, metadataLogDir, random, onFailure);
         foreach (var (path, id) in directories)
             _directories.Add(path, id, unusable?.GetValueOrDefault(path));
         Invariant.That(_directories.All.Count > 0);
         var hasMissingPartitions = MissingLogDetector.ReportMissingPartitions(_directories);
         var hasShortenedLogs = MissingLogDetector.HasLostEnds(_directories);
         _hasMissingLogs = hasMissingPartitions || hasShortenedLogs;
-        _checkpoints = new(_directories);
+        _checkpoints = new DirectoryCheckpoints(_directories);
         foreach (var directory in _directories.All)
             directory.WriteHighWatermarkCheckpoint = () => _checkpoints.TryWriteHighWatermarks(directory);
-        _loading = new(_directories, _checkpoints);
-        _moving = new(_directories, _checkpoints);
-        _deletion = new(_directories, _moving);
+        _loading = new LogLoading(_directories, _checkpoints);
+        _mover = new LogMover(_directories, _checkpoints);
+        _deletion = new LogDeletion(_directories, _mover);
         _maintenance = _directories.All.ConvertAll(directory => new LogMaintenance(
             _directories,
             directory,
@@ -103,12 +110,12 @@ public sealed class LogDirectories
         var directoryTasks = _maintenance.Select(maintenance => AsMaintenanceTask(maintenance.Tick));
         var evictIdleProducers = AsMaintenanceTask(new ProducerEviction(_directories).Tick);
         var closeIdleFiles = AsMaintenanceTask(() => context.Handles.CloseIdle(context.ElapsedMs));
-        Func<bool> copyMovingLogs = () => _directories.IsServing && _moving.AdvanceMoves(MoveMsPerTickMax);
+        Func<bool> copyMovingLogs = () => _directories.IsServing && _mover.AdvanceMoves(MoveMsPerTickMax);
         MaintenanceTasks = [.. directoryTasks, evictIdleProducers, closeIdleFiles, copyMovingLogs];
-        Cleaner = new(_directories, _checkpoints, random);
-        _diskLoop = new("log-directories", options.Fault, options.Loops);
-        Threads = new(options.Fault, options.Loops);
-        Flushes = new(Threads);
+        Cleaner = new LogCleaner(_directories, _checkpoints, random);
+        _diskLoop = new EventLoop("log-directories", options.Fault, options.Loops);
+        Threads = new DiskThreads(options.Fault, options.Loops);
+        Flushes = new LogFlushes(Threads);
     }
 
     /// <summary>Selects the logs to compact.</summary>
@@ -117,6 +124,7 @@ public sealed class LogDirectories
     /// <summary>Runs the flushes that callers wait for.</summary>
     public LogFlushes Flushes { get; }
 
+    /// <summary>The threads for blocking disk calls. Each directory has its own.</summary>
     public DiskThreads Threads { get; }
 
     internal DamageMonitor DamageMonitor => _directories.Context.DamageMonitor!;
@@ -133,20 +141,21 @@ public sealed class LogDirectories
     /// </summary>
     public Action<HostedLog>? OnMoved
     {
-        get => _moving.OnMoved;
-        set => _moving.OnMoved = value;
+        get => _mover.OnMoved;
+        set => _mover.OnMoved = value;
     }
 
     /// <summary>replica.alter.log.dirs.io.max.bytes.per.second, as it is now.</summary>
     public long MoveBytesPerSecondMax
     {
-        get => _moving.BytesPerSecondMax;
-        set => _moving.BytesPerSecondMax = value;
+        get => _mover.BytesPerSecondMax;
+        set => _mover.BytesPerSecondMax = value;
     }
 
     /// <summary>In the order of log.dirs, offline ones too.</summary>
     public IReadOnlyList<LogDirectory> All => _directories.All;
 
+    /// <summary>The number of logs, not of directories.</summary>
     public int Count => _directories.Logs.Count;
 
     /// <summary>The logs of all online directories, in no order, as of now.</summary>
@@ -201,7 +210,7 @@ public sealed class LogDirectories
     {
         _loading.Load(settings);
         foreach (var hosted in _loading.LogsBeingMoved)
-            _moving.Resume(hosted);
+            _mover.Resume(hosted);
     }
 
     /// <summary>
@@ -288,6 +297,7 @@ public sealed class LogDirectories
     {
         foreach (var directory in CandidateDirectories(partition, wanted, isNew))
         {
+            // A node's only directory is tried even if it is hung, because there is no alternative.
             var isHung = All.Count > 1 && directory.MostOverdueDiskCall.IsHung;
             if (isHung)
                 continue;
@@ -297,6 +307,7 @@ public sealed class LogDirectories
                 continue;
             try
             {
+                // Time the disk calls, so that a hung disk is detected.
                 using var timed = directory.MaintenanceIo.Begin();
                 if (FindCollidingPartition(directory, partition) is { } owner)
                 {
@@ -307,6 +318,8 @@ public sealed class LogDirectories
                 var hosted = CreateHostedLog(directory, partition, topicId, settings);
                 CheckForLostRecords(hosted, directory, partition, isNew);
                 _directories.Logs.Register(hosted);
+
+                // Another thread may have taken the directory offline meanwhile.
                 return directory.IsOnline ? (hosted, ErrorCode.None) : (null, ErrorCode.KafkaStorageError);
             }
             catch (IOException fault)
@@ -357,7 +370,7 @@ public sealed class LogDirectories
                 lock (hosted.Writer)
                 {
                     _directories.Logs.Unregister(hosted);
-                    _moving.Cancel(hosted);
+                    _mover.Cancel(hosted);
                     _directories.MarkAsStray(hosted.Place);
                 }
             }
@@ -403,7 +416,7 @@ public sealed class LogDirectories
             return ErrorCode.KafkaStorageError;
         if (to.IsCordoned && Find(partition)?.Directory != to)
             return ErrorCode.InvalidReplicaAssignment;
-        var error = _moving.Begin(partition, to);
+        var error = _mover.Begin(partition, to);
         if (error == ErrorCode.ReplicaNotAvailable && _preferredDirectories.Count < PreferredDirectoriesMax)
             _preferredDirectories[partition] = to;
         return error;
@@ -437,6 +450,8 @@ public sealed class LogDirectories
                 .Run(() =>
                 {
                     _checkpoints.TryWriteAfterDeletionOrTruncation(directory);
+
+                    // Run requires a result, which is not used.
                     return true;
                 });
 
@@ -474,12 +489,13 @@ public sealed class LogDirectories
         {
             var (log, directory) = hosted.Place;
             var followerLag = Math.Max(hosted.HighWatermark - log.LogEndOffset, 0);
-            logs[directory].Add(new(hosted.Partition, log.SizeInBytes, followerLag, IsFuture: false));
+            logs[directory].Add(new LogDescription(hosted.Partition, log.SizeInBytes, followerLag, IsFuture: false));
             if (hosted.Future is not { } future)
                 continue;
 
             var futureLag = Math.Max(log.LogEndOffset - future.Log.LogEndOffset, 0);
-            logs[future.Directory].Add(new(hosted.Partition, future.Log.SizeInBytes, futureLag, IsFuture: true));
+            logs[future.Directory]
+                .Add(new LogDescription(hosted.Partition, future.Log.SizeInBytes, futureLag, IsFuture: true));
         }
 
         return [.. _directories.All.Select(d => new DirectoryDescription(d, d.Space(), logs[d]))];
@@ -495,7 +511,7 @@ public sealed class LogDirectories
         // The new log must not inherit the checkpoint entries of an earlier log with the same name.
         if (directory.MayHaveStaleCheckpoints(partition))
             _checkpoints.Write(directory);
-        var log = Create(directory, partition, topicId, settings);
+        var log = CreateOrReuseLog(directory, partition, topicId, settings);
         directory.ScheduleFolderFlush(log.Directory);
         return new HostedLog(log, directory, log.LogStartOffset);
     }
@@ -504,7 +520,8 @@ public sealed class LogDirectories
     {
         // If the partition existed before, this empty log may lack records that the replica once had.
         // Startup has kept the checkpointed high watermarks of missing logs (0 if there is none). In a
-        // directory that was restored from a backup (outdated), that value cannot be trusted.
+        // directory that was restored from a backup that value cannot be trusted, so it is unknown how many records are
+        // lost.
         _loading.MissingLogHighWatermarks.Remove(partition, out var checkpointedHighWatermark);
         if (!isNew)
         {
@@ -548,7 +565,12 @@ public sealed class LogDirectories
     /// Creates a log. An existing directory of that name is reused if it has the same topic id, and otherwise renamed
     /// as a stray.
     /// </summary>
-    private PartitionLog Create(LogDirectory directory, TopicPartition partition, Uuid topicId, LogSettings settings)
+    private PartitionLog CreateOrReuseLog(
+        LogDirectory directory,
+        TopicPartition partition,
+        Uuid topicId,
+        LogSettings settings
+    )
     {
         var path = directory.PathOf(DirectoryName.Current(partition));
         if (_directories.Context.Files.DirectoryExists(path))
@@ -557,7 +579,7 @@ public sealed class LogDirectories
                 directory.Context,
                 path,
                 partition,
-                null,
+                topicId: null,
                 settings,
                 logStartOffset: Offset.Zero,
                 recoveryPoint: Offset.Zero,
@@ -565,7 +587,7 @@ public sealed class LogDirectories
             );
             if (found.TopicId == topicId)
                 return found;
-            if (!_directories.MarkAsStray(new(found, directory)))
+            if (!_directories.MarkAsStray(new LogPlace(found, directory)))
                 throw new FileInUseException(path);
         }
 
@@ -631,13 +653,13 @@ public sealed class LogDirectories
     /// </summary>
     private IEnumerable<LogDirectory> CandidateDirectories(TopicPartition partition, Uuid? requested, bool isNew)
     {
-        var isPreferred = _preferredDirectories.TryRemove(partition, out var preferred);
+        var hasPreferredDirectory = _preferredDirectories.TryRemove(partition, out var preferred);
         if (requested is { } id && FindDirectory(id) is { } assigned)
             return assigned.IsOnline ? [assigned] : [];
         // The log may be in an offline directory, and a new empty one would hide its records.
         if (!isNew && !_directories.All.TrueForAll(d => d.IsOnline))
             return [];
-        if (isPreferred && preferred is { IsOnline: true, IsCordoned: false })
+        if (hasPreferredDirectory && preferred is { IsOnline: true, IsCordoned: false })
             return [preferred];
         // Stalled and full directories sort last.
         return _directories

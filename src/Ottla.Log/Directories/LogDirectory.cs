@@ -13,9 +13,16 @@ namespace Ottla.Log.Directories;
 /// <summary>One entry of `log.dirs`: its online state, the files in its root, and its error handling.</summary>
 /// <remarks>
 /// Thread-safe. Root files are replaced as a whole, under one lock, and only if they change.
+/// <para>
 /// Every I/O error is passed to <see cref="Report"/>. Transient errors, such as a full disk or the open file limit, are
 /// only logged. Any other error takes the directory and all its partitions offline until the next startup, and nothing
 /// more is written to it.
+/// </para>
+/// <para>
+/// It also collects the work for the directory's next maintenance tick, which runs about once a second: the
+/// <c>Has...</c> flags name the files to rewrite, and the sets name the logs and partition directories (folders) to
+/// flush.
+/// </para>
 /// </remarks>
 public sealed class LogDirectory
 {
@@ -40,7 +47,7 @@ public sealed class LogDirectory
     private readonly ILogger _logger;
     private readonly Action<LogDirectory> _onFailed;
 
-    /// <summary>Guards <see cref="_removedSinceCheckpoint"/> and <see cref="_unflushedPartitionPaths"/>.</summary>
+    /// <summary>Guards <see cref="_removedSinceCheckpoint"/> and <see cref="_foldersToFlush"/>.</summary>
     private readonly Lock _pendingLock = new();
 
     /// <summary>
@@ -48,11 +55,15 @@ public sealed class LogDirectory
     /// </summary>
     private readonly Dictionary<string, ulong> _checkpointHashes = new(StringComparer.Ordinal);
     private readonly HashSet<TopicPartition> _removedSinceCheckpoint = [];
-    private readonly HashSet<string> _unflushedPartitionPaths = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _foldersToFlush = new(StringComparer.Ordinal);
     private volatile bool _hasNewHighWatermarks = true;
     private volatile bool _hasLoweredRecoveryPoints;
+
+    /// <summary>
+    /// The texts for <see cref="MostOverdueDiskCall"/>, built once so that reading it allocates no strings.
+    /// </summary>
     private readonly (string Write, string Read, string Other) _diskCallDescriptions;
-    private VolumeSpace _lastSpace = new(TotalBytes: -1, UsableBytes: -1);
+    private VolumeSpace _lastSpace = UnknownSpace;
     private IOException? _offlineCause;
     private int _partitionCount;
     private bool _hasReportedNoWriteback;
@@ -69,9 +80,9 @@ public sealed class LogDirectory
         _onFailed = onFailed;
         Path = path;
         Id = id;
-        Reads = new(context.Time, StalledReadsMax);
-        Writes = new(context.Time, StalledWritesMax);
-        Flushes = new(context.Time, StalledWritesMax);
+        Reads = new DiskActivity(context.Time, StalledReadsMax);
+        Writes = new DiskActivity(context.Time, StalledWritesMax);
+        Flushes = new DiskActivity(context.Time, StalledWritesMax);
         Deletions = new FileDeletions(context.Files, context.Time);
         Context = context with
         {
@@ -83,8 +94,8 @@ public sealed class LogDirectory
 
         // A single stuck maintenance operation counts as a stall. One operation can include many fsyncs, so its timer
         // restarts at each.
-        MaintenanceIo = new(context.Time, stalledMax: 1) { ResetsAgeAtEachFsync = true };
-        FreeSpace = new(context.Files, path, context.Reserve);
+        MaintenanceIo = new DiskActivity(context.Time, stalledMax: 1) { ResetsAgeAtEachFsync = true };
+        FreeSpace = new FreeSpace(context.Files, path, context.Reserve);
         _diskCallDescriptions = (
             $"a write to {path}",
             $"a read from {path}",
@@ -188,10 +199,13 @@ public sealed class LogDirectory
     internal bool IsRestoredFromOldCopy { get; set; }
 
     /// <summary>
-    /// Whether the high watermark checkpoint must be rewritten at the next maintenance tick, because a log that lacked
-    /// its last records has got them back or has accepted their loss. Until then, the checkpoint keeps that log's
-    /// former, higher value.
+    /// Whether the high watermark checkpoint must be rewritten at the next maintenance tick, because a lost end was
+    /// resolved.
     /// </summary>
+    /// <remarks>
+    /// A log has lost its end if, for example, it ends at offset 90 after a crash although its high watermark was 100.
+    /// The checkpoint keeps 100 until the log has the records again, or their loss is accepted.
+    /// </remarks>
     internal bool HasResolvedLostEnds { get; set; }
 
     /// <summary>Writes the checkpoint of the high watermarks now. A failure is reported to this directory.</summary>
@@ -224,8 +238,13 @@ public sealed class LogDirectory
     /// </summary>
     public bool HasNewLogStarts { get; set; }
 
+    /// <summary>
+    /// The node's log context, with the callbacks by which logs report truncations, rolls and new leader epochs to this
+    /// directory.
+    /// </summary>
     internal LogContext Context { get; }
 
+    /// <summary>The files and folders that wait for <c>file.delete.delay.ms</c> to pass.</summary>
     internal FileDeletions Deletions { get; }
 
     /// <summary>The first dirty offsets of its compacted logs.</summary>
@@ -246,7 +265,7 @@ public sealed class LogDirectory
         if (DiskFault.IsFull(fault))
             WarnFull(what);
         else if (DiskFault.IsShortage(fault))
-            WarnShortage(fault, what);
+            WarnResourceShortage(fault, what);
         else if (fault is FileInUseException)
             WarnInUse(fault, what);
         else
@@ -271,7 +290,7 @@ public sealed class LogDirectory
     public VolumeSpace Space()
     {
         if (!IsOnline)
-            return new VolumeSpace(TotalBytes: -1, UsableBytes: -1);
+            return UnknownSpace;
         if (IsStalled)
             return _lastSpace;
         try
@@ -282,9 +301,11 @@ public sealed class LogDirectory
         catch (IOException fault)
         {
             Report(fault, "checking free space");
-            return new VolumeSpace(TotalBytes: -1, UsableBytes: -1);
+            return UnknownSpace;
         }
     }
+
+    private static VolumeSpace UnknownSpace => new(TotalBytes: -1, UsableBytes: -1);
 
     internal string PathOf(string name) => System.IO.Path.Combine(Path, name);
 
@@ -358,6 +379,7 @@ public sealed class LogDirectory
     /// </summary>
     internal void WriteFoldersAtShutdown(BrokerEpoch epoch, List<KeyValuePair<string, FolderAtShutdown>> folders)
     {
+        // Startup matches this file with the clean shutdown marker by the epoch, so it is useless without one.
         if (epoch == BrokerEpoch.None)
             return;
         var text = FoldersAtShutdownFile.Format(epoch, folders);
@@ -409,7 +431,7 @@ public sealed class LogDirectory
     internal void ScheduleFolderFlush(string path)
     {
         lock (_pendingLock)
-            _unflushedPartitionPaths.Add(path);
+            _foldersToFlush.Add(path);
     }
 
     /// <summary>Returns and clears the paths that were passed to <see cref="ScheduleFolderFlush"/>.</summary>
@@ -417,10 +439,10 @@ public sealed class LogDirectory
     {
         lock (_pendingLock)
         {
-            if (_unflushedPartitionPaths.Count == 0)
+            if (_foldersToFlush.Count == 0)
                 return [];
-            string[] taken = [.. _unflushedPartitionPaths];
-            _unflushedPartitionPaths.Clear();
+            string[] taken = [.. _foldersToFlush];
+            _foldersToFlush.Clear();
             return taken;
         }
     }
@@ -453,7 +475,7 @@ public sealed class LogDirectory
             DirectoryMessages.DiskFull(_logger, Path, what);
     }
 
-    private void WarnShortage(IOException fault, string what)
+    private void WarnResourceShortage(IOException fault, string what)
     {
         if (TryAcquireWarningSlot())
             DirectoryMessages.Shortage(_logger, Path, what, fault.Message);

@@ -47,7 +47,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         Offset LogStart,
         Offset HighWatermark,
         Offset CleanedUpTo,
-        FolderAtShutdown? Closed
+        FolderAtShutdown? StateAtShutdown
     );
 
     /// <summary>An opened log, with its high watermark and first dirty offset.</summary>
@@ -72,6 +72,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             var opened = OpenAll(logsToOpen, settings);
             foreach (var log in opened.Where(o => o.Name.Kind == DirectoryKind.Current))
                 RegisterOrResolveDuplicate(log);
+            // Future replicas come second, because each is attached to its partition's current log.
             foreach (var log in opened.Where(o => o.Name.Kind == DirectoryKind.Future))
                 AttachFutureReplica(log);
             FlushAfterUncleanShutdown(opened);
@@ -116,6 +117,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             HostedDirectories.TryRun(directory, "removing the clean shutdown marker", d =>
                 d.RemoveCleanShutdownMarker()
             );
+        // The reserve is a file that sets aside space, so that internal logs stay writable on a full disk.
         foreach (var directory in directories.All)
             HostedDirectories.TryRun(directory, "reserving space", d => d.Context.Reserve?.Fill());
         // The owner marker declares a directory's segment lists as current for the next startup.
@@ -154,7 +156,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             OffsetCheckpoint.CleanerFile,
             "compaction starts over, and offset gaps may be mistaken for data loss"
         );
-        var closedFolders = TakeClosedFolders(directory);
+        var foldersAtShutdown = TakeFoldersAtShutdown(directory);
         // Assume that every log is missing. Register removes the entry of each log that is found.
         foreach (var (partition, offset) in highWatermarks.Where(entry => entry.Value > Offset.Zero))
             MissingLogHighWatermarks[partition] = offset;
@@ -187,7 +189,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             switch (name.Kind)
             {
                 case DirectoryKind.Deleted:
-                    directory.Deletions.Add(path, isDirectory: true, 0);
+                    directory.Deletions.Add(path, isDirectory: true, delayMs: 0);
                     break;
 
                 case DirectoryKind.Stray:
@@ -196,7 +198,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
 
                 case DirectoryKind.Current:
                     logsToOpen.Add(
-                        new(
+                        new LogToOpen(
                             directory,
                             name,
                             path,
@@ -204,7 +206,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                             LogStart: logStarts.GetValueOrDefault(name.Partition),
                             HighWatermark: highWatermarks.GetValueOrDefault(name.Partition),
                             CleanedUpTo: cleanerOffsets.GetValueOrDefault(name.Partition),
-                            Closed: closedFolders.GetValueOrDefault(entry.Name)
+                            StateAtShutdown: foldersAtShutdown.GetValueOrDefault(entry.Name)
                         )
                     );
                     break;
@@ -212,7 +214,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                 default:
                     // The checkpoints describe the current log, so a future replica is recovered from its beginning.
                     logsToOpen.Add(
-                        new(
+                        new LogToOpen(
                             directory,
                             name,
                             path,
@@ -220,7 +222,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                             LogStart: Offset.Zero,
                             HighWatermark: highWatermarks.GetValueOrDefault(name.Partition),
                             CleanedUpTo: Offset.Zero,
-                            Closed: null
+                            StateAtShutdown: null
                         )
                     );
                     break;
@@ -230,17 +232,23 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         return logsToOpen;
     }
 
-    private Dictionary<string, FolderAtShutdown> TakeClosedFolders(LogDirectory directory)
+    /// <summary>
+    /// Takes the directory's recorded folder states, and notes whether its segment lists can be trusted.
+    /// </summary>
+    private Dictionary<string, FolderAtShutdown> TakeFoldersAtShutdown(LogDirectory directory)
     {
         // These record each folder's state at the last clean shutdown, so that an unchanged folder need not be read.
-        var closedFolders = directory.FoldersAtShutdown;
+        var foldersAtShutdown = directory.FoldersAtShutdown;
         directory.FoldersAtShutdown = [];
         // Without the owner marker, the segment lists may be stale, so every partition's folder is listed again.
         if (directories.Context.Files.FileExists(directories.OwnerMarkerPath(directory)))
             _directoriesWithCurrentSegmentLists.Add(directory);
         else
-            closedFolders = closedFolders.ToDictionary(entry => entry.Key, entry => entry.Value.WithListingRequired());
-        return closedFolders;
+            foldersAtShutdown = foldersAtShutdown.ToDictionary(
+                entry => entry.Key,
+                entry => entry.Value.WithListingRequired()
+            );
+        return foldersAtShutdown;
     }
 
     private List<OpenedLog> OpenAll(List<LogToOpen> logsToOpen, Func<TopicPartition, LogSettings> settings)
@@ -249,6 +257,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         var loaded = 0;
         var lastProgressTimestamp = directories.Context.Time.GetTimestamp();
         var progressLock = new Lock();
+
+        // This is a parallel for loop: it returns when the workers have handled every index.
         directories.Options.Loops.Share(logsToOpen.Count, directories.Options.Workers, i =>
         {
             opened[i] = OpenOne(logsToOpen[i], settings);
@@ -275,9 +285,13 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         }
     }
 
+    /// <summary>
+    /// Returns null if the directory is offline, the log cannot be opened, or its folder was incomplete and has been
+    /// deleted.
+    /// </summary>
     private OpenedLog? OpenOne(LogToOpen logToOpen, Func<TopicPartition, LogSettings> settings)
     {
-        var (directory, name, path, recoveryPoint, logStart, highWatermark, cleanedUpTo, closed) = logToOpen;
+        var (directory, name, path, recoveryPoint, logStart, highWatermark, cleanedUpTo, folderAtShutdown) = logToOpen;
         if (!directory.IsOnline)
             return null;
         try
@@ -288,7 +302,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                 recoveryPoint.Value,
                 isClean,
                 cleanedUpTo.Value,
-                closed
+                folderAtShutdown
             )
             {
                 HighWatermark = highWatermark.Value,
@@ -298,7 +312,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                 directory.Context,
                 path,
                 name.Partition,
-                null,
+                topicId: null,
                 settings(name.Partition),
                 checkpointed
             );
@@ -315,8 +329,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                 log.LogStartOffset,
                 Offset.Min(storedHighWatermark, log.LogEndOffset)
             );
-            return new(
-                new(log, directory),
+            return new OpenedLog(
+                new LogPlace(log, directory),
                 name,
                 clampedHighWatermark,
                 Offset.Min(cleanedUpTo, log.LogEndOffset),
@@ -372,7 +386,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         }
 
         var keptLog = directories.Logs.Find(partition)!.Log;
-        var (duplicateLog, _) = duplicate;
+        var duplicateLog = duplicate.Log;
         var originalPath = duplicateLog.Directory;
         if (directories.CloseAndRename(duplicate, DirectoryKind.Stray) != ErrorCode.None)
             return;

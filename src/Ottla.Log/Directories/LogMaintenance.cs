@@ -3,7 +3,11 @@ namespace Ottla.Log.Directories;
 /// <summary>
 /// The periodic work of one log directory: flushes, checkpoints, retention, producer expiry and the removal of files.
 /// </summary>
-/// <remarks>One thread, which may block on this directory's disk. An idle tick only compares a few clocks.</remarks>
+/// <remarks>
+/// One thread calls <see cref="Tick"/> about once a second, and may block on this directory's disk. Each task has its
+/// own schedule. A <see cref="HostedLog"/> is the node's entry for a partition; its <c>Log</c> is replaced when the
+/// partition moves to another directory.
+/// </remarks>
 internal sealed class LogMaintenance
 {
     /// <summary>
@@ -38,15 +42,18 @@ internal sealed class LogMaintenance
         var options = hosted.Options;
         var now = hosted.Context.NowMs;
         var firstRunMs = now + options.InitialDelayMs;
-        _retentionSchedule = new(options.RetentionCheckIntervalMs, firstRunMs);
+        _retentionSchedule = new Schedule(options.RetentionCheckIntervalMs, firstRunMs);
         // As in Kafka, an interval of long.MaxValue disables the flush scheduler.
         var firstFlushMs = options.FlushSchedulerIntervalMs == long.MaxValue ? long.MaxValue : firstRunMs;
-        _flushSchedule = new(options.FlushSchedulerIntervalMs, firstFlushMs);
-        _recoveryPointSchedule = new(options.RecoveryPointIntervalMs, firstRunMs);
-        _logStartSchedule = new(options.LogStartIntervalMs, firstRunMs);
-        _highWatermarkSchedule = new(options.HighWatermarkIntervalMs, now + options.HighWatermarkIntervalMs);
-        _epochCheckpointSchedule = new(EpochCheckpointIntervalMs, now + EpochCheckpointIntervalMs);
-        _producerExpirySchedule = new(options.ProducerExpirationIntervalMs, now + options.ProducerExpirationIntervalMs);
+        _flushSchedule = new Schedule(options.FlushSchedulerIntervalMs, firstFlushMs);
+        _recoveryPointSchedule = new Schedule(options.RecoveryPointIntervalMs, firstRunMs);
+        _logStartSchedule = new Schedule(options.LogStartIntervalMs, firstRunMs);
+        _highWatermarkSchedule = new Schedule(options.HighWatermarkIntervalMs, now + options.HighWatermarkIntervalMs);
+        _epochCheckpointSchedule = new Schedule(EpochCheckpointIntervalMs, now + EpochCheckpointIntervalMs);
+        _producerExpirySchedule = new Schedule(
+            options.ProducerExpirationIntervalMs,
+            now + options.ProducerExpirationIntervalMs
+        );
     }
 
     private IEnumerable<HostedLog> Logs => _directories.Logs.All.Where(hosted => hosted.Directory == _directory);
@@ -64,8 +71,9 @@ internal sealed class LogMaintenance
             FlushDueLogs();
         if (_epochCheckpointSchedule.IsDue(now))
             WriteEpochs();
-        // While a log lacks its last records (a lost end), the checkpoint keeps its former high watermark. Once that is
-        // resolved, the checkpoint is rewritten without waiting for the interval.
+        // If a crash has cost a log its last records (a lost end), the checkpoint keeps the former high watermark as
+        // evidence. Once the log has the records again or their loss is accepted, the checkpoint is rewritten without
+        // waiting for the interval.
         if (_highWatermarkSchedule.IsDue(now) || _directory.HasResolvedLostEnds)
         {
             _directory.HasResolvedLostEnds = false;
@@ -180,6 +188,7 @@ internal sealed class LogMaintenance
             return false;
         try
         {
+            // Time the disk calls, so that a hung disk is detected.
             using (directory.MaintenanceIo.Begin())
                 action();
             return true;

@@ -11,6 +11,11 @@ namespace Ottla.Log.Directories;
 /// A future replica in a `-future` directory copies the log batch by batch, like a follower, while appends continue.
 /// Once it has caught up, the last records are copied under the writer lock, the copy gets the final name, and only
 /// then is the original renamed to `-delete`. A crash in between leaves two logs, of which startup keeps one.
+/// <para>
+/// A <see cref="HostedLog"/> is the node's entry for a partition. Its <c>Place</c> is the current log with its log
+/// directory, its <c>Future</c> is the same pair for the future replica (the copy), and <c>Writer</c> is its writer
+/// lock. Another thread can cancel a move at any time by clearing <c>Future</c>.
+/// </para>
 /// </remarks>
 internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoints checkpoints)
 {
@@ -22,7 +27,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     /// <summary>The maximum lag in bytes at which the rest is copied under the writer lock.</summary>
     private const int SwapLagBytesMax = 4 * ChunkBytes;
 
-    private readonly SharedTable<TopicPartition, HostedLog> _moving = new(new StablePartitionHash());
+    private readonly SharedTable<TopicPartition, HostedLog> _movingLogs = new(new StablePartitionHash());
     private readonly ByteBudget _throttle = new(directories.Context.Time, directories.Options.MoveWindow);
     private readonly Lock _beginLock = new();
     private long _bytesPerSecondMax = ByteBudget.Unlimited;
@@ -48,7 +53,10 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
                 return ErrorCode.ReplicaNotAvailable;
             if (log.Future?.Directory == targetDirectory)
                 return ErrorCode.None;
-            if (targetDirectory.MostOverdueDiskCall.IsHung || log.Future?.Directory.MostOverdueDiskCall.IsHung == true)
+            // Creating the new copy or deleting an earlier one would block on a hung disk, with the lock held.
+            var involvesHungDisk =
+                targetDirectory.MostOverdueDiskCall.IsHung || log.Future?.Directory.MostOverdueDiskCall.IsHung == true;
+            if (involvesHungDisk)
                 return ErrorCode.KafkaStorageError;
             if (!log.TryRunUnderWriterLock(() => Cancel(log)))
                 return ErrorCode.KafkaStorageError;
@@ -86,7 +94,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             }
         }
 
-        _moving[movingLog.Partition] = movingLog;
+        _movingLogs[movingLog.Partition] = movingLog;
     }
 
     /// <summary>
@@ -96,6 +104,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     {
         try
         {
+            // Time the disk calls, so that a hung disk is detected.
             using var timed = targetDirectory.MaintenanceIo.Begin();
             var log = movingLog.Log;
             // The copy could not get its final name if the target already has a directory of that name.
@@ -105,6 +114,8 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
                 directories.NewPartitionDirectoryName(log.Partition, DirectoryKind.Future)
             );
             var future = PartitionLog.Create(targetDirectory.Context, path, log.Partition, log.TopicId, log.Settings);
+
+            // A new log starts at offset 0, but the copy must start where the local records do.
             if (log.LocalLogStartOffset > Offset.Zero)
                 RestartFutureReplica(movingLog, future);
             targetDirectory.ScheduleFolderFlush(path);
@@ -116,7 +127,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
                 if (isDeleted)
                     Cancel(movingLog);
                 else
-                    _moving[movingLog.Partition] = movingLog;
+                    _movingLogs[movingLog.Partition] = movingLog;
             }
 
             return ErrorCode.None;
@@ -143,15 +154,16 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     /// </summary>
     public bool AdvanceMoves(long msMax)
     {
-        if (_moving.IsEmpty)
+        if (_movingLogs.IsEmpty)
             return false;
         var startTimestamp = directories.Context.Time.GetTimestamp();
         var hasMore = false;
-        foreach (var (partition, movingLog) in _moving)
+        foreach (var (partition, movingLog) in _movingLogs)
         {
+            // The move has completed or was cancelled.
             if (movingLog.Future is null)
             {
-                _moving.TryRemove(KeyValuePair.Create(partition, movingLog));
+                _movingLogs.TryRemove(KeyValuePair.Create(partition, movingLog));
                 continue;
             }
 
@@ -169,7 +181,11 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     /// <summary>Copies one chunk, or completes the move. Returns true if there is more to copy.</summary>
     private bool AdvanceMove(HostedLog movingLog)
     {
-        if (movingLog.Future is not { } future || _throttle.HeldForMs(BytesPerSecondMax) > 0)
+        if (movingLog.Future is not { } future)
+            return false;
+
+        var isThrottled = _throttle.HeldForMs(BytesPerSecondMax) > 0;
+        if (isThrottled)
             return false;
         if (movingLog.Directory.IsStalled || future.Directory.IsStalled)
             return false;
@@ -191,8 +207,10 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     {
         lock (movingLog.Writer)
         {
-            var old = movingLog.Place;
-            if (movingLog.Future != future || directories.Logs.Find(movingLog.Partition) != movingLog)
+            var original = movingLog.Place;
+            var isCancelledOrDeleted =
+                movingLog.Future != future || directories.Logs.Find(movingLog.Partition) != movingLog;
+            if (isCancelledOrDeleted)
                 return;
             // Copy until the future replica has caught up or an error occurs.
             int copiedBytes;
@@ -201,16 +219,16 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
                 copiedBytes = CopyChunk(movingLog, future);
             } while (copiedBytes > 0);
 
-            if (future.Log.LogEndOffset != old.Log.LogEndOffset)
+            if (future.Log.LogEndOffset != original.Log.LogEndOffset)
                 return;
 
             var isPromoted = PromoteFutureReplica(movingLog, future);
             if (!isPromoted)
                 return;
-            old.Directory.MarkLogRemoved(movingLog.Partition);
-            old.Directory.AdjustPartitionCount(-1);
-            var originalPath = old.Log.Directory;
-            directories.CloseAndRename(old, DirectoryKind.Deleted);
+            original.Directory.MarkLogRemoved(movingLog.Partition);
+            original.Directory.AdjustPartitionCount(-1);
+            var originalPath = original.Log.Directory;
+            directories.CloseAndRename(original, DirectoryKind.Deleted);
             DirectoryMessages.Moved(
                 directories.Context.Logger,
                 movingLog.Partition.ToString(),
@@ -238,6 +256,8 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             if (movingLog.Log.State.TombstoneRemovalsOrNull is { } removals)
                 future.Log.State.TombstoneRemovals.Inherit(removals);
             future.Log.Flush();
+
+            // Gaps that compaction has left in the original must not be mistaken for damage in the copy.
             future.Log.Integrity.HasOffsetGaps |= movingLog.Log.Integrity.HasOffsetGaps;
             targetDirectory.ScheduleFolderFlush(future.Log.Directory);
             checkpoints.FlushDirectoryEntries(targetDirectory);
@@ -247,6 +267,8 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
                 targetDirectory.CleanerOffsets.Set(movingLog.Partition, cleaned);
             movingLog.MoveTo(future);
             movingLog.Future = null;
+
+            // The segment list is the file by which startup detects missing segments.
             future.Log.Integrity.SegmentListStore?.ScheduleSave();
             checkpoints.Write(targetDirectory);
         });
@@ -345,7 +367,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
 
         // The log may have been discarded and fetched again from its leader. Afterwards it can
         // have the same epochs and offsets as before but different records, which the epoch comparison below would
-        // miss.
+        // miss. RefetchCount counts these events, and the copy keeps the count that it has last seen.
         if (
             log.State.TombstoneRemovalsOrNull?.RefetchCount is { } refetchCount
             && refetchCount != copy.State.TombstoneRemovals.RefetchCount
@@ -355,8 +377,22 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             copy.State.TombstoneRemovals.RefetchCount = refetchCount;
         }
 
-        // Truncate epoch by epoch, like a follower, until a round changes nothing. An epoch that the log does not have
-        // is removed entirely.
+        TruncateDivergentEpochs(log, copy);
+        if (copy.LogEndOffset > log.LogEndOffset)
+            copy.TruncateTo(log.LogEndOffset);
+
+        if (copy.LogEndOffset < log.LocalLogStartOffset)
+            RestartFutureReplica(movingLog, copy);
+        else if (copy.LogStartOffset < log.LogStartOffset)
+            copy.DeleteRecords(log.LogStartOffset);
+    }
+
+    /// <summary>
+    /// Truncates the copy epoch by epoch, like a follower, until a round changes nothing. An epoch that the log does
+    /// not have is removed entirely.
+    /// </summary>
+    private static void TruncateDivergentEpochs(PartitionLog log, PartitionLog copy)
+    {
         var previousEndOffset = Offset.None;
         while (previousEndOffset != copy.LogEndOffset && copy.LatestEpoch != LeaderEpoch.None)
         {
@@ -369,13 +405,6 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             if (commonEnd < previousEndOffset)
                 copy.TruncateTo(commonEnd);
         }
-
-        if (copy.LogEndOffset > log.LogEndOffset)
-            copy.TruncateTo(log.LogEndOffset);
-        if (copy.LogEndOffset < log.LocalLogStartOffset)
-            RestartFutureReplica(movingLog, copy);
-        else if (copy.LogStartOffset < log.LogStartOffset)
-            copy.DeleteRecords(log.LogStartOffset);
     }
 
     /// <summary>Empties the copy and continues it where the log's local records begin.</summary>

@@ -52,7 +52,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         var isDue = _checkSchedule.IsDue(directories.Context.NowMs);
         if (isDue)
         {
-            Evict();
+            EvictIdleProducers();
             RollLogsWithManyRemovedProducers();
             RemoveExpiredFences();
         }
@@ -64,14 +64,14 @@ internal sealed class ProducerEviction(HostedDirectories directories)
             ExemptOldReplayedProducers(limit);
     }
 
-    private void Evict()
+    private void EvictIdleProducers()
     {
-        if (directories.Context.ProducerLimit is not { } limit || !HasReached(limit, TrackIdlePercent))
+        if (directories.Context.ProducerLimit is not { } limit || !HasUsageReached(limit, TrackIdlePercent))
             return;
 
         // Counting also starts the idle timers, so it begins before eviction is needed.
         var countsByIdleSince = StartIdleTimersAndCount();
-        if (!HasReached(limit, EvictPercent) || countsByIdleSince.Count == 0)
+        if (!HasUsageReached(limit, EvictPercent) || countsByIdleSince.Count == 0)
             return;
 
         var cutoffMs = FindEvictionCutoffMs(countsByIdleSince, limit);
@@ -93,13 +93,19 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     private void ExemptOldReplayedProducers(StateLimit limit)
     {
         _usedAtLastRecount = limit.UsedItems;
+
+        // This is wall-clock time, because it is compared with record timestamps.
         var idleCutoffMs = directories.Context.NowMs - directories.Context.ProducerIdleMs;
         var replayed = 0L;
-        if (HasReached(limit, TrackIdlePercent))
+        if (HasUsageReached(limit, TrackIdlePercent))
             ForEachLog(log => replayed += log.Producers.StateOrNull?.Entries.Count(IsOldAndReplayed) ?? 0);
-        // The limit is accounted in bytes, with a fixed size for each producer.
-        limit.ExemptBytes = Math.Min(replayed, FollowerProducerEviction.Threshold(limit)) * limit.Kind.TypicalItemBytes;
+        // The cap is the count above which a follower evicts producers even if they are not idle.
+        var exemptProducers = Math.Min(replayed, FollowerProducerEviction.Threshold(limit));
 
+        // The limit is accounted in bytes, with a fixed size for each producer.
+        limit.ExemptBytes = exemptProducers * limit.Kind.TypicalItemBytes;
+
+        // An entry comes from replayed batches unless this broker has accepted the producer itself, as the leader.
         bool IsOldAndReplayed(ProducerEntry entry) => !entry.WasAdmittedAsLeader && entry.LastTimestamp <= idleCutoffMs;
     }
 
@@ -108,8 +114,8 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     /// </summary>
     private void ForEachLog(Action<LogState> visit)
     {
-        foreach (var hosted in directories.Logs.All.Where(hosted => hosted.Log.ProducerCount > 0))
-            hosted.TryRunUnderWriterLock(() => visit(hosted.Log.State));
+        foreach (var hostedLog in directories.Logs.All.Where(hostedLog => hostedLog.Log.ProducerCount > 0))
+            hostedLog.TryRunUnderWriterLock(() => visit(hostedLog.Log.State));
     }
 
     /// <summary>
@@ -124,47 +130,55 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         var excess = directories.Logs.All.Sum(RemovedProducerCount) - limit.MaxItems / 2;
         if (excess <= 0)
             return;
-        foreach (var hosted in directories.Logs.All.OrderByDescending(RemovedProducerCount))
+        foreach (var hostedLog in directories.Logs.All.OrderByDescending(RemovedProducerCount))
         {
-            if (excess <= 0 || RemovedProducerCount(hosted) == 0)
+            if (excess <= 0 || RemovedProducerCount(hostedLog) == 0)
                 return;
-            if (directories.ShouldSkipAsStalled(hosted.Directory))
+            if (directories.ShouldSkipAsStalled(hostedLog.Directory))
                 continue;
-            excess -= RemovedProducerCount(hosted);
-            HostedDirectories.TryRun(hosted.Directory, $"rolling {hosted.Log.Partition}", _ =>
-                RollToSnapshotProducers(hosted)
+            excess -= RemovedProducerCount(hostedLog);
+            HostedDirectories.TryRun(hostedLog.Directory, $"rolling {hostedLog.Log.Partition}", _ =>
+                RollToSnapshotProducers(hostedLog)
             );
         }
     }
 
-    /// <summary>
-    /// Removes expired producer fences. A fence temporarily rejects unknown producers after some were evicted that
-    /// could still retry.
-    /// </summary>
+    /// <summary>Removes expired eviction fences, which are unrelated to epoch fencing.</summary>
+    /// <remarks>
+    /// A follower cannot refuse producers, so <see cref="FollowerProducerEviction"/> may have to evict some that can
+    /// still retry. It then sets a fence, which makes the log reject unknown producers for a while, so that such a
+    /// retry is not written twice.
+    /// </remarks>
     private void RemoveExpiredFences()
     {
         foreach (
-            var hosted in directories.Logs.All.Where(hosted => hosted.Log.State.Producers.EvictionFence is not null)
+            var hostedLog in directories.Logs.All.Where(hostedLog =>
+                hostedLog.Log.State.Producers.EvictionFence is not null
+            )
         )
         {
-            if (directories.ShouldSkipAsStalled(hosted.Directory))
+            if (directories.ShouldSkipAsStalled(hostedLog.Directory))
                 continue;
-            HostedDirectories.TryRun(hosted.Directory, $"removing the producer fence of {hosted.Log.Partition}", _ =>
-            {
-                lock (hosted.Writer)
-                    hosted.Log.State.Producers.RemoveExpiredFence(hosted.Log.State);
-            });
+            HostedDirectories.TryRun(
+                hostedLog.Directory,
+                $"removing the producer fence of {hostedLog.Log.Partition}",
+                _ =>
+                {
+                    lock (hostedLog.Writer)
+                        hostedLog.Log.State.Producers.RemoveExpiredFence(hostedLog.Log.State);
+                }
+            );
         }
     }
 
-    private static long RemovedProducerCount(HostedLog hosted) =>
-        hosted.Log.State.Producers.StateOrNull?.RemovedSinceRoll ?? 0;
+    private static long RemovedProducerCount(HostedLog hostedLog) =>
+        hostedLog.Log.State.Producers.StateOrNull?.RemovedSinceRoll ?? 0;
 
-    private static void RollToSnapshotProducers(HostedLog hosted)
+    private static void RollToSnapshotProducers(HostedLog hostedLog)
     {
-        lock (hosted.Writer)
+        lock (hostedLog.Writer)
         {
-            var log = hosted.Log.State;
+            var log = hostedLog.Log.State;
             if (!log.Folder.IsClosed)
                 SegmentRolling.Roll(log, log.LogEndOffset);
         }
@@ -179,12 +193,12 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         SortedDictionary<long, long> countsByIdleSince = [];
         ForEachLog(log =>
         {
-            var nowMs = directories.Context.ElapsedMs;
+            var monotonicMs = directories.Context.ElapsedMs;
             foreach (var entry in log.Producers.StateOrNull?.Entries ?? [])
             {
-                entry.IdleSinceMs ??= nowMs;
+                entry.IdleSinceMs ??= monotonicMs;
                 var sinceMs = entry.IdleSinceMs.Value;
-                if (entry.HasOpenTransaction || nowMs - sinceMs < directories.Context.ProducerIdleMs)
+                if (entry.HasOpenTransaction || monotonicMs - sinceMs < directories.Context.ProducerIdleMs)
                     continue;
                 countsByIdleSince[sinceMs] = countsByIdleSince.GetValueOrDefault(sinceMs) + 1;
             }
@@ -192,7 +206,8 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         return countsByIdleSince;
     }
 
-    private static bool HasReached(StateLimit limit, int percent) => limit.UsedItems * 100 >= limit.MaxItems * percent;
+    private static bool HasUsageReached(StateLimit limit, int percent) =>
+        limit.UsedItems * 100 >= limit.MaxItems * percent;
 
     /// <summary>
     /// Returns the idle-since time up to which producers are evicted to get down to <see cref="TargetPercent"/>.

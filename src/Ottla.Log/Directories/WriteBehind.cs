@@ -24,9 +24,10 @@ namespace Ottla.Log.Directories;
 /// </code>
 /// <para>
 /// The steps of all logs of a directory run on one loop, so no writer waits for them. They make nothing durable, and
-/// never advance the recovery point. An I/O error takes the directory offline, as a failed flush does.
+/// never advance the recovery point. A writeback error takes the directory offline, as a failed flush does.
 /// </para>
 /// </remarks>
+/// <param name="place">The log and its log directory.</param>
 /// <param name="getFirstNeededOffset">
 /// Returns the first offset that should stay cached, or <see cref="Offset.None"/> to keep everything. It is called on
 /// the loop.
@@ -86,11 +87,13 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
 
     private void Step()
     {
+        // Clear the flag first, so that an append during this step can schedule the next one.
         Volatile.Write(ref _isStepScheduled, false);
         if (place.Log.IsClosed || !place.Directory.IsOnline)
             return;
         try
         {
+            // Time the disk calls, so that a hung disk is detected.
             using (place.Directory.MaintenanceIo.Begin())
                 WriteBackAndEvict(place.Log.State.Segments);
             if (!_isWritebackSupported)
@@ -129,10 +132,11 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
     private void EvictUnneeded(Segment[] segments, Cursor evictUpTo)
     {
         var firstNeededOffset = _isWritebackSupported ? getFirstNeededOffset() : Offset.None;
-        if (Locate(segments, firstNeededOffset) is not { } firstNeeded)
+        if (CursorAtOrBefore(segments, firstNeededOffset) is not { } firstNeeded)
         {
-            // Nothing may be evicted now. Move the cursor past this range anyway, so that the range stays cached even
-            // if this broker later becomes a follower, because leadership often returns.
+            // Everything is to stay cached. Move the cursor past this range without evicting it. Otherwise the range
+            // would be evicted as soon as this broker becomes a follower, although leadership often returns and
+            // consumers then need it.
             _evictedUpTo = evictUpTo;
             return;
         }
@@ -159,7 +163,7 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
     }
 
     /// <summary>Returns a cursor at or before the offset, or null for <see cref="Offset.None"/>.</summary>
-    private static Cursor? Locate(Segment[] segments, Offset offset)
+    private static Cursor? CursorAtOrBefore(Segment[] segments, Offset offset)
     {
         if (offset == Offset.None)
             return null;

@@ -10,14 +10,19 @@ namespace Ottla.Log.Epochs;
 /// <summary>Which leader epoch begins at which offset (KIP-101); kept in `leader-epoch-checkpoint`.</summary>
 /// <remarks>
 /// Only the log's writer changes it; readers see an immutable array. The file is created with the log's first batch. A
-/// later epoch is written shortly after its first batch, and before the recovery point passes it, so recovery rebuilds
-/// from the batches whatever a crash loses. A broker that becomes leader of 10,000 partitions therefore writes records
-/// first, not 10,000 small files.
+/// later epoch is written shortly after its first batch, and before the recovery point passes that batch. If a crash
+/// loses an entry, recovery therefore rebuilds it from the batches. A broker that becomes leader of 10,000 partitions
+/// can thus write records first, not 10,000 small files.
 /// </remarks>
 internal sealed class LeaderEpochCache
 {
     private readonly Lock _saveLock = new();
     private EpochStart[] _entries = [];
+
+    /// <summary>
+    /// The array that was last loaded or saved. The file is up to date while this is the same instance as
+    /// <see cref="_entries"/>.
+    /// </summary>
     private EpochStart[] _entriesInFile = [];
 
     /// <summary>
@@ -90,6 +95,8 @@ internal sealed class LeaderEpochCache
         while (kept > 0 && (entries[kept - 1].Epoch >= epoch || entries[kept - 1].StartOffset >= offset))
             kept--;
         EpochStart[] updated = [.. entries.AsSpan(0, kept), new EpochStart(epoch, offset)];
+
+        // The kept entries are already in order, so only the last two need the check.
         Invariant.That(AreAscending(updated.AsSpan(Math.Max(0, kept - 1))));
         Volatile.Write(ref _entries, updated);
     }
@@ -123,7 +130,7 @@ internal sealed class LeaderEpochCache
             }
         }
 
-        TruncateFromStart(new(logStart));
+        TruncateFromStart(new Offset(logStart));
     }
 
     /// <summary>Removes the epochs that start at or after <paramref name="end"/>.</summary>
@@ -175,7 +182,8 @@ internal sealed class LeaderEpochCache
     /// </summary>
     /// <remarks>
     /// The result reuses <see cref="EpochStart"/>: its offset is where the next epoch starts, and so where the returned
-    /// epoch ends. Both values are none if the epoch is unknown.
+    /// epoch ends. For example, if epoch 3 starts at offset 0 and epoch 5 at 100, a request for epoch 4 gets (3, 100).
+    /// Both values are none if the epoch is negative or newer than all known ones.
     /// </remarks>
     public EpochStart EndOffsetFor(LeaderEpoch requested, Offset logEnd)
     {
@@ -184,7 +192,7 @@ internal sealed class LeaderEpochCache
         if (requested.Value < 0 || entries.Length == 0)
             return none;
         if (entries[^1].Epoch == requested)
-            return new(requested, logEnd);
+            return new EpochStart(requested, logEnd);
         for (var i = 0; i < entries.Length; i++)
         {
             if (entries[i].Epoch <= requested)
@@ -193,7 +201,7 @@ internal sealed class LeaderEpochCache
             // As in Kafka, an epoch that is older than all known ones is returned unchanged, and ends where the first
             // one starts.
             var floorEpoch = i == 0 ? requested : entries[i - 1].Epoch;
-            return new(floorEpoch, entries[i].StartOffset);
+            return new EpochStart(floorEpoch, entries[i].StartOffset);
         }
 
         return none;
@@ -249,7 +257,8 @@ internal sealed class LeaderEpochCache
             var mustFlush = durable && _needsFlush;
             if (ReferenceEquals(entries, _entriesInFile) && !mustFlush)
                 return;
-            var (path, bytes) = (folder.PathOf(LeaderEpochCheckpoint.FileName), LeaderEpochCheckpoint.Format(entries));
+            var path = folder.PathOf(LeaderEpochCheckpoint.FileName);
+            var bytes = LeaderEpochCheckpoint.Format(entries);
             if (!durable && !HasStaleFileEntries)
                 context.Files.Overwrite(path, bytes);
             else

@@ -9,15 +9,22 @@ namespace Ottla.Log.Handles;
 /// <remarks>
 /// One instance serves the whole process. Thread-safe, and using an open file takes no lock. Files are opened outside
 /// the lock, so a slow disk delays only the callers that need that file.
+/// <para>
+/// A <see cref="FileSlot"/> stands for one file, whether it is open or not, and is also its node in the cache's list.
+/// An <see cref="OpenFile"/> is a reference-counted handle. The cache holds one reference, and so does each
+/// <see cref="FileLease"/>.
+/// </para>
+/// <para>
 /// A lease keeps its handle open even after eviction, so the limit can be exceeded by the number of handles in use.
 /// An <see cref="IOException"/> from opening propagates, and nothing is cached. If the process is out of file
 /// descriptors, half of the handles are evicted and the open is retried.
+/// </para>
 /// </remarks>
 public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.HandlesMaxDefault) : IDisposable
 {
     /// <summary>
-    /// The default number of cached handles. A node with 10,000 partitions may hold 1,000 open files, and this leaves
-    /// half of them for connections.
+    /// The default number of cached handles. Even a node with 10,000 partitions is meant to stay within 1,000 file
+    /// descriptors, and this leaves half of them for connections.
     /// </summary>
     public const int HandlesMaxDefault = 512;
 
@@ -55,7 +62,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
 
     /// <summary>
     /// Closes files that were not used since the last sweep, down to <see cref="IdleHandlesMax"/>. One thread calls it
-    /// about once a second.
+    /// about once a second, but it sweeps only every <see cref="SweepIntervalMs"/>.
     /// </summary>
     internal void CloseIdle(long nowMs)
     {
@@ -76,8 +83,8 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
             }
         }
 
-        foreach (var open in idle)
-            open.Release();
+        foreach (var handle in idle)
+            handle.Release();
     }
 
     /// <summary>
@@ -110,6 +117,9 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
             else
             {
                 lease = opened.Lease();
+
+                // The file of a deleted segment or a closed log is not cached, because the handle would keep its disk
+                // space allocated.
                 toRelease = slot.IsUncacheable ? opened : AddToCache(slot, opened);
             }
         }
@@ -141,14 +151,15 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     {
         var isBusy = slot.OpenCount >= BusyOpenCount;
         var limit = isBusy ? handlesMax : Math.Min(handlesMax, IdleHandlesMax);
-        var evicted = _count >= Math.Max(1, limit) ? Unlink(SelectEvictionCandidate()) : null;
+        var isFull = _count >= Math.Max(1, limit);
+        var evicted = isFull ? Unlink(SelectEvictionCandidate()) : null;
 
         // The count is a byte, so it stops at the threshold instead of overflowing.
         if (!isBusy)
             slot.OpenCount++;
         Volatile.Write(ref slot.CachedHandle, opened);
         slot.WasRecentlyUsed = false;
-        Link(slot);
+        LinkAsNewest(slot);
         return evicted;
     }
 
@@ -162,33 +173,33 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
                 evicted.Add(Unlink(SelectEvictionCandidate()));
         }
 
-        foreach (var open in evicted)
-            open.Release();
+        foreach (var handle in evicted)
+            handle.Release();
         return evicted.Count > 0;
     }
 
     /// <summary>Releases the slot's handle, before its file is renamed or deleted.</summary>
     internal void Close(FileSlot slot)
     {
-        OpenFile? open;
+        OpenFile? handle;
         lock (_lock)
-            open = slot.CachedHandle is null ? null : Unlink(slot);
-        open?.Release();
+            handle = slot.CachedHandle is null ? null : Unlink(slot);
+        handle?.Release();
     }
 
     public void Dispose()
     {
         while (true)
         {
-            OpenFile open;
+            OpenFile handle;
             lock (_lock)
             {
                 if (_oldest is null)
                     return;
-                open = Unlink(_oldest);
+                handle = Unlink(_oldest);
             }
 
-            open.Release();
+            handle.Release();
         }
     }
 
@@ -198,19 +209,20 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     /// </summary>
     private FileSlot SelectEvictionCandidate()
     {
+        // Other threads set the flag without the lock, so the loop is limited to one pass over the list.
         for (var remaining = _count; remaining > 0 && _oldest is { WasRecentlyUsed: true } used; remaining--)
         {
             used.WasRecentlyUsed = false;
             // Move the slot to the newest end. Unlink clears its handle, so that is put back.
             var handle = Unlink(used);
             Volatile.Write(ref used.CachedHandle, handle);
-            Link(used);
+            LinkAsNewest(used);
         }
 
         return _oldest!;
     }
 
-    private void Link(FileSlot slot)
+    private void LinkAsNewest(FileSlot slot)
     {
         slot.Older = _newest;
         slot.Newer = null;
@@ -236,8 +248,8 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
             slot.Older.Newer = slot.Newer;
         slot.Newer = slot.Older = null;
         _count--;
-        var open = slot.CachedHandle!;
+        var handle = slot.CachedHandle!;
         slot.CachedHandle = null;
-        return open;
+        return handle;
     }
 }

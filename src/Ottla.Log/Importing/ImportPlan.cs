@@ -8,9 +8,10 @@ namespace Ottla.Log.Importing;
 /// Turns batches of another cluster into batches that get the same offsets when they are appended at a log's end.
 /// </summary>
 /// <remarks>
-/// It does no I/O. Every offset gap is filled with an empty batch, so that crash recovery can still treat missing
-/// offsets as lost data, and followers can replicate an end offset beyond the last record. The plan borrows the
-/// source's batches and rewrites their headers.
+/// Mirroring and restores use it. It does no I/O. Every offset gap is filled with an empty batch: if the log ends at 10
+/// and the next source batch starts at 15, an empty batch takes offsets 10 to 14. That way, crash recovery can still
+/// treat missing offsets as lost data, and followers can replicate an end offset beyond the last record. The plan
+/// borrows the source's batches and rewrites their headers.
 /// After an error, further calls do nothing and the plan must not be appended.
 /// </remarks>
 /// <param name="logEnd">The end offset of the log.</param>
@@ -64,10 +65,12 @@ internal sealed class ImportPlan(Offset logEnd)
     }
 
     /// <summary>Fills the offsets from <see cref="EndOffset"/> up to this one with empty batches.</summary>
+    /// <param name="sourceEpoch">The source cluster's leader epoch to store in the empty batches, or none.</param>
     public void PadTo(Offset offset, LeaderEpoch sourceEpoch)
     {
         if (offset > _maxEndOffset)
             FailAsTooFar(offset);
+        // One batch spans at most int.MaxValue offsets, so a larger gap takes several.
         while (Error == ErrorCode.None && EndOffset < offset)
             AddToPlan(ImportBatches.CreateGapBatch((int)Math.Min(offset - EndOffset, int.MaxValue), sourceEpoch));
     }
@@ -100,6 +103,7 @@ internal sealed class ImportPlan(Offset logEnd)
                     committed: false,
                     producer.ProducerId,
                     producer.ProducerEpoch,
+                    // The coordinator epoch is -1 until the producer's first marker.
                     Math.Max(producer.CoordinatorEpoch, 0),
                     nowMs,
                     LeaderEpoch.None
@@ -112,6 +116,8 @@ internal sealed class ImportPlan(Offset logEnd)
     private bool Validate(in BatchHeader header, Offset previousEnd)
     {
         var baseOffset = header.BaseOffset;
+
+        // With a delta of int.MaxValue, the batch's number of offsets would overflow an int.
         var hasInvalidOffsets = baseOffset < previousEnd || header.LastOffsetDelta is (< 0 or int.MaxValue);
         if (header.Magic < BatchHeader.MagicLatest)
             Fail(
@@ -157,6 +163,7 @@ internal sealed class ImportPlan(Offset logEnd)
 
     private void AddSourceBatch(Memory<byte> batch, in BatchHeader header)
     {
+        // This maps the producer ID into the range for imported producers, and stores the source's leader epoch.
         ImportBatches.RewriteHeader(batch.Span, header);
         AddToPlan(batch);
         Invariant.That(EndOffset <= header.NextOffset && EndOffset > header.BaseOffset);
@@ -166,7 +173,7 @@ internal sealed class ImportPlan(Offset logEnd)
     {
         var hasHeader = BatchHeader.TryRead(batch.Span, out var header);
         Invariant.That(hasHeader);
-        Batches.Add(new(batch, header));
+        Batches.Add(new PendingBatch(batch, header));
         EndOffset += header.LastOffsetDelta + 1L;
     }
 

@@ -8,8 +8,8 @@ namespace Ottla.Log.Producers;
 /// The state of a partition's producers: their epochs and sequences for idempotence, and their open transactions.
 /// </summary>
 /// <remarks>
-/// Owned by the log's writer. Readers call only <see cref="LastStableOffset"/>, which has its own lock and skips it if
-/// there was never a transaction.
+/// Owned by the log's writer. Other threads use only the lists of transactions, for the last stable offset. Those have
+/// their own lock, which methods named ...Locked require.
 /// A batch is checked and applied before it is written, because the next batch of the same append depends on it.
 /// <see cref="Undo"/> rolls back an append whose write failed.
 /// </remarks>
@@ -29,6 +29,8 @@ internal sealed class ProducerState
 
     /// <summary>Completed transactions whose markers are not below the high watermark yet.</summary>
     private readonly List<CompletedTransaction> _unreplicatedTransactions = [];
+
+    /// <summary>Whether there has ever been a transaction. Until then, readers skip the lock.</summary>
     private bool _sawTransactions;
 
     public IReadOnlyCollection<ProducerEntry> Entries => _entries.Values;
@@ -74,6 +76,10 @@ internal sealed class ProducerState
     public void EndVerification(TransactionVerification verification) => _verifications.End(verification);
 
     /// <summary>Whether the log is known to have all of the producer's batches before this one.</summary>
+    /// <remarks>
+    /// After a batch was rejected, the producer's later batches are rejected too until this is true, so that none
+    /// overtakes it.
+    /// </remarks>
     public bool HasAllBatchesBefore(in BatchHeader header)
     {
         if (!_entries.TryGetValue(header.ProducerId.Value, out var entry))
@@ -117,6 +123,9 @@ internal sealed class ProducerState
     /// <summary>
     /// Applies a batch that was validated or read from the log. Returns the transaction that it completed, if any.
     /// </summary>
+    /// <param name="undo">
+    /// Saves the producer's previous state for <see cref="Undo"/>. Null if no rollback can be needed.
+    /// </param>
     public CompletedTransaction? Apply(
         in BatchHeader header,
         TransactionMarker? marker,
@@ -134,16 +143,19 @@ internal sealed class ProducerState
             _entries.Add(id, entry);
         }
         undo?.Save(entry, isNew);
+
+        // Stop the idle timer by which producers are chosen for eviction.
         entry.IdleSinceMs = null;
         entry.AppendedMs = nowMs;
         var lastOffset = baseOffset + header.LastOffsetDelta;
         if (header.IsControl)
             return marker is { } endMarker ? ApplyMarker(entry, header, endMarker, lastOffset) : null;
         entry.UpdateEpoch(header.ProducerEpoch);
-        entry.Add(new(header.LastSequence, header.LastOffsetDelta, lastOffset, header.MaxTimestamp));
+        entry.Add(new ProducedBatch(header.LastSequence, header.LastOffsetDelta, lastOffset, header.MaxTimestamp));
         entry.LastTimestamp = header.MaxTimestamp;
         if (header.IsTransactional && !entry.HasOpenTransaction)
         {
+            // This batch opens the transaction, so its later batches need no verification.
             _verifications.Remove(id);
             entry.TransactionFirstOffset = baseOffset;
             lock (_transactionsLock)
@@ -168,6 +180,7 @@ internal sealed class ProducerState
 
         lock (_transactionsLock)
         {
+            // Only the entries were saved, so rebuild the open transactions from them.
             _openTransactions.Clear();
             foreach (var entry in _entries.Values)
             {
@@ -265,7 +278,7 @@ internal sealed class ProducerState
     {
         if (header.ProducerEpoch < entry.Epoch)
             return ErrorCode.InvalidProducerEpoch;
-        // A coordinator's records have no sequence.
+        // The offsets that the group coordinator writes for a transaction have no sequence.
         var isFromCoordinator = header is { IsTransactional: true, BaseSequence: BatchHeader.None };
         if (isFromCoordinator)
             return ErrorCode.None;

@@ -86,7 +86,7 @@ internal static class LogReader
             // reads from there.
             if (from.Value >= unindexedRange.From || unindexedRange.From < log.LocalLogStartOffset)
                 return LogSlice.Failed(ErrorCode.KafkaStorageError);
-            upTo = Offset.Min(upTo, new(unindexedRange.From));
+            upTo = Offset.Min(upTo, new Offset(unindexedRange.From));
         }
 
         while (true)
@@ -101,7 +101,7 @@ internal static class LogReader
                     aborted = AbortedLookup.Find(log, slice.FirstOffset.Value, slice.NextOffset.Value);
 
                 // The version is incremented before and after compaction replaces segments, so it is odd in between.
-                var wasReplacementInProgress = (replacementVersion & 1) != 0;
+                var wasReplacementInProgress = replacementVersion % 2 != 0;
                 var areSegmentsUnchanged = !wasReplacementInProgress && replacementVersion == log.ReplacementVersion;
                 // A segment that retention deleted meanwhile can still be sent, but its aborted transactions are no
                 // longer found.
@@ -112,6 +112,7 @@ internal static class LogReader
             }
             finally
             {
+                // A slice that is not returned, because of a retry or an exception, must release its file.
                 if (!isConsistent)
                     slice.Records?.Dispose();
             }
@@ -144,7 +145,7 @@ internal static class LogReader
             try
             {
                 var isClosed = i + 1 < segments.Length;
-                if (ReadAnySegment(log, segments[i], isClosed, request) is { } slice)
+                if (ReadSegmentWithChecks(log, segments[i], isClosed, request) is { } slice)
                     return slice;
             }
             catch (IOException fault) when (segments[i].IsCausedByDeletion(fault))
@@ -166,7 +167,11 @@ internal static class LogReader
         return SkipGap(request);
     }
 
-    private static LogSlice? ReadAnySegment(LogState log, Segment segment, bool isClosed, in Request request)
+    /// <summary>
+    /// Reads a segment with the checks that its state requires. Returns null if the read must continue in the next
+    /// segment.
+    /// </summary>
+    private static LogSlice? ReadSegmentWithChecks(LogState log, Segment segment, bool isClosed, in Request request)
     {
         if (segment.DamagedRanges.Length > 0)
             return ReadAroundDamage(log, segment, request);
@@ -192,6 +197,9 @@ internal static class LogReader
         }
 
         var slice = ReadSegment(log, segment, segment.End, request);
+
+        // Null means that the segment has no batch from the fetch offset on, although the next segment begins later. In
+        // a log that should have no gaps, those records are lost.
         var hasRepairableGap = slice is null && !log.Integrity.MayHaveOffsetGaps && log.Integrity.HasOtherReplicas;
         return hasRepairableGap ? RequestScrubAndFail(segment) : slice;
     }
@@ -210,10 +218,12 @@ internal static class LogReader
     {
         foreach (var range in segment.DamagedRanges)
         {
+            // Not all damage blocks reads: a sole replica serves corrupt bytes, as Kafka does, because no repair can
+            // come.
             if (range.To <= request.From || !log.Integrity.BlocksReads(range))
                 continue;
             // Read as if the segment ended where the damage begins.
-            if (ReadSegment(log, segment, new(range.From, range.Position), request) is { } sliceBeforeDamage)
+            if (ReadSegment(log, segment, new SegmentEnd(range.From, range.Position), request) is { } sliceBeforeDamage)
                 return sliceBeforeDamage;
             // No record precedes the damage. That is an error only if the requested range reaches it.
             return range.From >= request.UpTo ? SkipGap(request) : LogSlice.Failed(ErrorCode.KafkaStorageError);
@@ -260,11 +270,17 @@ internal static class LogReader
             }
 
             if (endPosition <= startPosition)
-                return LogSlice.EmptyAt(new(request.From));
+                return LogSlice.EmptyAt(new Offset(request.From));
 
             // The reader's next fetch probably starts where this one ends.
             if (nextOffset >= 0)
-                log.PositionCache.AddAfterRead(segment, request.From, nextOffset, endPosition, request.HintsVersion);
+                log.PositionCache.AddAfterRead(
+                    segment,
+                    request.From,
+                    nextOffset,
+                    endPosition,
+                    request.PositionCacheVersion
+                );
             var range = new FileRange(lease, startPosition, endPosition - startPosition);
             // The range now owns the lease.
             lease = default;
@@ -395,15 +411,16 @@ internal static class LogReader
     }
 
     /// <summary>
-    /// The parameters of a read. <see cref="HintsVersion"/> is the version of the log's cache of file positions. It is
-    /// captured before any other state is read, so that a position that has become stale meanwhile is not cached.
+    /// The parameters of a read. <see cref="PositionCacheVersion"/> is the version of the log's cache of file
+    /// positions. It is captured before any other state is read, so that a position that has become stale meanwhile is
+    /// not cached.
     /// </summary>
     private readonly record struct Request(
         long From,
         int MaxBytes,
         long UpTo,
         bool AtLeastOneBatch,
-        int HintsVersion,
+        int PositionCacheVersion,
         BatchListing? Listing
     );
 }

@@ -54,6 +54,8 @@ internal static class TimeLookup
                 continue;
             if (segmentWithMax is null)
                 return null;
+            // The segment knows only the last offset of the batch with that timestamp, so the batch is read to find the
+            // record. If no record has a timestamp, there is no such offset, and the first batch is read.
             var found = SearchUnlessDeleted(segmentWithMax, current =>
                 FindMaxTimestampRecord(
                     current,
@@ -78,7 +80,7 @@ internal static class TimeLookup
         foreach (var segment in log.Segments)
         {
             // Any damaged record could have the largest timestamp, so no segment is too old to matter.
-            ThrowIfDamaged(log, segment, long.MinValue);
+            ThrowIfDamaged(log, segment, timestampMs: long.MinValue);
             if (segment.Bytes == 0)
                 continue;
 
@@ -107,6 +109,7 @@ internal static class TimeLookup
         if (!log.Integrity.AwaitsRepair(segment))
             return;
 
+        // A concurrent repair may have cleared the ranges since the check above.
         var ranges = segment.DamagedRanges;
         if (ranges.Length == 0)
             return;
@@ -155,11 +158,17 @@ internal static class TimeLookup
         if (!scanner.Next())
             throw new CorruptBatchException(segment.Path, position, scanner.StopReason);
         var header = scanner.Header;
-        var found = FirstRecord(header, scanner.Bytes, header.MaxTimestamp, long.MinValue, decompressedBytesMax);
+        var found = FirstRecord(
+            header,
+            scanner.Bytes,
+            header.MaxTimestamp,
+            minOffset: long.MinValue,
+            decompressedBytesMax
+        );
         // The broker may have stored a compressed batch without decompressing it. Its header can then claim a maximum
         // timestamp that none of its records has.
         if (found is null && header is { IsCompressed: true, RecordCount: > 0 })
-            return new(header.MaxTimestamp, header.BaseOffset, header.PartitionLeaderEpoch);
+            return new TimestampedOffset(header.MaxTimestamp, header.BaseOffset, header.PartitionLeaderEpoch);
         return found;
     }
 
@@ -176,7 +185,9 @@ internal static class TimeLookup
         var indexes = segment.GetOrLoadIndexes();
         var from = Math.Max(indexes.Times.OffsetBefore(timestampMs), minOffset);
         using var lease = segment.LeaseLogFile();
-        using var scanner = new BatchScanner(lease.File, Math.Min(segment.PositionBefore(from), end.Bytes), end.Bytes);
+        // A concurrent append may have added index entries beyond the end that was read above.
+        var startPosition = Math.Min(segment.PositionBefore(from), end.Bytes);
+        using var scanner = new BatchScanner(lease.File, startPosition, end.Bytes);
         while (scanner.Next())
         {
             if (scanner.Header.MaxTimestamp < timestampMs || scanner.Header.LastOffset.Value < minOffset)
@@ -205,12 +216,12 @@ internal static class TimeLookup
         try
         {
             return header.Magic < BatchHeader.MagicLatest
-                ? FirstLegacyRecord(batch, timestampMs, minOffset, decompressedBytesMax)
+                ? FindInLegacyMessageSet(batch, timestampMs, minOffset, decompressedBytesMax)
                 : FindInBatch(batch, timestampMs, minOffset, decompressedBytesMax);
         }
         catch (MalformedMessageException)
         {
-            return new(
+            return new TimestampedOffset(
                 header.MaxTimestamp,
                 Offset.Max(header.BaseOffset, new Offset(minOffset)),
                 header.PartitionLeaderEpoch
@@ -229,7 +240,7 @@ internal static class TimeLookup
         foreach (var record in records)
         {
             if (record.Timestamp >= timestampMs && record.Offset.Value >= minOffset)
-                return new(record.Timestamp, record.Offset, records.Header.PartitionLeaderEpoch);
+                return new TimestampedOffset(record.Timestamp, record.Offset, records.Header.PartitionLeaderEpoch);
         }
 
         return null;
@@ -239,7 +250,7 @@ internal static class TimeLookup
     /// Searches a message set of format v0 or v1. A compressed wrapper of magic 1 has only its last message's offset,
     /// so the messages must be decoded.
     /// </summary>
-    private static TimestampedOffset? FirstLegacyRecord(
+    private static TimestampedOffset? FindInLegacyMessageSet(
         ReadOnlySpan<byte> batch,
         long timestampMs,
         long minOffset,
@@ -249,7 +260,7 @@ internal static class TimeLookup
         foreach (var record in LegacyMessages.Read(batch, decompressedBytesMax))
         {
             if (record.Timestamp >= timestampMs && record.Offset.Value >= minOffset)
-                return new(record.Timestamp, record.Offset, LeaderEpoch.None);
+                return new TimestampedOffset(record.Timestamp, record.Offset, LeaderEpoch.None);
         }
 
         return null;

@@ -52,11 +52,14 @@ internal static class CrashRecovery
     )
     {
         log.LoadEpochFile();
-        // Invalid batches below this offset are marked for repair. With 0, the log is truncated at any invalid batch.
+        // Invalid batches below this offset are marked for repair. With 0, the log is truncated at any invalid batch. A
+        // log without a damage monitor, such as the metadata log, is never repaired.
         var canRepairDamage = flushedEnd > log.LocalLogStartOffset && log.Context.DamageMonitor is not null;
         var repairableEnd = canRepairDamage ? flushedEnd : 0;
         var recovery = RecoverSegmentsFrom(log, Math.Max(recoveryPoint, segmentListEnd), cleanedUpTo, repairableEnd);
 
+        // For example, the checkpoint says 900, but the log was then truncated to 500 and has grown to 700. The records
+        // from 500 on may be unflushed, although they are below the recovery point.
         var isRecoveryPointStale = recoveryPoint > log.LogEndOffset && recoveryPoint > log.Segments[0].BaseOffset;
         if (isRecoveryPointStale)
         {
@@ -75,8 +78,8 @@ internal static class CrashRecovery
     /// <summary>Removes the leader epochs that are outside the recovered log.</summary>
     private static void TruncateEpochsToLog(LogState log, long recoveryPoint)
     {
-        log.Epochs.TruncateFromEnd(new(log.LogEndOffset));
-        log.Epochs.TruncateFromStart(new(log.ConfirmedLogStartOffset));
+        log.Epochs.TruncateFromEnd(new Offset(log.LogEndOffset));
+        log.Epochs.TruncateFromStart(new Offset(log.ConfirmedLogStartOffset));
 
         if (log.Epochs.HasStaleFileEntries)
         {
@@ -115,22 +118,28 @@ internal static class CrashRecovery
         {
             var originalBytes = segments[i].Bytes;
             var nextBase = segments.ElementAtOrDefault(i + 1)?.BaseOffset;
-            var outcome = SegmentRecovery.Run(log, segments[i], nextBase, repairableEnd, scanner =>
+            var scanStopReason = SegmentRecovery.Run(log, segments[i], nextBase, repairableEnd, scanner =>
                 ReplayBatch(log, scanner)
             );
-            recovery = new(recovery.SegmentsRecovered + 1, recovery.BytesRecovered + originalBytes, BytesCut: 0);
+            recovery = new LogRecovery(
+                recovery.SegmentsRecovered + 1,
+                recovery.BytesRecovered + originalBytes,
+                BytesCut: 0
+            );
             log.SetRecoveredEnd(log.Segments, segments[i].End.NextOffset);
-            var isIntact = outcome == BatchesEnd.Whole;
+            var isIntact = scanStopReason == BatchesEnd.Whole;
             var isLast = i + 1 == segments.Length;
             if (isLast && isIntact)
                 break;
-            if (isIntact && !HasLostRecordsAfter(log, segments, i, Math.Max(recoveryPoint, cleanedUpTo)))
+            // A gap in the flushed or the compacted part of the log was not caused by this crash.
+            var gapsAllowedUpTo = Math.Max(recoveryPoint, cleanedUpTo);
+            if (isIntact && !HasLostRecordsAfter(log, segments, i, gapsAllowedUpTo))
             {
                 SealAndAdvance(log, segments, i);
                 continue;
             }
 
-            var truncatedBytes = TruncateAfter(log, segments, i, originalBytes, outcome);
+            var truncatedBytes = TruncateAfter(log, segments, i, originalBytes, scanStopReason);
             return recovery with { BytesCut = truncatedBytes };
         }
 
@@ -153,7 +162,7 @@ internal static class CrashRecovery
         log.Producers.DeleteSnapshots(log, offset => offset > scanStartOffset && !baseOffsets.Contains(offset));
 
         var lacksEarlierEpochs =
-            segmentIndex > 0 && log.Epochs.EpochAt(new(log.LocalLogStartOffset)) == LeaderEpoch.None;
+            segmentIndex > 0 && log.Epochs.EpochAt(new Offset(log.LocalLogStartOffset)) == LeaderEpoch.None;
         if (lacksEarlierEpochs)
             log.Epochs.RebuildFrom(segments.AsSpan(0, segmentIndex), log.LocalLogStartOffset);
     }
@@ -183,23 +192,40 @@ internal static class CrashRecovery
     /// <summary>Seals an intact segment and moves on to the next.</summary>
     private static void SealAndAdvance(LogState log, Segment[] segments, int i)
     {
-        segments[i].Seal();
-        segments[i].FlushIfHasLengthMarker();
-        segments[i].PublishEnd(segments[i].End with { NextOffset = segments[i + 1].BaseOffset });
-        log.Producers.RewriteSnapshotAfterRecovery(log, segments[i + 1].BaseOffset);
-        log.SetRecoveredEnd(segments[..(i + 2)], segments[i + 1].BaseOffset);
+        var segment = segments[i];
+        var nextBaseOffset = segments[i + 1].BaseOffset;
+        segment.Seal();
+
+        // A length marker is a file that records a rolled segment's size until the segment is flushed.
+        segment.FlushIfHasLengthMarker();
+        segment.PublishEnd(segment.End with { NextOffset = nextBaseOffset });
+        log.Producers.RewriteSnapshotAfterRecovery(log, nextBaseOffset);
+
+        // The log now includes the next segment, and ends at its base offset until that segment has been scanned.
+        log.SetRecoveredEnd(segments[..(i + 2)], nextBaseOffset);
     }
 
     /// <summary>
     /// Ends the log after the valid batches of segment <paramref name="i"/>, and deletes the later segments. Returns
     /// the number of bytes removed.
     /// </summary>
-    private static long TruncateAfter(LogState log, Segment[] segments, int i, int originalBytes, BatchesEnd outcome)
+    private static long TruncateAfter(
+        LogState log,
+        Segment[] segments,
+        int i,
+        int originalBytes,
+        BatchesEnd scanStopReason
+    )
     {
         log.Producers.DeleteSnapshots(log, offset => offset > segments[i].BaseOffset);
         var truncatedBytes = (long)originalBytes - segments[i].Bytes;
-        var (logger, path, end) = (log.Context.Logger, log.Folder.Path, segments[i].End.NextOffset);
-        if (outcome == BatchesEnd.Whole)
+        var logger = log.Context.Logger;
+        var path = log.Folder.Path;
+        var end = segments[i].End.NextOffset;
+
+        // If all batches were valid, the reason is a gap before the next segment. Otherwise it is a torn or corrupt
+        // batch.
+        if (scanStopReason == BatchesEnd.Whole)
             LogMessages.HoleCut(logger, path, end, segments[i + 1].BaseOffset);
         else
             LogMessages.TailCut(logger, path, truncatedBytes, end);

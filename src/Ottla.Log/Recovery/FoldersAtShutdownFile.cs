@@ -9,14 +9,18 @@ namespace Ottla.Log.Recovery;
 
 /// <summary>
 /// `ottla-closed-logs` in the root of a log directory: the contents of each partition directory at the clean shutdown.
-/// Apache Kafka ignores it.
+/// It lets the next startup open an unchanged partition directory (a folder) without listing it. Apache Kafka ignores
+/// the file.
 /// </summary>
 /// <remarks>
 /// It has the layout of Kafka's checkpoints. The first entry is the broker epoch, which must match the clean shutdown
 /// marker. Otherwise another broker, possibly Kafka, has used the directory since, and the file is ignored.
+/// <para>
 /// Each further entry has the directory's name and change time, the topic id, whether `leader-epoch-checkpoint` exists,
 /// the snapshot count and offsets, the segment count, and each segment's base offset, <see cref="SegmentParts"/> flags
-/// and size. The last line is a CRC-32C of the rest, because startup trusts these contents.
+/// (which of its files exist) and size. Optional fields can follow. The last line is a CRC-32C of the rest, because
+/// startup trusts these contents.
+/// </para>
 /// </remarks>
 internal static class FoldersAtShutdownFile
 {
@@ -83,7 +87,8 @@ internal static class FoldersAtShutdownFile
             folders[Encoding.UTF8.GetString(name)] = folder;
         }
 
-        return text.ValidateEnd() is null ? folders : [];
+        var problem = text.ValidateEnd();
+        return problem is null ? folders : [];
     }
 
     private static FolderAtShutdown? ParseFolder(ref CheckpointText text)
@@ -100,7 +105,7 @@ internal static class FoldersAtShutdownFile
         if (!TryReadSegments(ref text, contents))
             return null;
 
-        return new(changedAt, topicId, contents);
+        return new FolderAtShutdown(changedAt, topicId, contents);
     }
 
     private static bool TryReadSnapshots(ref CheckpointText text, List<long> snapshotOffsets)
@@ -132,7 +137,7 @@ internal static class FoldersAtShutdownFile
                 return false;
             if (!text.TryReadNumber(out var bytes) || bytes is (< 0 or > int.MaxValue))
                 return false;
-            segments.Add(new(baseOffset, (SegmentParts)parts, bytes));
+            segments.Add(new SegmentFile(baseOffset, (SegmentParts)parts, bytes));
         }
 
         contents.Segments = segments;
@@ -140,8 +145,8 @@ internal static class FoldersAtShutdownFile
     }
 
     /// <summary>
-    /// Reads the expected base offset of the first segment (-1 for none), and then the length of each segment's
-    /// transaction index.
+    /// Reads the expected base offset of the first segment, as recorded by the log's start file (-1 if it has none),
+    /// and then the length of each segment's transaction index.
     /// </summary>
     private static bool TryReadOptionalFields(
         ref CheckpointText text,

@@ -8,6 +8,7 @@ using Ottla.Runtime.Files;
 namespace Ottla.Log.Recovery;
 
 /// <summary>A log's state according to the checkpoints of its log directory.</summary>
+/// <param name="CleanedUpTo">The cleaner checkpoint. Offset gaps below it come from compaction.</param>
 /// <param name="ShutdownRecord">The directory contents recorded at the clean shutdown; null if there are none.</param>
 internal readonly record struct LogCheckpointState(
     long LogStart,
@@ -49,6 +50,11 @@ internal static class LogOpening
         log.StartEmptyAt(offset: 0, start: 0);
     }
 
+    /// <summary>
+    /// Loads the log, or creates it if its directory is missing. Returns how much was recovered, which is the default
+    /// value if nothing was.
+    /// </summary>
+    /// <param name="topicId">Stored if the directory has no topic id.</param>
     public static LogRecovery Open(LogState log, Uuid? topicId, in LogCheckpointState checkpointed)
     {
         // A folder that is unchanged since the clean shutdown need not be listed.
@@ -81,10 +87,11 @@ internal static class LogOpening
 
         log.Producers.SetExistingSnapshots(contents.ProducerSnapshotOffsets);
 
-        // The producer fence rejects unknown producers for a while after an eviction. The removal file records which
-        // tombstones and markers compaction has removed.
+        // The fence rejects unknown producers for a while after some were evicted from memory.
         if (contents.HasProducerFenceFile)
             log.Producers.EvictionFence = ProducerFence.Load(log);
+
+        // The removal file records up to which offset compaction has removed tombstones and markers.
         if (contents.HasRemovalFile)
             log.TombstoneRemovals.Load();
         // The inventory compares the segments on disk with those that the log should have, and marks missing ones for
@@ -95,6 +102,9 @@ internal static class LogOpening
         // There are no segment files, so the log starts empty at its checkpointed start offset.
         log.Integrity.Clear();
         log.StartEmptyAt(checkpointed.LogStart, checkpointed.LogStart);
+
+        // A follower that was resetting its log to continue after remote storage may have been interrupted. Remove what
+        // it left.
         LogRestart.DiscardIncomplete(log);
         log.Durability.InitializeRecoveryPoint(checkpointed.LogStart);
         return default;
@@ -158,12 +168,12 @@ internal static class LogOpening
         {
             var file = contents.Segments[i];
             // The last segment's end offset is not known yet, so its base offset is used until recovery sets it.
-            var next = i + 1 < segments.Length ? contents.Segments[i + 1].BaseOffset : file.BaseOffset;
+            var endOffset = i + 1 < segments.Length ? contents.Segments[i + 1].BaseOffset : file.BaseOffset;
             segments[i] = new Segment(
                 log.Context,
                 log.Folder,
                 file.BaseOffset,
-                new(next, (int)file.LogBytes),
+                new SegmentEnd(endOffset, (int)file.LogBytes),
                 file.Parts
             )
             {
@@ -203,10 +213,13 @@ internal static class LogOpening
         segments = inventory.Reconcile(segments, verifyFrom);
         // The segments that the inventory expects were flushed, even if the checkpoint does not show that yet.
         var recoveryPoint = Math.Max(checkpointed.RecoveryPoint, inventory.FlushedSegmentsEnd);
+
+        // NoEarlierStart is above every offset, so Math.Min below ignores it.
         var earlierStart = StartEvidence.FindEarlierStart(log, segments, checkpointed) ?? LogState.NoEarlierStart;
         log.SetSuspectedEarlierStart(earlierStart);
         if (!checkpointed.WasCleanShutdown)
             segments = DeleteSegmentsBelowStart(log, segments, Math.Min(checkpointed.LogStart, earlierStart));
+        // A tiered log may start in remote storage. Its local start is never below its first segment.
         if (log.Settings.IsTiered)
             log.SetRemoteLogStartOffset(checkpointed.LogStart);
         log.InitializeSegments(segments, Math.Max(checkpointed.LogStart, segments[0].BaseOffset));
@@ -222,6 +235,7 @@ internal static class LogOpening
                 log.SetRemoteLogStartOffset(earlierStart);
         }
 
+        // If the start is still beyond the end, all records were deleted, and the log continues empty at its start.
         if (log.LocalLogStartOffset > log.LogEndOffset)
         {
             LogMessages.StartBehindEnd(log.Context.Logger, log.Folder.Path, log.LocalLogStartOffset, log.LogEndOffset);

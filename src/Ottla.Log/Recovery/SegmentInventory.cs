@@ -24,20 +24,25 @@ namespace Ottla.Log.Recovery;
 internal sealed class SegmentInventory
 {
     private readonly LogState _log;
+
+    /// <summary>
+    /// The closed segments that the log should have. A <see cref="ListedSegment"/> describes one, whichever source
+    /// names it.
+    /// </summary>
     private readonly Dictionary<long, ListedSegment> _expectedByBaseOffset = [];
-    private readonly List<Segment> _withLostTransactionIndex = [];
-    private readonly long _logStart;
+    private readonly List<Segment> _segmentsWithLostTransactionIndex = [];
+    private readonly long _checkpointedLogStart;
 
     /// <summary>The active segment in the record of the clean shutdown; null if no such record applies.</summary>
     private SegmentFile? _activeSegmentAtShutdown;
 
     /// <summary>The base offset that the first segment should have; null if it is unknown.</summary>
-    private long? _expectedStart;
+    private long? _expectedFirstBaseOffset;
 
     public SegmentInventory(LogState log, DirectoryContents found, in LogCheckpointState checkpointed)
     {
         _log = log;
-        _logStart = checkpointed.LogStart;
+        _checkpointedLogStart = checkpointed.LogStart;
         // Logs without damage monitoring, such as the metadata log, record no segments.
         if (log.Context.DamageMonitor is null)
             return;
@@ -50,6 +55,7 @@ internal sealed class SegmentInventory
             LoadSegmentList(found);
         else
             DeleteStaleListAndStartFile(found);
+        // Only compaction writes the cleaner checkpoint and the removal file. The gaps that it leaves are not damage.
         var wasCompacted = checkpointed.CleanedUpTo > 0 || found.HasRemovalFile;
         log.Integrity.HasOffsetGaps |= wasCompacted;
     }
@@ -58,6 +64,8 @@ internal sealed class SegmentInventory
     /// The end offset of the expected closed segments. They were flushed, so recovery must not truncate below it.
     /// </summary>
     public long FlushedSegmentsEnd { get; private set; }
+
+    private bool HasCleanShutdownRecord => _activeSegmentAtShutdown is not null;
 
     /// <summary>
     /// Compares the segments on disk with the expected ones. Returns the log's segments, with shortened ones marked as
@@ -69,7 +77,8 @@ internal sealed class SegmentInventory
         if (_activeSegmentAtShutdown is { } active && active.BaseOffset == found[^1].BaseOffset)
             NoteIfTransactionIndexIsShort(found[^1], active.TransactionIndexBytes);
         var hasNothingToCompare =
-            _expectedStart is null || (_expectedByBaseOffset.Count == 0 && _expectedStart >= found[0].BaseOffset);
+            _expectedFirstBaseOffset is null
+            || (_expectedByBaseOffset.Count == 0 && _expectedFirstBaseOffset >= found[0].BaseOffset);
         if (hasNothingToCompare)
             return found;
         var segments = found.ToDictionary(segment => segment.BaseOffset);
@@ -89,6 +98,8 @@ internal sealed class SegmentInventory
         if (FlushedSegmentsEnd > found[^1].BaseOffset)
             segments[FlushedSegmentsEnd] = CreateEmpty(FlushedSegmentsEnd);
         Segment[] all = [.. segments.Values.OrderBy(segment => segment.BaseOffset)];
+
+        // Segments may have been added, so make each closed segment end where the next one begins.
         for (var i = 1; i < all.Length; i++)
             all[i - 1].PublishEnd(all[i - 1].End with { NextOffset = all[i].BaseOffset });
         return all;
@@ -104,7 +115,7 @@ internal sealed class SegmentInventory
 
         // Aborted records would look committed in these segments, so block read_committed fetches until their
         // transaction indexes are rebuilt.
-        foreach (var segment in _withLostTransactionIndex.Where(segment => !segment.IsDeleted))
+        foreach (var segment in _segmentsWithLostTransactionIndex.Where(segment => !segment.IsDeleted))
             integrity.MarkUnindexedAbortRange(segment, segment.End.NextOffset);
         // The log is not shared yet, so a private lock serves as its writer lock.
         if (integrity.UnindexedAbortRange is not null)
@@ -151,7 +162,7 @@ internal sealed class SegmentInventory
         if (segments.Count == 0)
             return;
 
-        _expectedStart = segments[0].BaseOffset;
+        _expectedFirstBaseOffset = segments[0].BaseOffset;
         _activeSegmentAtShutdown = segments[^1];
 
         // Each segment except the active one is expected to end where the next begins.
@@ -159,7 +170,11 @@ internal sealed class SegmentInventory
         {
             var file = segments[i];
             var end = new SegmentEnd(segments[i + 1].BaseOffset, (int)file.LogBytes);
-            _expectedByBaseOffset[file.BaseOffset] = new(file.BaseOffset, end, file.TransactionIndexBytes);
+            _expectedByBaseOffset[file.BaseOffset] = new ListedSegment(
+                file.BaseOffset,
+                end,
+                file.TransactionIndexBytes
+            );
         }
     }
 
@@ -171,19 +186,17 @@ internal sealed class SegmentInventory
 
         // The start file may be missing: it is empty and as old as the first segment, so an operator's cleanup by age
         // or size can delete it too.
-        _expectedStart = found.StartFileOffset
-            ?? _expectedStart
+        _expectedFirstBaseOffset = found.StartFileOffset
+            ?? _expectedFirstBaseOffset
             ?? Math.Min(found.Segments[0].BaseOffset, InferStart(segmentList, found));
-        listStore.UpdateStartFile(_expectedStart.Value);
+        listStore.UpdateStartFile(_expectedFirstBaseOffset.Value);
         _log.Integrity.HasOffsetGaps = segmentList.HasGaps;
         _log.Integrity.UnindexedAbortRange = segmentList.UnindexedAbortRange;
 
         // If the folder matches its own list but not the clean shutdown record, it was copied here from another
         // replica, and that record does not apply to it.
         var wasCopiedHere =
-            _activeSegmentAtShutdown is not null
-            && MatchesOwnSegmentList(segmentList, found)
-            && !MatchesCleanShutdownRecord(found);
+            HasCleanShutdownRecord && MatchesOwnSegmentList(segmentList, found) && !MatchesCleanShutdownRecord(found);
         if (wasCopiedHere)
         {
             _expectedByBaseOffset.Clear();
@@ -195,7 +208,7 @@ internal sealed class SegmentInventory
             // The list can be older than the clean shutdown record. If there is such a record, only entries that agree
             // with it count.
             if (
-                _activeSegmentAtShutdown is null
+                !HasCleanShutdownRecord
                 || _expectedByBaseOffset.GetValueOrDefault(listed.BaseOffset)?.End == listed.End
             )
                 _expectedByBaseOffset[listed.BaseOffset] = listed;
@@ -269,7 +282,7 @@ internal sealed class SegmentInventory
     /// </remarks>
     private List<ListedSegment> ExpectedClosedSegments(Segment[] found)
     {
-        var start = Math.Max(_expectedStart!.Value, _logStart);
+        var start = Math.Max(_expectedFirstBaseOffset!.Value, _checkpointedLogStart);
         var expected = _expectedByBaseOffset
             .Values.Where(listed => listed.End.NextOffset > start && listed.BaseOffset <= found[^1].BaseOffset)
             .ToList();
@@ -309,7 +322,11 @@ internal sealed class SegmentInventory
             var nextIndex = ~index;
             if (nextIndex < knownBaseOffsets.Length)
                 unlisted.Add(
-                    new ListedSegment(baseOffset, new(knownBaseOffsets[nextIndex], 0), unknownTransactionIndexBytes)
+                    new ListedSegment(
+                        baseOffset,
+                        new SegmentEnd(knownBaseOffsets[nextIndex], Bytes: 0),
+                        unknownTransactionIndexBytes
+                    )
                 );
         }
 
@@ -338,9 +355,13 @@ internal sealed class SegmentInventory
 
         NoteIfTransactionIndexIsShort(segment, listed.TransactionIndexBytes);
         var isShort = segment.Bytes < listed.End.Bytes;
+
+        // Give the segment its expected size, so that the scan reports the missing bytes as damage.
         segment.PublishEnd(listed.End);
         var needsScan = isShort || (mustVerify && listed.Damage.Length == 0);
         var damage = needsScan ? FindDamage(segment) : listed.Damage;
+
+        // The digest is a checksum of the batch headers, against which the scrubber verifies the segment.
         segment.Digest = listed.Digest;
         if (damage.Length > 0)
             _log.Integrity.SetDamage(segment, damage);
@@ -361,7 +382,7 @@ internal sealed class SegmentInventory
             DamageEventKind.Found,
             $"{segment.PathOf(SegmentFiles.TransactionIndex)} is missing or too short"
         );
-        _withLostTransactionIndex.Add(segment);
+        _segmentsWithLostTransactionIndex.Add(segment);
     }
 
     private static DamagedRange[] FindDamage(Segment segment)
@@ -389,7 +410,7 @@ internal sealed class SegmentInventory
         if (!WasEmpty(listed))
             _log.Integrity.SetDamage(placeholder, [MissingRangeOf(listed)]);
         if (listed.TransactionIndexBytes > 0)
-            _withLostTransactionIndex.Add(placeholder);
+            _segmentsWithLostTransactionIndex.Add(placeholder);
         return placeholder;
     }
 
@@ -408,7 +429,13 @@ internal sealed class SegmentInventory
 
     private Segment CreateEmpty(long baseOffset)
     {
-        var segment = new Segment(_log.Context, _log.Folder, baseOffset, new(baseOffset, 0), SegmentParts.None);
+        var segment = new Segment(
+            _log.Context,
+            _log.Folder,
+            baseOffset,
+            new SegmentEnd(baseOffset, Bytes: 0),
+            SegmentParts.None
+        );
         _log.Durability.MarkDirectoryDirty();
         segment.CreateFiles();
         return segment;

@@ -11,6 +11,11 @@ namespace Ottla.Log.Retention;
 /// <remarks>
 /// The log start offset advances before segments are deleted, so that a concurrent reader gets OFFSET_OUT_OF_RANGE
 /// instead of later records.
+/// <para>
+/// A tiered log has two starts. If offsets 100 to 499 are only in remote storage, its remote start is 100 and its local
+/// start is 500. The log start offset is the lower of the two. A log without remote-only records has the remote start
+/// <see cref="LogState.NoRemoteStart"/>, which is above every offset.
+/// </para>
 /// </remarks>
 internal static class LogRetention
 {
@@ -98,7 +103,8 @@ internal static class LogRetention
         }
 
         log.Producers.DeleteSnapshots(log, snapshotOffset => snapshotOffset < newFirstBaseOffset);
-        if (log.LogStartOffset < log.LocalLogStartOffset)
+        var hasRemoteOnlyRecords = log.LogStartOffset < log.LocalLogStartOffset;
+        if (hasRemoteOnlyRecords)
             LogMessages.LocalRetentionDeleted(
                 log.Context.Logger,
                 log.Folder.Path,
@@ -110,7 +116,7 @@ internal static class LogRetention
             LogMessages.RetentionDeleted(log.Context.Logger, log.Folder.Path, count, bytes, log.LocalLogStartOffset);
         // Save the epochs last, so that the deletions happen even if the disk is too full for this write.
         WriteUsingDiskReserve(log, () => log.Epochs.Save(log.Context, log.Folder, durable: false));
-        return new(count, bytes);
+        return new RetentionOutcome(count, bytes);
     }
 
     /// <summary>
@@ -123,8 +129,12 @@ internal static class LogRetention
         if (reachesLocalLog)
             log.AdvanceLocalLogStartOffset(offset);
         log.SetRemoteLogStartOffset(reachesLocalLog ? LogState.NoRemoteStart : offset);
-        log.Epochs.TruncateFromStart(new(offset));
+        log.Epochs.TruncateFromStart(new Offset(offset));
+
+        // The leader epochs must be flushed before the new start is checkpointed, because startup compares the two.
         log.HasStartMovedSinceEpochFlush = true;
+
+        // Deleted records need no recovery.
         log.Durability.RaiseRecoveryPoint(log, offset);
     }
 
@@ -144,7 +154,7 @@ internal static class LogRetention
 
         var isStillUnconfirmed = offset < log.LogStartOffset;
         log.SetSuspectedEarlierStart(isStillUnconfirmed ? offset : LogState.NoEarlierStart);
-        log.Epochs.TruncateFromStart(new(log.ConfirmedLogStartOffset));
+        log.Epochs.TruncateFromStart(new Offset(log.ConfirmedLogStartOffset));
         log.HasStartMovedSinceEpochFlush = true;
         log.Integrity.SegmentListStore!.UpdateStartFile(log.OffsetForStartFile);
     }
@@ -175,13 +185,13 @@ internal static class LogRetention
         DiskReserve.RunBorrowingIfDiskFull(log.Context.Reserve, log.Settings.UsesReserve, write);
 
     /// <summary>
-    /// How many of the oldest segments hold only records that are deleted or have a committed copy. Never the active
-    /// one.
+    /// How many of the oldest segments hold only records that are deleted or have been copied to remote storage. Never
+    /// the active one.
     /// </summary>
     private static int CountCopiedSegments(LogState log)
     {
         var segments = log.Segments;
-        var copiedEnd = log.RemoteCopies?.CopiedEnd(log.Owner, new(log.LocalLogStartOffset)).Value
+        var copiedEnd = log.RemoteCopies?.CopiedEnd(log.Owner, new Offset(log.LocalLogStartOffset)).Value
             ?? log.LocalLogStartOffset;
         return LogState.FloorSegmentIndex(segments, copiedEnd);
     }

@@ -11,8 +11,8 @@ public readonly record struct RetentionOutcome(int Segments, long Bytes);
 internal static class RetentionRules
 {
     /// <summary>
-    /// Counts the oldest segments that may be deleted. If that includes the active one, which is then not empty, the
-    /// caller must roll first.
+    /// Counts the oldest segments that may be deleted. The count can include the active segment, unless that is empty.
+    /// In that case the caller must roll first.
     /// </summary>
     /// <remarks>
     /// For a log that is copied to remote storage these are the segments beyond local retention, copied or not.
@@ -33,12 +33,16 @@ internal static class RetentionRules
         for (; count < segments.Length; count++)
         {
             var segment = segments[count];
-            var isLast = count + 1 == segments.Length;
-            var end = isLast ? logEndOffset : segments[count + 1].BaseOffset;
+            var isActive = count + 1 == segments.Length;
+            var end = isActive ? logEndOffset : segments[count + 1].BaseOffset;
             var bytes = segment.Bytes;
-            if (end > highWatermark || (isLast && bytes == 0))
+            var hasUncommittedRecords = end > highWatermark;
+            var isEmptyActiveSegment = isActive && bytes == 0;
+            if (hasUncommittedRecords || isEmptyActiveSegment)
                 break;
-            var isBelowLogStart = !isLast && end <= logStartOffset;
+            var isBelowLogStart = !isActive && end <= logStartOffset;
+
+            // A segment is deleted by size only if the rest of the log still reaches the limit.
             var exceedsRetentionBytes = excessBytes >= bytes;
             var isDeletable =
                 isBelowLogStart

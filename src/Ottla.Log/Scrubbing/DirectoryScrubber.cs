@@ -32,6 +32,7 @@ internal sealed class DirectoryScrubber : IDisposable
     /// <summary>Keeps the arithmetic of the budget from overflowing.</summary>
     private const long BytesPerSecondMax = 1L << 40;
 
+    /// <summary>Guards the operator's request and its progress. It is not held while segments are verified.</summary>
     private readonly Lock _lock = new();
     private readonly LogDirectories _directories;
     private readonly PeriodicScrub _periodic;
@@ -40,25 +41,28 @@ internal sealed class DirectoryScrubber : IDisposable
     private ScrubPass? _operatorPass;
     private List<ScrubTarget> _operatorTargets = [];
     private bool _hasNewOperatorRequest;
-    private ScrubProgress _progress = ScrubProgress.None;
+    private ScrubProgress _operatorProgress = ScrubProgress.None;
     private int _lastScrubRequestCount;
+
+    /// <summary>How many bytes the current step may still read.</summary>
     private long _budgetBytes;
 
     public DirectoryScrubber(LogDirectories directories, LogDirectory directory, long intervalMs, long bytesPerSecond)
     {
         _directories = directories;
         Directory = directory;
-        _periodic = new(directory, () => Logs, intervalMs);
+        _periodic = new PeriodicScrub(directory, () => Logs, intervalMs);
         _bytesPerSecond = Math.Min(bytesPerSecond, BytesPerSecondMax);
     }
 
     public LogDirectory Directory { get; }
 
     public bool HasWork =>
-        Directory.IsOnline && (HasNewSuspects || _suspectPass is not null || _progress.IsRunning || _periodic.IsDue);
+        Directory.IsOnline
+        && (HasNewSuspects || _suspectPass is not null || _operatorProgress.IsRunning || _periodic.IsDue);
 
     /// <summary>The progress of the requested pass. An offline directory counts as one skipped item.</summary>
-    public ScrubProgress Progress => Directory.IsOnline ? _progress : ScrubProgress.None with { Skipped = 1 };
+    public ScrubProgress Progress => Directory.IsOnline ? _operatorProgress : ScrubProgress.None with { Skipped = 1 };
 
     /// <summary>When the last complete periodic pass ended, in Unix milliseconds; null if none is known.</summary>
     public long? CompletedMs => _periodic.CompletedMs;
@@ -83,7 +87,7 @@ internal sealed class DirectoryScrubber : IDisposable
             var logs = Logs.Where(log => alreadyRequested.Contains(log) || includesTopic(log.Partition.Topic));
             _operatorTargets = [.. logs.Select(ScrubTarget.Whole)];
             var totalBytes = _operatorTargets.Sum(target => target.Log.SizeInBytes);
-            _progress = new ScrubProgress(IsRunning: true, BytesRead: 0, totalBytes, Skipped: 0);
+            _operatorProgress = new ScrubProgress(IsRunning: true, BytesRead: 0, totalBytes, Skipped: 0);
             _hasNewOperatorRequest = true;
         }
     }
@@ -101,7 +105,7 @@ internal sealed class DirectoryScrubber : IDisposable
     {
         // Suspect segments are read through the page cache, because that is where the reader saw the invalid data.
         if (_suspectPass is null && HasNewSuspects)
-            _suspectPass = new(RestoreFilesAndTakeSuspects(), Directory, fromDisk: false);
+            _suspectPass = new ScrubPass(RestoreFilesAndTakeSuspects(), Directory, fromDisk: false);
         if (_suspectPass is not null)
         {
             var usedBytes = _suspectPass.VerifyWithinBudget(_budgetBytes * SuspectRateMultiplier);
@@ -126,7 +130,7 @@ internal sealed class DirectoryScrubber : IDisposable
             if (_hasNewOperatorRequest)
             {
                 _operatorPass?.Dispose();
-                _operatorPass = new(_operatorTargets, Directory, fromDisk: true);
+                _operatorPass = new ScrubPass(_operatorTargets, Directory, fromDisk: true);
                 _hasNewOperatorRequest = false;
             }
         }
@@ -140,10 +144,12 @@ internal sealed class DirectoryScrubber : IDisposable
             if (_hasNewOperatorRequest)
                 return;
             var isRunning = pass.CurrentTarget is not null;
-            _progress = new(
+
+            // The logs may have grown since the request, so the total is raised to at least the bytes that were read.
+            _operatorProgress = new ScrubProgress(
                 isRunning,
                 pass.BytesRead,
-                Math.Max(pass.BytesRead, _progress.Bytes),
+                Math.Max(pass.BytesRead, _operatorProgress.Bytes),
                 pass.SkippedSegmentCount
             );
             if (!isRunning)
@@ -167,7 +173,7 @@ internal sealed class DirectoryScrubber : IDisposable
             foreach (var segment in log.State.Segments.Where(segment => segment.NeedsScrub))
             {
                 segment.NeedsScrub = false;
-                targets.Add(new(hosted, log, segment.BaseOffset, segment.End.NextOffset));
+                targets.Add(new ScrubTarget(hosted, log, segment.BaseOffset, segment.End.NextOffset));
             }
         }
 
@@ -175,8 +181,8 @@ internal sealed class DirectoryScrubber : IDisposable
     }
 
     /// <summary>
-    /// Handles a log in which an I/O error suggested a missing file. It restores deleted files. If none is missing, the
-    /// error came from a shortened file, so every segment is marked for a check.
+    /// Handles a log in which an I/O error suggested a missing file. It restores the files that another program has
+    /// deleted. If none is missing, the error came from a shortened file, so every segment is marked for a check.
     /// </summary>
     private static void RestoreFiles(HostedLog hosted, PartitionLog log)
     {

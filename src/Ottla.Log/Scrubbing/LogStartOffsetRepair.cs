@@ -16,6 +16,9 @@ namespace Ottla.Log.Scrubbing;
 /// other replicas' start offsets are known.
 /// </summary>
 /// <remarks>Each public method takes the writer lock, and does nothing if the log has changed meanwhile.</remarks>
+/// <param name="hosted">
+/// The node's entry for the partition, with its writer lock, high watermark and log directory.
+/// </param>
 internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
 {
     /// <summary>
@@ -24,11 +27,18 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
     public void DropBelowStart()
     {
         using var locked = hosted.Writer.EnterScope();
-        var count = LogState.FloorSegmentIndex(log.Segments, log.LocalLogStartOffset);
-        if (log.Folder.IsClosed || log.Segments.Take(count).All(segment => segment.DamagedRanges.Length == 0))
+        var segmentsBelowStart = LogState.FloorSegmentIndex(log.Segments, log.LocalLogStartOffset);
+        if (
+            log.Folder.IsClosed
+            || log.Segments.Take(segmentsBelowStart).All(segment => segment.DamagedRanges.Length == 0)
+        )
             return;
 
-        LogRetention.DeleteOldest(log, count, areInRemoteStorage: log.LogStartOffset < log.LocalLogStartOffset);
+        LogRetention.DeleteOldest(
+            log,
+            segmentsBelowStart,
+            areInRemoteStorage: log.LogStartOffset < log.LocalLogStartOffset
+        );
         DamageStorage.PersistDamage(log);
         log.Integrity.Report(
             DamageEventKind.Repaired,
@@ -45,11 +55,11 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         if (log.Folder.IsClosed || log.LogStartOffset != from || to > hosted.HighWatermark.Value)
             return;
 
-        log.Owner.DeleteRecords(new(to));
-        hosted.Directory.HasNewLogStarts = true;
-        var count = LogState.FloorSegmentIndex(log.Segments, to);
-        if (count > 0)
-            LogRetention.DeleteOldest(log, count, areInRemoteStorage: false);
+        log.Owner.DeleteRecords(new Offset(to));
+        ScheduleLogStartCheckpoint();
+        var segmentsBelowStart = LogState.FloorSegmentIndex(log.Segments, to);
+        if (segmentsBelowStart > 0)
+            LogRetention.DeleteOldest(log, segmentsBelowStart, areInRemoteStorage: false);
         if (reportAsLoss)
             log.Integrity.Report(DamageEventKind.Lost, $"{loss.Summary}, so it now starts at offset {to}");
         else
@@ -68,7 +78,7 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         if (!log.Settings.IsTiered || log.RemoteCopies is null)
             return false;
 
-        var remoteEndOffset = log.RemoteCopies.CopiedEnd(log.Owner, new(log.LocalLogStartOffset));
+        var remoteEndOffset = log.RemoteCopies.CopiedEnd(log.Owner, new Offset(log.LocalLogStartOffset));
         var copiedEnd = Offset.Min(remoteEndOffset, hosted.HighWatermark).Value;
         var newLocalStart = Math.Min(copiedEnd, segment.End.NextOffset);
         if (newLocalStart <= log.LocalLogStartOffset)
@@ -83,7 +93,7 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
             LogState.FloorSegmentIndex(log.Segments, newLocalStart),
             areInRemoteStorage: true
         );
-        hosted.Directory.HasNewLogStarts = true;
+        ScheduleLogStartCheckpoint();
         DamageStorage.PersistDamage(log);
         log.Integrity.Report(
             DamageEventKind.Repaired,
@@ -122,7 +132,7 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         );
         LowerLogStart(correctedStart);
         log.SetSuspectedEarlierStart(LogState.NoEarlierStart);
-        hosted.Directory.HasNewLogStarts = true;
+        ScheduleLogStartCheckpoint();
         log.Integrity.Report(
             DamageEventKind.Repaired,
             $"it starts at offset {correctedStart} again, as another replica does"
@@ -138,6 +148,8 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
     public void ResolveSuspectedLaterStart(IReadOnlyCollection<long> otherStarts)
     {
         using var locked = hosted.Writer.EnterScope();
+
+        // This is the offset at which startup found the leader epochs to begin.
         var start = log.SuspectedLaterStart;
         var previousStart = log.LogStartOffset;
         // Zero clears the suspicion, whatever the outcome.
@@ -149,8 +161,8 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         if (!isValidNewStart || !otherStarts.Contains(start))
             return;
 
-        log.Owner.DeleteRecords(new(start));
-        hosted.Directory.HasNewLogStarts = true;
+        log.Owner.DeleteRecords(new Offset(start));
+        ScheduleLogStartCheckpoint();
 
         // This is not reported as damage, because a crash just after DeleteRecords leaves the same files.
         LogMessages.StartRaised(log.Context.Logger, log.Folder.Path, previousStart, start);
@@ -163,7 +175,8 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
     private void LowerLogStart(long start)
     {
         var firstBaseOffset = log.Segments[0].BaseOffset;
-        if (start >= firstBaseOffset || log.Settings.IsTiered)
+        var areRecordsLocalOrRemote = start >= firstBaseOffset || log.Settings.IsTiered;
+        if (areRecordsLocalOrRemote)
         {
             if (log.Settings.IsTiered)
                 log.SetRemoteLogStartOffset(start);
@@ -197,6 +210,11 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         return true;
     }
 
+    private void ScheduleLogStartCheckpoint() => hosted.Directory.HasNewLogStarts = true;
+
+    /// <summary>
+    /// Creates an empty segment whose offsets are marked as missing, so that they are fetched from another replica.
+    /// </summary>
     private Segment CreatePlaceholder(long from, long to)
     {
         var placeholder = new Segment(

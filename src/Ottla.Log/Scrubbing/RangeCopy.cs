@@ -16,6 +16,12 @@ namespace Ottla.Log.Scrubbing;
 /// Without compaction, all replicas have the same batches. Replicas compact independently, though, so a donor may lack
 /// a tombstone or marker that local records still need, or may have a record whose tombstone is already gone here.
 /// Either could bring deleted or aborted records back, which is why equality must be proven.
+/// <para>
+/// The range has the offsets <c>From</c> up to the exclusive <c>To</c>, and takes <c>Bytes</c> bytes from
+/// <c>Position</c> in the local file. The log's <c>HasOffsetGaps</c> means that it is known to have been compacted, and
+/// <c>MayHaveOffsetGaps</c> is also true if its cleanup policy merely allows that. A filler batch
+/// (<see cref="GapBatch"/>) has no records, and stands in for lost offsets.
+/// </para>
 /// </remarks>
 /// <param name="damagedFile">
 /// The local segment file. Batch headers that survive in the damaged range are compared with the donor's. Null if the
@@ -41,6 +47,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// <summary>The offset to fetch next. Records below the log start are not copied.</summary>
     public long NextOffset => Math.Max(_processedEndOffset, Math.Max(range.From, logStart));
 
+    /// <summary>The size of the batches that were copied so far.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>
@@ -49,6 +56,10 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// </summary>
     public bool HasFillerBatches { get; private set; }
 
+    /// <summary>
+    /// Whether the copy has all offsets of the range, or as many bytes. In a compacted log, the last offsets of the
+    /// range may have no batch.
+    /// </summary>
     public bool IsComplete => NextOffset >= range.To || (CanCompareSizes && Bytes >= range.Bytes);
 
     /// <summary>
@@ -139,7 +150,9 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
             log.Integrity.MayHaveOffsetGaps
             && localHeader?.BaseOffset > header.LastOffset
             && localHeader?.LastOffset.Value < range.To;
-        if (wasCompactedLocally || header.BaseOffset.Value >= range.To)
+        // A batch beyond the range shows that the donor's compaction has removed the rest of the range.
+        var isBeyondRange = header.BaseOffset.Value >= range.To;
+        if (wasCompactedLocally || isBeyondRange)
         {
             _isCopyUncompacted = false;
             return;

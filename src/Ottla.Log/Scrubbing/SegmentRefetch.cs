@@ -11,7 +11,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Log.Scrubbing;
 
 /// <summary>
-/// Repairs corrupt or missing records by fetching whole closed segments from one healthy replica (the donor). It is
+/// Repairs corrupt or missing records by fetching whole segments from one healthy replica (the donor). It is
 /// used if the damaged offset ranges cannot be repaired individually.
 /// </summary>
 /// <remarks>
@@ -22,7 +22,8 @@ namespace Ottla.Log.Scrubbing;
 /// until the whole copy is verified.
 /// </para>
 /// <para>
-/// If the log may have been compacted, all of its closed segments are copied, because replicas compact independently.
+/// Normally only the damaged segment is copied. But if it is closed and the log may have been compacted, all of its
+/// closed segments are copied, because replicas compact independently.
 /// For example, this replica has a key's value in segment 1 and its tombstone in the damaged segment 2, while the donor
 /// has already removed both. Copying only segment 2 would bring the deleted key back. For the same reason, the donor
 /// must not remove tombstones during the copy.
@@ -39,6 +40,8 @@ internal sealed class SegmentRefetch : IDisposable
     private readonly Segment[] _originals;
     private readonly List<StagedSegment> _staged = [];
     private readonly ArrayBufferWriter<byte> _writeBuffer = new();
+
+    /// <summary>The log's truncation count when the copy began.</summary>
     private readonly int _truncationGeneration;
     private readonly long _startOffset;
 
@@ -52,7 +55,8 @@ internal sealed class SegmentRefetch : IDisposable
         lock (hosted.Writer)
         {
             _truncationGeneration = log.Durability.TruncationGeneration;
-            var copiesAllClosedSegments = log.Integrity.MayHaveOffsetGaps && damaged != log.ActiveSegment;
+            // A damaged active segment is normally rolled before its repair. If it is still active, it is copied alone.
+            var copiesAllClosedSegments = MayBeCompacted && damaged != log.ActiveSegment;
             _originals = copiesAllClosedSegments ? log.Segments[..^1] : [damaged];
             _startOffset = Math.Max(_originals[0].BaseOffset, log.LocalLogStartOffset);
             End = _originals[^1].End.NextOffset;
@@ -78,6 +82,12 @@ internal sealed class SegmentRefetch : IDisposable
 
     private Segment CurrentOriginal => _originals[_originalIndex];
 
+    /// <summary>
+    /// Whether the log is known to have been compacted, or its cleanup policy allows compaction. Offset gaps are then
+    /// legitimate.
+    /// </summary>
+    private bool MayBeCompacted => _log.Integrity.MayHaveOffsetGaps;
+
     public bool HasSpace(int additionalBytes) =>
         StagedSegment.HasSpace(_hosted, additionalBytes, heldBytes: _staged.Sum(staged => (long)staged.Segment.Bytes));
 
@@ -89,7 +99,8 @@ internal sealed class SegmentRefetch : IDisposable
         var reader = new BatchReader(records.Bytes.Span, checkCrc: true);
         while (!IsComplete && reader.Next())
         {
-            if (!TryAppendBatch(records, reader.Header, reader.Current))
+            var nextStep = ProcessBatch(records, reader.Header, reader.Current);
+            if (nextStep == NextStep.DiscardRestOfResponse)
                 break;
         }
 
@@ -105,6 +116,7 @@ internal sealed class SegmentRefetch : IDisposable
         if (IsStale)
             return RepairOutcome.Changed;
 
+        // The last originals need replacements even if the donor had no batch for them.
         BeginSegmentsUpTo(End - 1);
         CompleteLastSegment(End);
         // The copy may bring back superseded records, so compaction must start over.
@@ -122,35 +134,42 @@ internal sealed class SegmentRefetch : IDisposable
 
     public void Dispose() => _staged.ForEach(staged => staged.Dispose());
 
-    /// <summary>Appends one batch. Returns false if the rest of the donor's response cannot be used.</summary>
-    private bool TryAppendBatch(DonorRecords records, in BatchHeader header, ReadOnlySpan<byte> batch)
+    /// <summary>What to do with the donor's response after one of its batches.</summary>
+    private enum NextStep
+    {
+        KeepReading,
+        DiscardRestOfResponse,
+    }
+
+    /// <summary>Appends the batch if it continues the copy.</summary>
+    private NextStep ProcessBatch(DonorRecords records, in BatchHeader header, ReadOnlySpan<byte> batch)
     {
         // A message set in a legacy format carries only its last offset, so it cannot show a gap.
         var skipsOffsets = header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > NextOffset;
         var isAlreadyCopied = header.LastOffset.Value < NextOffset;
-        var followsUnexpectedGap = skipsOffsets && !_log.Integrity.MayHaveOffsetGaps;
+        var followsUnexpectedGap = skipsOffsets && !MayBeCompacted;
         if (isAlreadyCopied || followsUnexpectedGap)
-            return false;
+            return NextStep.DiscardRestOfResponse;
 
         // A batch beyond the range means that compaction has removed the remaining offsets. The CRC does not cover the
         // base offset, so it is trusted only up to the high watermark.
         if (header.BaseOffset.Value >= End && header.BaseOffset <= records.HighWatermark)
         {
             NextOffset = End;
-            return true;
+            return NextStep.KeepReading;
         }
 
         // Only committed batches that fit this log's leader epochs are copied.
         if (header.NextOffset > records.HighWatermark || !records.MatchesLocalHistory(_log, header))
-            return false;
+            return NextStep.DiscardRestOfResponse;
 
-        return TryFitIntoSegment(header, batch);
+        return AppendWithinOriginal(header, batch);
     }
 
     /// <summary>
-    /// Buffers a batch within the offsets of its original segment. Returns false unless all of it fits.
+    /// Buffers a batch if it fits into the offset range of one original segment, and advances <see cref="NextOffset"/>.
     /// </summary>
-    private bool TryFitIntoSegment(in BatchHeader header, ReadOnlySpan<byte> batch)
+    private NextStep AppendWithinOriginal(in BatchHeader header, ReadOnlySpan<byte> batch)
     {
         var first = Math.Max(header.BaseOffset.Value, NextOffset);
         BeginSegmentsUpTo(first);
@@ -160,19 +179,20 @@ internal sealed class SegmentRefetch : IDisposable
         if (GapBatch.Clip(header, NextOffset, segmentEnd) is { } clippedGapBatch)
         {
             NextOffset = Math.Min(header.NextOffset.Value, segmentEnd);
-            BufferBatch(clippedGapBatch, first);
+            BufferBatch(clippedGapBatch, first, lastOffset: NextOffset - 1);
             // If it was cut at the segment's end, its rest must be fetched again.
-            return NextOffset == header.NextOffset.Value;
+            var wasCutAtEnd = NextOffset != header.NextOffset.Value;
+            return wasCutAtEnd ? NextStep.DiscardRestOfResponse : NextStep.KeepReading;
         }
 
         // Only the first batch may begin before the fetch offset, because the log start offset can be inside it.
         var earliest = NextOffset == _startOffset ? _originals[0].BaseOffset : NextOffset;
         if (header.BaseOffset.Value < earliest || header.NextOffset.Value > segmentEnd)
-            return false;
+            return NextStep.DiscardRestOfResponse;
 
         NextOffset = header.NextOffset.Value;
-        BufferBatch(batch, header.BaseOffset.Value);
-        return true;
+        BufferBatch(batch, header.BaseOffset.Value, lastOffset: NextOffset - 1);
+        return NextStep.KeepReading;
     }
 
     /// <summary>
@@ -194,13 +214,13 @@ internal sealed class SegmentRefetch : IDisposable
     /// Buffers a batch, and first starts a new segment if it does not fit. A less compacted donor can have more bytes
     /// than the original segment.
     /// </summary>
-    private void BufferBatch(ReadOnlySpan<byte> batch, long baseOffset)
+    private void BufferBatch(ReadOnlySpan<byte> batch, long baseOffset, long lastOffset)
     {
         var segment = _staged[^1].Segment;
         var bytes = (long)segment.Bytes + _writeBuffer.WrittenCount;
         var bytesMax = Math.Max(_log.Settings.SegmentBytes, CurrentOriginal.Bytes);
         var isFull = bytes > 0 && bytes + batch.Length > bytesMax;
-        var overflowsRelativeOffset = NextOffset - 1 - segment.BaseOffset > int.MaxValue;
+        var overflowsRelativeOffset = lastOffset - segment.BaseOffset > int.MaxValue;
         if (isFull || overflowsRelativeOffset)
             BeginSegment(baseOffset);
         _writeBuffer.Write(batch);
@@ -210,7 +230,7 @@ internal sealed class SegmentRefetch : IDisposable
     {
         if (_staged.Count > 0)
             CompleteLastSegment(baseOffset);
-        _staged.Add(new(_hosted, _log, baseOffset));
+        _staged.Add(new StagedSegment(_hosted, _log, baseOffset));
     }
 
     private void CompleteLastSegment(long nextOffset)
@@ -240,8 +260,10 @@ internal sealed class SegmentRefetch : IDisposable
         // The staged segments have no transaction indexes. Block read_committed fetches until those are rebuilt.
         if (hadAborts || _staged.Exists(staged => staged.HasTransactions))
             integrity.MarkUnindexedAbortRange(_originals[0], End);
-        if (!integrity.MayHaveOffsetGaps)
+        if (!MayBeCompacted)
         {
+            // The log's segment list file also stores that block. Save it before the swap, so that a crash cannot leave
+            // the new segments readable without their transaction indexes.
             integrity.SegmentListStore!.Save();
             return StagedSegment.TrySwap(_hosted, _log, _originals, _staged);
         }
@@ -251,13 +273,17 @@ internal sealed class SegmentRefetch : IDisposable
 
     private bool TrySwapCompacted(long removedUpTo)
     {
-        // The donor's segments may lack tombstones that the originals had. Record that, so that a follower or a move
-        // between log directories that is partway through copying this log does not continue with the new segments.
+        // So far, only the cleanup policy may have allowed gaps, and that can change. Store permanently that the log
+        // has them. As in TrySwap, the list is saved before the swap, in case of a crash.
         _log.Integrity.HasOffsetGaps = true;
         _log.Integrity.SegmentListStore!.Save();
+
+        // The donor's segments may lack tombstones that the originals had. Record that, so that a follower that is
+        // partway through copying this log does not continue with the new segments.
         var removals = _log.TombstoneRemovals;
         removals.RecordRemoval(Math.Min(removedUpTo, End), _truncationGeneration);
 
+        // For the same reason, LogMover restarts a move between log directories when this count changes.
         removals.RefetchCount++;
         removals.BeginSegmentSwap();
         try

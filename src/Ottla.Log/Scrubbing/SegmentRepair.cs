@@ -51,11 +51,15 @@ internal sealed class SegmentRepair : IDisposable
     private readonly HostedLog _hosted;
     private readonly LogState _log;
     private readonly Segment _damagedSegment;
-    private readonly DamagedRange[] _ranges;
+    private readonly DamagedRange[] _damagedRanges;
     private readonly RangeCopy[] _rangeCopies;
     private readonly List<LostOffsetRange> _losses = [];
+
+    /// <summary>The damaged segment's log file. A read error shows as invalid data instead of an exception.</summary>
     private readonly ReadErrorMaskingFile _damagedFile;
     private readonly bool _mustProveEquality;
+
+    /// <summary>The log's truncation count when the repair began.</summary>
     private readonly int _truncationGeneration;
     private readonly long _logStart;
 
@@ -86,12 +90,12 @@ internal sealed class SegmentRepair : IDisposable
                 DamageStorage.PersistDamage(log);
             _truncationGeneration = log.Durability.TruncationGeneration;
             _logStart = log.LocalLogStartOffset;
-            _ranges = damaged.DamagedRanges;
+            _damagedRanges = damaged.DamagedRanges;
         }
 
         _mustProveEquality = needsProof;
-        _damagedFile = new(log, damaged, fromDisk: false);
-        _rangeCopies = Array.ConvertAll(_ranges, range => new RangeCopy(
+        _damagedFile = new ReadErrorMaskingFile(log, damaged, fromDisk: false);
+        _rangeCopies = Array.ConvertAll(_damagedRanges, range => new RangeCopy(
             log,
             range,
             needsProof ? _damagedFile : null,
@@ -113,7 +117,8 @@ internal sealed class SegmentRepair : IDisposable
                 return true;
 
             var wasTruncated = _log.Durability.TruncationGeneration != _truncationGeneration;
-            var hasDamageChanged = _ranges.Length == 0 || !_damagedSegment.DamagedRanges.SequenceEqual(_ranges);
+            var hasDamageChanged =
+                _damagedRanges.Length == 0 || !_damagedSegment.DamagedRanges.SequenceEqual(_damagedRanges);
             if (wasTruncated || hasDamageChanged)
                 return true;
 
@@ -122,7 +127,7 @@ internal sealed class SegmentRepair : IDisposable
         }
     }
 
-    private long IntactBytes => _damagedSegment.Bytes - _ranges.Sum(range => (long)range.Bytes);
+    private long IntactBytes => _damagedSegment.Bytes - _damagedRanges.Sum(range => (long)range.Bytes);
 
     private string SpoolPath => _log.Folder.PathOf($"ottla-repair-{_damagedSegment.BaseOffset}.tmp");
 
@@ -151,12 +156,15 @@ internal sealed class SegmentRepair : IDisposable
     /// <summary>
     /// Fills the pending range up to an offset with filler batches, because no replica has those records.
     /// </summary>
-    /// <param name="offlineBrokers">For the message.</param>
+    /// <param name="offlineBrokers">
+    /// The replicas that could not be asked for the records. The report of the loss names them.
+    /// </param>
     public void FillLostOffsets(long to, params IReadOnlyList<int> offlineBrokers)
     {
         var copy = PendingCopy!;
         var output = new ArrayBufferWriter<byte>();
-        var loss = new GapFiller(_log, copy.NextOffset, to).Write(ReplayProducersUpToMissingOffset(), output);
+        var filler = new GapFiller(_log, copy.NextOffset, to);
+        var loss = filler.Write(ReplayProducersUpToMissingOffset(), output);
         _losses.Add(loss with { OfflineBrokers = offlineBrokers });
         WriteToSpool(CopiedBytes, output.WrittenSpan);
         copy.RecordFillerUpTo(to, output.WrittenCount);
@@ -262,9 +270,9 @@ internal sealed class SegmentRepair : IDisposable
         var spooled = 0L;
         foreach (var copy in _rangeCopies)
         {
-            yield return new(_damagedFile, position, copy.Range.Position);
+            yield return new Piece(_damagedFile, position, copy.Range.Position);
             if (copy.Bytes > 0)
-                yield return new(_spool!, spooled, spooled + copy.Bytes);
+                yield return new Piece(_spool!, spooled, spooled + copy.Bytes);
             if (!copy.IsComplete)
                 yield break;
 
@@ -272,7 +280,7 @@ internal sealed class SegmentRepair : IDisposable
             position = copy.Range.EndPosition;
         }
 
-        yield return new(_damagedFile, position, _damagedSegment.Bytes);
+        yield return new Piece(_damagedFile, position, _damagedSegment.Bytes);
     }
 
     /// <summary>
@@ -320,6 +328,7 @@ internal sealed class SegmentRepair : IDisposable
             }
         }
 
+        // Carry the old transaction index over. Swap has it rebuilt if the batches may have changed.
         if (_damagedSegment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex))
         {
             var entries = _log.Context.Files.ReadAll(
@@ -347,6 +356,8 @@ internal sealed class SegmentRepair : IDisposable
         )
         {
             _log.Integrity.MarkUnindexedAbortRange(_damagedSegment, _damagedSegment.End.NextOffset);
+
+            // The segment list file stores that block. Save it before the swap, so that it survives a crash.
             _log.Integrity.SegmentListStore!.Save();
         }
 
@@ -373,7 +384,8 @@ internal sealed class SegmentRepair : IDisposable
             return;
 
         string text;
-        if (to <= from)
+        var hasNoOffsets = to <= from;
+        if (hasNoOffsets)
             text =
                 $"{copy.Range.Bytes} bytes after the last batch of {_damagedSegment.PathOf(SegmentFiles.Log)} were removed";
         else if (to <= _logStart)

@@ -27,15 +27,19 @@ internal sealed class SegmentVerifier : IDisposable
     private readonly HostedLog _hosted;
     private readonly LogState _log;
     private readonly Segment _segment;
+
+    /// <summary>The segment's log file. A read error shows as invalid data instead of an exception.</summary>
     private readonly ReadErrorMaskingFile _file;
     private readonly VerifyingScanner _scanner;
     private readonly SegmentEnd _end;
+
+    /// <summary>The log's truncation count when the check began.</summary>
     private readonly int _truncationGeneration;
     private readonly bool _isSegmentClosed;
     private readonly bool _wereTransactionIndexesComplete;
 
     // Each of these is null if its index files cannot be read, which counts as a wrong index.
-    private OffsetAndTimeIndexValidator? _indexValidator;
+    private OffsetAndTimeIndexValidator? _offsetAndTimeIndexValidator;
     private TransactionIndexValidator? _transactionIndexValidator;
 
     /// <summary>
@@ -67,14 +71,15 @@ internal sealed class SegmentVerifier : IDisposable
             epochs = log.Epochs.Entries;
             // The active segment's indexes are read under the lock, so that they match its end.
             if (!_isSegmentClosed)
-                ReadIndexes();
+                CreateIndexValidators();
         }
 
         if (_isSegmentClosed)
-            ReadIndexes();
+            CreateIndexValidators();
+        // Known damage must not be cleared just because the page cache still has a good copy.
         var bypassesPageCache = fromDisk || segment.DamagedRanges.Length > 0;
         _file = new ReadErrorMaskingFile(log, segment, bypassesPageCache);
-        _scanner = new(_file, segment.BaseOffset, _end, BufferBytes)
+        _scanner = new VerifyingScanner(_file, segment.BaseOffset, _end, BufferBytes)
         {
             Epochs = epochs,
             LogStart = log.LocalLogStartOffset,
@@ -96,7 +101,7 @@ internal sealed class SegmentVerifier : IDisposable
         {
             ref readonly var header = ref _scanner.Batch.Header;
             _digest = _digest.With(header);
-            _indexValidator?.CheckBatch(header, _scanner.Batch.Position);
+            _offsetAndTimeIndexValidator?.CheckBatch(header, _scanner.Batch.Position);
             _transactionIndexValidator?.CheckBatch(_scanner.Batch);
             if (_scanner.Position - start >= bytes && !_scanner.IsAtEnd)
                 return false;
@@ -129,9 +134,9 @@ internal sealed class SegmentVerifier : IDisposable
         }
     }
 
-    private void ReadIndexes()
+    private void CreateIndexValidators()
     {
-        _indexValidator = ReadOrNull(() =>
+        _offsetAndTimeIndexValidator = ReadOrNull(() =>
             new OffsetAndTimeIndexValidator(
                 _segment.GetOrLoadIndexes().Offsets.File.ReadAll(),
                 _segment.GetOrLoadIndexes().Times.File.ReadAll(),
@@ -146,8 +151,8 @@ internal sealed class SegmentVerifier : IDisposable
             )
         );
 
-        // Tell the check which transactions are open at the segment's start, from the producer snapshot. A compacted
-        // log's snapshot is not used, because it can name transactions whose records and markers are gone.
+        // Tell the validator which transactions are open at the segment's start, from the producer snapshot. A
+        // compacted log's snapshot is not used, because it can name transactions whose records and markers are gone.
         if (_log.Integrity.MayHaveOffsetGaps || _segment.BaseOffset == 0)
             return;
         var producers = ReadOrNull(() => ProducerSnapshot.Parse(Read(SegmentFiles.ProducerSnapshot), out _) ?? []);
@@ -181,13 +186,13 @@ internal sealed class SegmentVerifier : IDisposable
             }
 
             UpdateMetadataOfIntactSegment();
-            var areIndexesValid = _indexValidator?.IsValid(_end.NextOffset, _isSegmentClosed) == true;
+            var areIndexesValid = _offsetAndTimeIndexValidator?.IsValid(_end.NextOffset, _isSegmentClosed) == true;
             if (areIndexesValid)
                 return;
             _log.Integrity.Report(DamageEventKind.Found, $"an index of {_segment.Path} is wrong");
             _segment.DeleteIndexes();
-            // Opening the indexes rebuilds them: under the writer lock for the active segment, and outside it for a
-            // closed one.
+            // Opening the indexes rebuilds them: the active segment needs the writer lock for that. A closed one is
+            // rebuilt below, outside the lock, so that appends continue.
             if (!_isSegmentClosed)
                 _segment.GetOrLoadIndexes();
         }
@@ -235,9 +240,12 @@ internal sealed class SegmentVerifier : IDisposable
     private List<DamagedRange> HandleMissingTail(List<DamagedRange> ranges)
     {
         var integrity = _log.Integrity;
+
+        // The range has offsets but no bytes: it begins and ends at the end of the file.
         var gap = new DamagedRange(_scanner.NextOffset, _end.NextOffset, _end.Bytes, _end.Bytes, DamageKind.Gap);
         if (integrity.HasOtherReplicas)
         {
+            // The missing records may include abort markers, so block read_committed fetches until the repair.
             integrity.MarkUnindexedAbortRange(_segment, _end.NextOffset);
             return [.. ranges, gap];
         }
@@ -269,6 +277,8 @@ internal sealed class SegmentVerifier : IDisposable
 
         if (_transactionIndexValidator is { IsValid: true })
         {
+            // A valid index can still have entries whose last stable offset is too high. That is not disk damage, so
+            // they are corrected without a report.
             if (_transactionIndexValidator.Corrections.Count > 0)
                 TransactionIndexRepair.ReplaceEntries(_log, _segment, _transactionIndexValidator.Corrections);
             return;

@@ -15,6 +15,7 @@ namespace Ottla.Log.Segments;
 /// The writer and all readers share one lock, which is held for at most a few reads from the page cache.
 /// Apache Kafka preallocates its indexes, so after a crash they end in zeros, which do not count as entries.
 /// </remarks>
+/// <param name="slot">Identifies the file in the cache of open handles, which opens it on demand.</param>
 internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
 {
     /// <summary>
@@ -32,6 +33,10 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
     private byte[] _writeBuffer = [];
     private int _bufferedEntries;
     private int _writtenEntries;
+
+    /// <summary>
+    /// The file's length, which exceeds that of the written entries if Apache Kafka has preallocated it.
+    /// </summary>
     private long _fileBytes;
 
     /// <summary>Whether the file exists. The first write creates it.</summary>
@@ -143,7 +148,16 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
             if (high < low)
                 return -1;
             if (low >= _writtenEntries)
-                return SearchBlock(_writeBuffer, _writtenEntries, low, high, key, keyPosition, keyBytes, entry);
+                return SearchBlock(
+                    _writeBuffer,
+                    blockFirst: _writtenEntries,
+                    low,
+                    high,
+                    key,
+                    keyPosition,
+                    keyBytes,
+                    entry
+                );
             return SearchFile(low, high, key, keyPosition, keyBytes, entry);
         }
     }
@@ -211,7 +225,7 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
         }
 
         ReadExactly(lease.File, low, block[..((high - low + 1) * entryBytes)]);
-        return SearchBlock(block, low, low, high, key, keyPosition, keyBytes, entry);
+        return SearchBlock(block, blockFirst: low, low, high, key, keyPosition, keyBytes, entry);
     }
 
     /// <summary>
@@ -273,6 +287,8 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
         if (_bufferedEntries == 0 && FileExists)
             return;
         using var lease = cache.Acquire(slot, FileExists ? OpenFor.Writing : OpenFor.WritingOrCreating);
+
+        // A file that was never loaded may be left over under this name, so discard its contents.
         if (!FileExists)
             lease.File.SetLength(0);
         FileExists = true;

@@ -37,15 +37,19 @@ internal sealed class Segment
     private const long NotLoaded = long.MinValue;
 
     private readonly LogContext _context;
+
+    /// <summary>
+    /// The partition's directory. It is locked while a path is used, because the directory or the files can be renamed.
+    /// </summary>
     private readonly LogFolder _folder;
 
     /// <summary>
     /// The log file's entry in the handle cache. It is also the lock for loading, replacing and deleting the indexes.
     /// </summary>
     private readonly FileSlot _logSlot;
-    private readonly FileSlot _transactionsSlot;
+    private readonly FileSlot _transactionIndexSlot;
     private SegmentIndexes? _indexes;
-    private TransactionIndex? _transactions;
+    private TransactionIndex? _transactionIndex;
 
     /// <summary>The seqlock counter for <see cref="_end"/>: odd while the writer changes it.</summary>
     private int _endVersion;
@@ -82,7 +86,7 @@ internal sealed class Segment
         CreatedMs = context.NowMs;
         StageSuffix = stage;
         _logSlot = new FileSlot(folder, baseOffset, SegmentFiles.Log + stage);
-        _transactionsSlot = new FileSlot(folder, baseOffset, SegmentFiles.TransactionIndex + stage);
+        _transactionIndexSlot = new FileSlot(folder, baseOffset, SegmentFiles.TransactionIndex + stage);
     }
 
     public long BaseOffset { get; }
@@ -220,10 +224,10 @@ internal sealed class Segment
     {
         get
         {
-            if (Volatile.Read(ref _transactions) is { } ready)
+            if (Volatile.Read(ref _transactionIndex) is { } ready)
                 return ready;
-            var created = new TransactionIndex(_context.Handles, _transactionsSlot);
-            return Interlocked.CompareExchange(ref _transactions, created, null) ?? created;
+            var created = new TransactionIndex(_context.Handles, _transactionIndexSlot);
+            return Interlocked.CompareExchange(ref _transactionIndex, created, null) ?? created;
         }
     }
 
@@ -386,7 +390,9 @@ internal sealed class Segment
             return -1;
         using var lease = LeaseLogFile();
         var scanner = new HeaderScanner(lease.File, 0, _end.Bytes, stackalloc byte[BatchHeader.Size]);
-        return _firstTimestamp = scanner.Next() ? scanner.Header.MaxTimestamp : -1;
+        var timestamp = scanner.Next() ? scanner.Header.MaxTimestamp : -1;
+        _firstTimestamp = timestamp;
+        return timestamp;
     }
 
     /// <summary>
@@ -450,6 +456,8 @@ internal sealed class Segment
         );
         var scanner = new HeaderScanner(file, indexedPosition, bytes, buffer);
         hasBatch = scanner.Next();
+
+        // An index entry has the last offset of its batch, and the lookup chose one at or below the requested offset.
         var isEntryPlausible = hasBatch && scanner.Header.LastOffset.Value <= offset;
         if (indexedPosition == firstIntactPosition || isEntryPlausible)
             return scanner;
@@ -530,7 +538,7 @@ internal sealed class Segment
     {
         if (!HasLogFile)
         {
-            PublishEnd(new(offset, 0));
+            PublishEnd(new SegmentEnd(offset, Bytes: 0));
             return offset;
         }
 
@@ -555,16 +563,17 @@ internal sealed class Segment
     {
         var end = _end;
         if (_damagedRanges is [var damaged, ..] && damaged.From <= offset)
-            return new(damaged.From, damaged.Position);
+            return new SegmentEnd(damaged.From, damaged.Position);
         try
         {
-            return new(offset, TryLocate(file, offset, end, out var position, out _) ? position : end.Bytes);
+            var hasBatchToRemove = TryLocate(file, offset, end, out var position, out _);
+            return new SegmentEnd(offset, hasBatchToRemove ? position : end.Bytes);
         }
         catch (CorruptBatchException corrupt)
         {
             ReportCorruption(corrupt);
             var (position, nextOffset) = ScanForBoundary(file, 0, corrupt.Position, end);
-            return new(nextOffset < 0 ? BaseOffset : nextOffset, position);
+            return new SegmentEnd(nextOffset < 0 ? BaseOffset : nextOffset, position);
         }
     }
 
@@ -638,9 +647,9 @@ internal sealed class Segment
         RemoveLengthMarker(LengthMarkerBytes);
         if (_end.Bytes == 0)
             return;
-        _context
-            .Files.Open(_folder.PathOf(SegmentLengthMarker.Name(BaseOffset, _end.Bytes)), OpenFor.WritingOrCreating)
-            .Dispose();
+        // The marker is an empty file. Its name holds the size.
+        var markerPath = _folder.PathOf(SegmentLengthMarker.Name(BaseOffset, _end.Bytes));
+        _context.Files.Open(markerPath, OpenFor.WritingOrCreating).Dispose();
         Volatile.Write(ref _lengthMarkerBytes, _end.Bytes);
     }
 
@@ -660,6 +669,8 @@ internal sealed class Segment
             return;
         lock (_folder)
             _context.Files.DeleteFile(_folder.PathOf(SegmentLengthMarker.Name(BaseOffset, bytes)));
+
+        // Keep the field if the writer has created a marker for another size meanwhile.
         Interlocked.CompareExchange(ref _lengthMarkerBytes, 0, bytes);
     }
 
@@ -698,7 +709,8 @@ internal sealed class Segment
         // get.
         lock (_logSlot)
             _logSlot.IsDeleted = true;
-        _transactionsSlot.MayNameBeReused = true;
+        // A new segment may get the same file names, so a late reader must not open the indexes again.
+        _transactionIndexSlot.MayNameBeReused = true;
         Volatile.Read(ref _indexes)?.MarkDeleted();
         CloseHandles();
         lock (_folder)
@@ -706,7 +718,7 @@ internal sealed class Segment
             var logEnding = SegmentFiles.Deleted;
             foreach (var (part, suffix) in SegmentFiles.Parts)
             {
-                var path = _folder.PathOf(SegmentFiles.Name(BaseOffset, suffix + StageSuffix));
+                var path = PathOf(suffix);
                 if ((ExistingFiles & part) == 0 || !_context.Files.FileExists(path))
                     continue;
                 var ending = RenameToDeleted(path);
@@ -764,7 +776,7 @@ internal sealed class Segment
 
             StageSuffix = stage;
             _logSlot.Suffix = SegmentFiles.Log + stage;
-            _transactionsSlot.Suffix = SegmentFiles.TransactionIndex + stage;
+            _transactionIndexSlot.Suffix = SegmentFiles.TransactionIndex + stage;
             Volatile.Read(ref _indexes)?.SetStage(stage);
         }
     }
@@ -780,7 +792,7 @@ internal sealed class Segment
         {
             try
             {
-                _context.Files.DeleteFile(_folder.PathOf(SegmentFiles.Name(BaseOffset, suffix + StageSuffix)));
+                _context.Files.DeleteFile(PathOf(suffix));
             }
             catch (IOException)
             {
@@ -793,7 +805,7 @@ internal sealed class Segment
     {
         _context.Handles.Close(_logSlot);
         Volatile.Read(ref _indexes)?.CloseHandles();
-        Volatile.Read(ref _transactions)?.CloseHandle();
+        Volatile.Read(ref _transactionIndex)?.CloseHandle();
     }
 
     /// <summary>

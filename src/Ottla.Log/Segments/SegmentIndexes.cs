@@ -10,6 +10,8 @@ internal sealed class SegmentIndexes
 {
     private readonly LogContext _context;
     private readonly Segment _segment;
+
+    // Each slot identifies a file in the cache of open handles, which opens it on demand.
     private readonly FileSlot _offsetsSlot;
     private readonly FileSlot _timesSlot;
     private readonly Lock _maxTimestampLock = new();
@@ -32,6 +34,9 @@ internal sealed class SegmentIndexes
 
     public TimeIndex Times { get; }
 
+    /// <summary>
+    /// The segment's largest timestamp, with the last offset of its batch. Both are -1 if no batch has one.
+    /// </summary>
     public LatestTimestamp MaxTimestamp
     {
         get
@@ -52,7 +57,7 @@ internal sealed class SegmentIndexes
         if (!isValid)
             Rebuild(segmentBytes);
         else if (Times.Last() is { } last)
-            _maxTimestamp = new(last.Timestamp, last.Offset);
+            _maxTimestamp = new LatestTimestamp(last.Timestamp, last.Offset);
         _segment.ExistingFiles |= SegmentParts.Indexes;
     }
 
@@ -68,7 +73,7 @@ internal sealed class SegmentIndexes
         lock (_maxTimestampLock)
         {
             if (timestamp > _maxTimestamp.Timestamp)
-                _maxTimestamp = new(timestamp, lastOffset);
+                _maxTimestamp = new LatestTimestamp(timestamp, lastOffset);
         }
     }
 
@@ -101,7 +106,7 @@ internal sealed class SegmentIndexes
         var scanFromOffset = 0L;
         if (Times.Last() is { } last)
         {
-            latest = new(last.Timestamp, last.Offset);
+            latest = new LatestTimestamp(last.Timestamp, last.Offset);
             scanFromOffset = last.Offset;
         }
 
@@ -117,7 +122,7 @@ internal sealed class SegmentIndexes
             while (scanner.Next())
             {
                 if (scanner.Header.MaxTimestamp > latest.Timestamp)
-                    latest = new(scanner.Header.MaxTimestamp, scanner.Header.LastOffset.Value);
+                    latest = new LatestTimestamp(scanner.Header.MaxTimestamp, scanner.Header.LastOffset.Value);
             }
         }
 
@@ -148,6 +153,9 @@ internal sealed class SegmentIndexes
     public void MarkDeleted() => _offsetsSlot.MayNameBeReused = _timesSlot.MayNameBeReused = true;
 
     /// <summary>Updates the file names after a rename. The caller must hold the folder's lock.</summary>
+    /// <param name="stage">
+    /// The files' extra suffix during a compaction (`.cleaned` or `.swap`), or an empty string.
+    /// </param>
     public void SetStage(string stage)
     {
         _offsetsSlot.Suffix = SegmentFiles.OffsetIndex + stage;
@@ -167,6 +175,7 @@ internal sealed class SegmentIndexes
             return segmentBytes == 0;
         try
         {
+            // Load both files even if the first is invalid, so that Rebuild knows their lengths and can truncate them.
             var areOffsetsLoaded = Offsets.File.Load();
             var areTimesLoaded = Times.File.Load();
             return areOffsetsLoaded && areTimesLoaded && Offsets.IsSane(segmentBytes) && Times.IsSane();

@@ -11,8 +11,8 @@ namespace Ottla.Log.Segments;
 /// record the bytes and offsets in between as a damaged range, and continue.
 /// </summary>
 /// <remarks>
-/// One thread. The base offset and the leader epoch are outside a batch's CRC, so they are compared with those of its
-/// neighbors.
+/// Not thread-safe. The base offset and the leader epoch are outside a batch's CRC, so they are compared with those of
+/// its neighbors.
 /// </remarks>
 /// <param name="end">
 /// The segment's size and end offset. The offset may be <see cref="UnknownEndOffset"/>.
@@ -28,7 +28,7 @@ internal sealed class VerifyingScanner(
 
     private const int SearchWindowBytes = 256 << 10;
 
-    private readonly long _baseOffset = baseOffset;
+    private readonly long _segmentBaseOffset = baseOffset;
     private LeaderEpoch _previousEpoch = LeaderEpoch.None;
 
     /// <summary>The entry of <see cref="Epochs"/> that covers the current batch; -1 before the first entry.</summary>
@@ -37,7 +37,10 @@ internal sealed class VerifyingScanner(
     /// <summary>The underlying scanner, which is positioned on the current batch.</summary>
     public BatchScanner Batch { get; } = new(file, 0, end.Bytes, bufferBytes);
 
-    /// <summary>The leader epochs that the batches should have; empty if they are not to be trusted.</summary>
+    /// <summary>
+    /// The entries of the leader epoch checkpoint, with which the batches are compared; empty if they are not to be
+    /// trusted.
+    /// </summary>
     public EpochStart[] Epochs { get; init; } = [];
 
     /// <summary>The log start offset. Offset gaps below it are ignored.</summary>
@@ -100,15 +103,23 @@ internal sealed class VerifyingScanner(
     }
 
     /// <summary>
-    /// Returns the range from the current position to the next valid batch. No length inside it is trusted.
+    /// Returns the range from the current position to the next valid batch. The invalid batch's length field may be
+    /// corrupt too, so the next batch is searched for.
     /// </summary>
     public DamagedRange MeasureDamage()
     {
         Invariant.That(!IsAtEnd);
         if (TrySeekNextValidBatch())
-            return new(NextOffset, Batch.Header.BaseOffset.Value, Position, Batch.Position, DamageKind.Corrupt);
+            return new DamagedRange(
+                NextOffset,
+                Batch.Header.BaseOffset.Value,
+                Position,
+                Batch.Position,
+                DamageKind.Corrupt
+            );
+        // No valid batch follows, so the damage reaches the segment's end.
         var kind = file.Length < end.Bytes ? DamageKind.Missing : DamageKind.Corrupt;
-        return new(NextOffset, end.NextOffset, Position, end.Bytes, kind);
+        return new DamagedRange(NextOffset, end.NextOffset, Position, end.Bytes, kind);
     }
 
     public void Skip(DamagedRange range)
@@ -145,7 +156,7 @@ internal sealed class VerifyingScanner(
     private bool IsInRange(in BatchHeader header) =>
         header.BaseOffset.Value >= NextOffset
         && header.LastOffsetDelta >= 0
-        && header.BaseOffset.Value - _baseOffset <= int.MaxValue - header.LastOffsetDelta
+        && header.BaseOffset.Value - _segmentBaseOffset <= int.MaxValue - header.LastOffsetDelta
         && header.LastOffset.Value < end.NextOffset;
 
     private bool HasValidOffsets(in BatchHeader header)
@@ -169,6 +180,7 @@ internal sealed class VerifyingScanner(
     {
         if (Batch.Peek() is not { } successor)
         {
+            // No batch follows, so only the log's history can show whether a gap is plausible.
             var hasUnexpectedGap = ExpectsNoGaps && !HasSeenGaps && FollowsGap(header);
             return !hasUnexpectedGap;
         }
@@ -232,6 +244,9 @@ internal sealed class VerifyingScanner(
         while (true)
         {
             var read = file.ReadFully(start, window.AsSpan(0, Math.Min(window.Length, end.Bytes - start)));
+
+            // A position can be tested only if a whole header follows it. The next window begins with the untested
+            // rest.
             var candidatePositions = read - BatchHeader.Size + 1;
             if (candidatePositions <= 0)
                 return false;

@@ -31,10 +31,15 @@ internal sealed class LogDurability(long nowMs)
     private DirtyMark _parentDirectoryDirty;
     private DirtyMark _topicIdDirty;
     private long _recoveryPoint;
+
+    /// <summary>
+    /// The highest recovery point that was ever checkpointed. The file may still have it after a truncation has lowered
+    /// the real one.
+    /// </summary>
     private long _highestCheckpointedPoint;
     private long _lastFlushMs = nowMs;
     private int _truncationGeneration;
-    private volatile bool _hasFailed;
+    private volatile bool _hasFlushFailed;
 
     /// <summary>All offsets below this one are durable.</summary>
     public long RecoveryPoint => Volatile.Read(ref _recoveryPoint);
@@ -43,6 +48,9 @@ internal sealed class LogDurability(long nowMs)
     public int TruncationGeneration => Volatile.Read(ref _truncationGeneration);
 
     public long LastFlushMs => Volatile.Read(ref _lastFlushMs);
+
+    /// <summary>The caller must hold the lock.</summary>
+    private bool IsTruncating => int.IsOddInteger(_truncationGeneration);
 
     /// <summary>
     /// Records that a file was created or renamed in the log's folder, so that the next flush includes the folder.
@@ -58,7 +66,7 @@ internal sealed class LogDurability(long nowMs)
     public void MarkTopicIdDirty() => _topicIdDirty.Set();
 
     /// <summary>Records that a flush of the log's files failed elsewhere. All later flushes then fail.</summary>
-    public void MarkFlushFailed() => _hasFailed = true;
+    public void MarkFlushFailed() => _hasFlushFailed = true;
 
     /// <summary>
     /// Sets the recovery point while the log is being opened, from the checkpoint or the log's first offset.
@@ -84,7 +92,7 @@ internal sealed class LogDurability(long nowMs)
     {
         if (log.Folder.IsClosed)
             return;
-        if (_hasFailed)
+        if (_hasFlushFailed)
             throw new FlushFailedException(log.Folder.Path, "an earlier flush of it failed");
         var generation = Volatile.Read(ref _truncationGeneration);
         var from = RecoveryPoint;
@@ -96,16 +104,19 @@ internal sealed class LogDurability(long nowMs)
         {
             FlushSegments(log, from, upTo, @sealed);
             FlushMetadata(log);
+
+            // Recovery rebuilds leader epochs only above the recovery point, so they must be durable before it rises.
+            // Epochs that were never loaded are unchanged.
             log.LoadedEpochs?.Save(log.Context, log.Folder, durable: true);
         }
         catch (FlushFailedException)
         {
-            _hasFailed = true;
+            _hasFlushFailed = true;
             throw;
         }
 
         log.Context.FlushTimes.Record((long)log.Context.Time.GetElapsedTime(startTimestamp).TotalMicroseconds);
-        RaiseRecoveryPoint(log, upTo, generation);
+        RaiseUnlessTruncated(log, upTo, generation);
         Volatile.Write(ref _lastFlushMs, log.Context.NowMs);
     }
 
@@ -114,12 +125,13 @@ internal sealed class LogDurability(long nowMs)
     /// flushed separately.
     /// </summary>
     public void RaiseRecoveryPoint(LogState log, long offset) =>
-        RaiseRecoveryPoint(log, offset, Volatile.Read(ref _truncationGeneration));
+        RaiseUnlessTruncated(log, offset, Volatile.Read(ref _truncationGeneration));
 
     /// <summary>
     /// Records that the checkpoint on disk may contain this recovery point from now on, even if the log is truncated
     /// later.
     /// </summary>
+    /// <returns>The same recovery point.</returns>
     public long RecordCheckpointed(long point)
     {
         lock (_lock)
@@ -157,6 +169,10 @@ internal sealed class LogDurability(long nowMs)
     /// The recovery point to checkpoint. If it is at the end of a segment whose indexes are not durable, it is lowered
     /// by one. Otherwise a roll would make it the next segment's base offset, and recovery would skip those indexes.
     /// </summary>
+    /// <remarks>
+    /// Unlike <see cref="LimitToDurableIndexes"/>, this applies even before the roll, because a roll does not rewrite
+    /// the checkpoint.
+    /// </remarks>
     public long RecoveryPointForCheckpoint(LogState log)
     {
         var (point, segments) = (RecoveryPoint, log.Segments);
@@ -176,7 +192,7 @@ internal sealed class LogDurability(long nowMs)
     {
         lock (_lock)
         {
-            Invariant.That((_truncationGeneration & 1) == 0);
+            Invariant.That(!IsTruncating);
             Volatile.Write(ref _truncationGeneration, _truncationGeneration + 1);
             if (_recoveryPoint > end)
                 Volatile.Write(ref _recoveryPoint, end);
@@ -190,7 +206,7 @@ internal sealed class LogDurability(long nowMs)
     {
         lock (_lock)
         {
-            Invariant.That((_truncationGeneration & 1) == 1);
+            Invariant.That(IsTruncating);
             if (_recoveryPoint > end)
                 Volatile.Write(ref _recoveryPoint, end);
         }
@@ -201,7 +217,7 @@ internal sealed class LogDurability(long nowMs)
     {
         lock (_lock)
         {
-            Invariant.That((_truncationGeneration & 1) == 1);
+            Invariant.That(IsTruncating);
             Volatile.Write(ref _truncationGeneration, _truncationGeneration + 1);
             Invariant.That(_recoveryPoint <= log.LogEndOffset);
         }
@@ -263,7 +279,7 @@ internal sealed class LogDurability(long nowMs)
         }
     }
 
-    private void RaiseRecoveryPoint(LogState log, long offset, int generationAtStart)
+    private void RaiseUnlessTruncated(LogState log, long offset, int generationAtStart)
     {
         lock (_lock)
         {

@@ -52,6 +52,10 @@ internal sealed class LogIntegrity(LogState log)
     }
 
     /// <summary>Whether missing offsets may be legitimate, so that they are no evidence of data loss.</summary>
+    /// <remarks>
+    /// That is so if gaps are known, if compaction can create them at any time, or if the log is not monitored and so
+    /// keeps no record of its gaps.
+    /// </remarks>
     public bool MayHaveOffsetGaps => _hasOffsetGaps || log.Settings.Compact || log.Context.DamageMonitor is null;
 
     /// <summary>
@@ -179,23 +183,10 @@ internal sealed class LogIntegrity(LogState log)
     /// </param>
     public void MarkUnindexedAbortRange(Segment segment, long to)
     {
-        var segments = log.Segments;
-        var index = Array.IndexOf(segments, segment);
-        var from = segment.BaseOffset;
-        foreach (
-            var producer in ProducerSnapshot.Parse(ProducerStateManager.SnapshotBefore(log, segments, index), out _)!
-        )
-        {
-            if (producer.TransactionFirstOffset >= 0)
-                from = Math.Min(from, producer.TransactionFirstOffset);
-        }
-
-        // Without a snapshot, an earlier damaged segment can hide the beginning of a transaction.
-        if (segments.Take(index).FirstOrDefault(AwaitsRepair) is { } damaged)
-            from = Math.Min(from, damaged.DamagedRanges[0].From);
+        var from = EarliestTransactionStartAt(segment);
         // Merge with the range that is already known.
-        var known = _unindexedAbortRange ?? new(from, segment.BaseOffset, to);
-        _unindexedAbortRange = new(
+        var known = _unindexedAbortRange ?? new UnindexedAbortRange(from, segment.BaseOffset, to);
+        _unindexedAbortRange = new UnindexedAbortRange(
             Math.Min(known.From, from),
             Math.Min(known.FirstSegmentBaseOffset, segment.BaseOffset),
             Math.Max(known.To, to)
@@ -218,6 +209,9 @@ internal sealed class LogIntegrity(LogState log)
     /// <summary>
     /// Updates the stored segment list. Call it after the recovery point was lowered for a truncation.
     /// </summary>
+    /// <remarks>
+    /// The list must not name segments that are about to be truncated, or a crash would make them look damaged.
+    /// </remarks>
     public void BeforeTruncation() => _segmentListStore?.SaveOrDelete();
 
     /// <summary>
@@ -229,6 +223,31 @@ internal sealed class LogIntegrity(LogState log)
         _hasOffsetGaps = false;
         _unindexedAbortRange = null;
         _segmentListStore?.DeleteList();
+    }
+
+    /// <summary>
+    /// Returns the first offset of the earliest transaction that may be open at the segment's start, or else the
+    /// segment's base offset.
+    /// </summary>
+    private long EarliestTransactionStartAt(Segment segment)
+    {
+        var segments = log.Segments;
+        var index = Array.IndexOf(segments, segment);
+        var earliest = segment.BaseOffset;
+        var snapshot = ProducerStateManager.SnapshotBefore(log, segments, index);
+        foreach (var producer in ProducerSnapshot.Parse(snapshot, out _)!)
+        {
+            var hasOpenTransaction = producer.TransactionFirstOffset >= 0;
+            if (hasOpenTransaction)
+                earliest = Math.Min(earliest, producer.TransactionFirstOffset);
+        }
+
+        // If no snapshot file existed, the state above was rebuilt from the earlier segments. Damage there can hide the
+        // beginning of a transaction.
+        if (segments.Take(index).FirstOrDefault(AwaitsRepair) is { } damaged)
+            earliest = Math.Min(earliest, damaged.DamagedRanges[0].From);
+
+        return earliest;
     }
 
     private Segment SegmentAt(long offset)

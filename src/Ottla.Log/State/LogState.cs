@@ -177,8 +177,10 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// </summary>
     public bool NeedsSealOnClose { get; set; }
 
+    /// <summary>Whether the partition's directory exists on disk.</summary>
     public bool HasDirectory { get; set; }
 
+    /// <summary>Whether `leader-epoch-checkpoint` existed when the log was opened.</summary>
     public bool HasEpochFile { get; set; }
 
     /// <summary>How much earlier than segment.ms the active segment is rolled. Guarded by the writer lock.</summary>
@@ -190,7 +192,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// </summary>
     public long? LastLagRollMs { get; set; }
 
-    public LeaderEpochCache Epochs => Volatile.Read(ref _epochs) ?? LoadEpochs();
+    public LeaderEpochCache Epochs => Volatile.Read(ref _epochs) ?? LoadOrRebuildEpochs();
 
     /// <summary>Null until the epochs are first used. Until then, the file is up to date.</summary>
     public LeaderEpochCache? LoadedEpochs => Volatile.Read(ref _epochs);
@@ -268,17 +270,25 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// Resets the log to one empty segment at <paramref name="offset"/>, with <paramref name="start"/> as its start
     /// offset.
     /// </summary>
+    /// <remarks>
+    /// The two differ if the log start offset is inside the first batch that will be appended: a batch with offsets 10
+    /// to 19 needs a segment at 10, even if the log starts at 15.
+    /// </remarks>
     public void StartEmptyAt(long offset, long start)
     {
         Invariant.That(offset >= 0 && start >= offset);
-        var segment = new Segment(context, Folder, offset, new(offset, 0), SegmentParts.None);
+        var segment = new Segment(context, Folder, offset, new SegmentEnd(offset, Bytes: 0), SegmentParts.None);
         // An empty log at offset 0 needs no segment files. At any other offset, their names preserve that offset across
         // a restart.
-        if (offset > 0)
+        var needsFiles = offset > 0;
+        if (needsFiles)
             EnsureDirectory();
-        if (offset > 0 || Integrity.StartFileOffset is not null)
+
+        // An existing start file must be updated even for offset 0, or startup would expect the former first segment.
+        if (needsFiles || Integrity.StartFileOffset is not null)
             Integrity.SegmentListStore?.UpdateStartFile(offset);
-        if (offset > 0)
+
+        if (needsFiles)
         {
             Durability.MarkDirectoryDirty();
             segment.CreateFiles();
@@ -423,7 +433,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
             if (_epochs is not null)
                 return;
             var epochs = new LeaderEpochCache();
-            ReadEpochs(epochs);
+            ReadEpochFileInto(epochs);
             Volatile.Write(ref _epochs, epochs);
         }
     }
@@ -438,7 +448,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         return problem is null && epochs.Entries is [var first, ..] ? first.StartOffset.Value : null;
     }
 
-    private void ReadEpochs(LeaderEpochCache epochs)
+    private void ReadEpochFileInto(LeaderEpochCache epochs)
     {
         if (!HasEpochFile)
             return;
@@ -464,21 +474,21 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         context.DamageMonitor!.RequestRepair();
     }
 
-    private LeaderEpochCache LoadEpochs()
+    private LeaderEpochCache LoadOrRebuildEpochs()
     {
         lock (Folder)
         {
             if (_epochs is { } other)
                 return other;
             var epochs = new LeaderEpochCache();
-            ReadEpochs(epochs);
+            ReadEpochFileInto(epochs);
             // Rebuild the epochs if the file is empty or missing, because the leader cannot detect divergence of a
             // follower that sends no epoch.
             var isStored = epochs.Entries.Length > 0;
             if (!isStored)
                 epochs.RebuildFrom(Segments, LocalLogStartOffset);
-            epochs.TruncateFromEnd(new(LogEndOffset));
-            epochs.TruncateFromStart(new(ConfirmedLogStartOffset));
+            epochs.TruncateFromEnd(new Offset(LogEndOffset));
+            epochs.TruncateFromStart(new Offset(ConfirmedLogStartOffset));
             if (isStored)
                 SuspectLaterStart(epochs);
             Volatile.Write(ref _epochs, epochs);

@@ -15,6 +15,8 @@ namespace Ottla.Log.State;
 internal sealed class ProducerStateManager
 {
     private ProducerState? _state;
+
+    /// <summary>Sorted. Null until there is a snapshot, so that an unused log allocates no list.</summary>
     private List<long>? _snapshotOffsets;
 
     /// <summary>How many producers of this log are currently included in the node's count.</summary>
@@ -61,7 +63,10 @@ internal sealed class ProducerStateManager
 
     public void Undo(ProducerUndo undo) => _state?.Undo(undo);
 
-    /// <summary>Updates the node's count of producers. A closed log has none.</summary>
+    /// <summary>
+    /// Updates this log's share of the node-wide producer limit, which is accounted in bytes with a fixed size per
+    /// producer. A closed log has no producers.
+    /// </summary>
     public void UpdateNodeProducerCount(LogState log)
     {
         var count = log.Folder.IsClosed ? 0 : _state?.Count ?? 0;
@@ -106,6 +111,7 @@ internal sealed class ProducerStateManager
 
     public void TakeSnapshotIfNewer(LogState log, long offset)
     {
+        // At offset 0 there can be no producer state to store.
         if (offset != 0 && LatestSnapshotOffset < offset)
             WriteSnapshot(log, offset);
     }
@@ -133,6 +139,8 @@ internal sealed class ProducerStateManager
 
         var kept = stored.Select(entry => entry.ProducerId).ToHashSet();
         _state?.RemoveWhere(entry => !kept.Contains(entry.ProducerId));
+
+        // That count is of the producers that another recovery would bring back, and the new snapshot excludes these.
         _state?.RemovedSinceRoll = 0;
     }
 
@@ -223,7 +231,7 @@ internal sealed class ProducerStateManager
             segment.End.NextOffset > from && log.Integrity.AwaitsRepair(segment)
         );
         if (damaged is not null)
-            log.Integrity.MarkUnindexedAbortRange(damaged, long.MaxValue);
+            log.Integrity.MarkUnindexedAbortRange(damaged, to: long.MaxValue);
         Volatile.Write(ref _state, state.Count > 0 ? state : null);
         UpdateNodeProducerCount(log);
     }
@@ -236,7 +244,7 @@ internal sealed class ProducerStateManager
     {
         ref readonly var header = ref scanner.Header;
         TransactionMarker? marker =
-            header.IsControl && TransactionMarker.TryRead(scanner.Bytes, out var end) ? end : null;
+            header.IsControl && TransactionMarker.TryRead(scanner.Bytes, out var parsed) ? parsed : null;
         return into.Apply(header, marker, header.BaseOffset.Value, undo: null, nowMs);
     }
 
@@ -331,6 +339,6 @@ internal sealed class ProducerStateManager
         }
 
         if (scanner.StopReason != BatchesEnd.Whole)
-            segment.ReportCorruption(new(segment.Path, scanner.NextPosition, scanner.StopReason));
+            segment.ReportCorruption(new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.StopReason));
     }
 }

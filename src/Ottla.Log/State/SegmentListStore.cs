@@ -12,10 +12,15 @@ namespace Ottla.Log.State;
 /// </summary>
 /// <remarks>
 /// Thread-safe. It keeps two files in the log's folder, which startup compares with the segments on disk:
-/// - The segment list has the offsets and sizes of flushed, closed segments. It may omit segments, but a segment must
-/// be taken off it before a truncation or a compaction changes that segment.
-/// - The start file is empty, and its name holds the base offset that the first segment should have. Retention only
+/// <para>
+/// The segment list has the offsets and sizes of flushed, closed segments. It may omit segments, but a segment must be
+/// taken off it before a truncation or a compaction changes that segment.
+/// It also stores the segments' known damage, whether the log has legitimate offset gaps, and where its transaction
+/// indexes are incomplete.
+/// </para>
+/// <para>The start file is empty, and its name holds the base offset that the first segment should have. Retention only
 /// renames it, which needs neither free space nor an fsync, because renames in one directory reach the disk in order.
+/// </para>
 /// </remarks>
 internal sealed class SegmentListStore(LogState log)
 {
@@ -24,6 +29,11 @@ internal sealed class SegmentListStore(LogState log)
     private static readonly uint _checksumOfEmpty = SegmentListFile.ChecksumOf(SegmentListFile.Empty.Format());
 
     private readonly Lock _saveLock = new();
+
+    /// <summary>
+    /// Identifies the list on disk, so that an unchanged one is not written again. A missing file counts as an empty
+    /// list.
+    /// </summary>
     private uint _storedListChecksum = _checksumOfEmpty;
     private Segment[] _beingReplaced = [];
 
@@ -166,7 +176,7 @@ internal sealed class SegmentListStore(LogState log)
     }
 
     /// <summary>
-    /// Discards the list, and writes the start file again, because either may have been deleted from outside.
+    /// Discards the list, and writes the start file again, because either may have been deleted by another program.
     /// </summary>
     public void Reset()
     {
@@ -209,7 +219,7 @@ internal sealed class SegmentListStore(LogState log)
             // The size is cached in the segment, so that later saves need no disk call for it.
             var transactionIndexBytes = segment.TransactionIndexBytes ??= TransactionIndexBytesOf(Files, segment);
             listed.Add(
-                new(segment.BaseOffset, end, transactionIndexBytes)
+                new ListedSegment(segment.BaseOffset, end, transactionIndexBytes)
                 {
                     Digest = segment.Digest,
                     Damage = segment.DamagedRanges,
