@@ -18,7 +18,9 @@ public sealed class AclControl
 
     private readonly ControlState _state;
 
-    /// <summary>The ACLs of the image by content, for finding duplicates. Built at the first creation.</summary>
+    /// <summary>
+    /// The ACLs of the image by content, for finding duplicates. Null until the first CreateAcls request.
+    /// </summary>
     private HashSet<AclRule>? _existingRules;
 
     internal AclControl(ControlState state) => _state = state;
@@ -45,14 +47,14 @@ public sealed class AclControl
         var created = new HashSet<AclRule>();
         foreach (var rule in rules)
         {
-            var result = requestResult.IsOk ? Validate(rule) : requestResult;
+            var result = requestResult.IsOk ? ValidateRule(rule) : requestResult;
             response.Results.Add(new() { ErrorCode = result.Code, ErrorMessage = result.Message });
             if (!result.IsOk || _existingRules.Contains(rule))
                 continue;
 
             var isFirstInRequest = created.Add(rule);
             if (isFirstInRequest)
-                records.Add(new(AclRecords.RecordOf(NewId(), rule)));
+                records.Add(new VersionedRecord(AclRecords.RecordOf(NewId(), rule)));
         }
 
         return MetadataDecision.Of(records, response);
@@ -74,24 +76,26 @@ public sealed class AclControl
             // A MATCH filter also finds wildcard and prefixed ACLs, which have other names, so it cannot use the
             // lookup.
             var candidates = filter.Name is null || filter.Pattern == PatternType.Match ? allAcls : byName[filter.Name];
-            var found = result.IsOk ? candidates.Where(acl => filter.Matches(acl.Rule)).ToList() : [];
-            if (matchedCount + found.Count > ControlLimits.RecordsPerBatchMax)
+            var matchingAcls = result.IsOk ? candidates.Where(acl => filter.Matches(acl.Rule)).ToList() : [];
+
+            // All removals of a request go into one batch of the metadata log, so their number is limited.
+            if (matchedCount + matchingAcls.Count > ControlLimits.RecordsPerBatchMax)
             {
-                result = new(
+                result = new Verdict(
                     ErrorCode.InvalidRequest,
                     $"Cannot remove more than {ControlLimits.RecordsPerBatchMax} ACLs in one request. Use narrower filters."
                 );
-                found = [];
+                matchingAcls = [];
             }
 
-            matchedCount += found.Count;
-            deletedIds.UnionWith(found.Select(acl => acl.Id));
+            matchedCount += matchingAcls.Count;
+            deletedIds.UnionWith(matchingAcls.Select(acl => acl.Id));
             response.FilterResults.Add(
                 new()
                 {
                     ErrorCode = result.Code,
                     ErrorMessage = result.Message,
-                    MatchingAcls = found.ConvertAll(acl => ToMatchingAcl(acl.Rule)),
+                    MatchingAcls = matchingAcls.ConvertAll(acl => ToMatchingAcl(acl.Rule)),
                 }
             );
         }
@@ -120,7 +124,7 @@ public sealed class AclControl
 
         return rules.TrueForAll(rule => rule.IsConcrete)
             ? Verdict.Ok
-            : new(
+            : new Verdict(
                 ErrorCode.UnknownServerError,
                 "An ACL needs a specific resource type, pattern type, operation and permission type: not ANY, MATCH or UNKNOWN."
             );
@@ -131,17 +135,19 @@ public sealed class AclControl
         if (!HasAuthorizer)
             return _noAuthorizer;
 
-        return filter.IsValid ? Verdict.Ok : new(ErrorCode.InvalidRequest, "The filter contains UNKNOWN elements.");
+        return filter.IsValid
+            ? Verdict.Ok
+            : new Verdict(ErrorCode.InvalidRequest, "The filter contains UNKNOWN elements.");
     }
 
-    private Verdict Validate(AclRule rule)
+    private Verdict ValidateRule(AclRule rule)
     {
         if (rule.WhyInvalid() is { } reason)
-            return new(ErrorCode.InvalidRequest, reason);
+            return new Verdict(ErrorCode.InvalidRequest, reason);
 
         var isCidrHost = rule.Host.Contains('/', StringComparison.Ordinal);
         return isCidrHost && !_state.Version.HasNetworkAcls
-            ? new(
+            ? new Verdict(
                 ErrorCode.UnsupportedVersion,
                 $"metadata.version {_state.Version} does not support networks as ACL hosts. Upgrade it with: features upgrade"
             )

@@ -52,7 +52,7 @@ public sealed class BrokerControl
         // A broker sends its previous epoch only after a clean shutdown (KIP-966).
         var isClean = previous is not null && request.PreviousBrokerEpoch == previous.Epoch.Value;
         records.Add(
-            new(
+            new VersionedRecord(
                 new BrokerRegistrationChangeRecord
                 {
                     BrokerId = request.BrokerId,
@@ -89,6 +89,8 @@ public sealed class BrokerControl
                 : ValidateRegistration(request);
         if (!validation.IsOk)
             return MetadataDecision.WithoutRecords(new BrokerRegistrationResponse { ErrorCode = validation.Code });
+        // An unclean shutdown matters only for the eligible leader replicas (ELR), so it is ignored without that
+        // feature.
         var isUnclean = _state.IsElrEnabled && request.PreviousBrokerEpoch != previous?.Epoch.Value;
         // Remove a new incarnation from the ISRs, and after an unclean shutdown also from the ELRs. The latter applies
         // even without a previous registration: a broker that was unregistered may now be a different machine with an
@@ -114,18 +116,18 @@ public sealed class BrokerControl
     private Verdict ValidateRegistration(BrokerRegistrationRequest request)
     {
         if (request.ClusterId != _state.Settings.ClusterId)
-            return new(ErrorCode.InconsistentClusterId);
+            return new Verdict(ErrorCode.InconsistentClusterId);
 
         // Migration from ZooKeeper is not supported. Kafka rejects it with the same error code.
         if (request.IsMigratingZkBroker)
-            return new(ErrorCode.BrokerIdNotRegistered);
+            return new Verdict(ErrorCode.BrokerIdNotRegistered);
         if (_state.Version.HasDirectories && request.LogDirs.Count == 0)
-            return new(ErrorCode.InvalidRegistration);
+            return new Verdict(ErrorCode.InvalidRegistration);
         if (!AreValidDirectoryIds(request.LogDirs) || HasDirectoryOfAnotherBroker(request))
-            return new(ErrorCode.InvalidRegistration);
+            return new Verdict(ErrorCode.InvalidRegistration);
         if (!request.Features.Exists(feature => feature.Name == FeatureCatalog.MetadataVersionName))
-            return new(ErrorCode.InvalidRegistration);
-        return SupportsFinalizedFeatures(request) ? Verdict.Ok : new(ErrorCode.UnsupportedVersion);
+            return new Verdict(ErrorCode.InvalidRegistration);
+        return SupportsFinalizedFeatures(request) ? Verdict.Ok : new Verdict(ErrorCode.UnsupportedVersion);
     }
 
     /// <summary>Adds the RegisterBrokerRecord for a request.</summary>
@@ -143,9 +145,9 @@ public sealed class BrokerControl
     {
         var recordOffset = _state.NextOffset.Value + records.Count;
         var epoch = registrationToAmend?.Epoch.Value ?? recordOffset;
-        var version = _state.Version.RegisterBrokerRecordVersion;
+        var recordVersion = _state.Version.RegisterBrokerRecordVersion;
         records.Add(
-            new(
+            new VersionedRecord(
                 new RegisterBrokerRecord
                 {
                     BrokerId = request.BrokerId,
@@ -176,7 +178,7 @@ public sealed class BrokerControl
                     LogDirs = _state.Version.HasDirectories ? [.. request.LogDirs] : [],
                     CordonedLogDirs = StillCordonedDirectories(request),
                 },
-                version
+                recordVersion
             )
         );
         return epoch;
@@ -214,7 +216,8 @@ public sealed class BrokerControl
     {
         for (var i = 0; i < ids.Count; i++)
         {
-            if (DirectoryIds.IsReserved(ids[i]) || ids.IndexOf(ids[i]) != i)
+            var isDuplicate = ids.IndexOf(ids[i]) != i;
+            if (DirectoryIds.IsReserved(ids[i]) || isDuplicate)
                 return false;
         }
 
@@ -236,7 +239,7 @@ public sealed class BrokerControl
             return MetadataDecision.WithoutRecords(Done.Instance);
         return MetadataDecision.Of(
             [
-                new(
+                new VersionedRecord(
                     new BrokerRegistrationChangeRecord
                     {
                         BrokerId = broker.Id.Value,
@@ -265,7 +268,11 @@ public sealed class BrokerControl
 
         var records = new List<VersionedRecord>();
         _elections.AddChangesForLeavingBroker(broker.Id.Value, directories: null, records);
-        records.Add(new(new UnregisterBrokerRecord { BrokerId = broker.Id.Value, BrokerEpoch = broker.Epoch.Value }));
+        records.Add(
+            new VersionedRecord(
+                new UnregisterBrokerRecord { BrokerId = broker.Id.Value, BrokerEpoch = broker.Epoch.Value }
+            )
+        );
         return MetadataDecision.NonAtomic(records, new UnregisterBrokerResponse());
     }
 
@@ -273,14 +280,15 @@ public sealed class BrokerControl
     {
         foreach (var finalized in _state.Image.Features.Finalized())
         {
+            // kraft.version belongs to the Raft layer, and is not checked at a broker's registration.
             if (finalized.Name == FeatureCatalog.KRaftVersionName)
                 continue;
             var feature = request.Features.Find(candidate => candidate.Name == finalized.Name);
-            if (
-                feature is null
-                || finalized.Level < feature.MinSupportedVersion
-                || finalized.Level > feature.MaxSupportedVersion
-            )
+            var isSupported =
+                feature is not null
+                && finalized.Level >= feature.MinSupportedVersion
+                && finalized.Level <= feature.MaxSupportedVersion;
+            if (!isSupported)
                 return false;
         }
 

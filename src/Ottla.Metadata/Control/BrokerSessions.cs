@@ -13,7 +13,10 @@ namespace Ottla.Metadata.Control;
 /// </remarks>
 internal sealed class BrokerSessions(ControlState state)
 {
-    /// <summary>Far in the past, but halved so that computing the elapsed time cannot overflow.</summary>
+    /// <summary>
+    /// The last contact time of an ended session. It is far in the past, but halved so that computing the elapsed time
+    /// cannot overflow.
+    /// </summary>
     private const long EndedSessionContactMs = long.MinValue / 2;
 
     private readonly SortedDictionary<int, Session> _sessions = [];
@@ -52,7 +55,7 @@ internal sealed class BrokerSessions(ControlState state)
 
     /// <summary>
     /// Whether the broker's session is valid. An unfenced broker that has not contacted this controller yet gets a full
-    /// session, because it may be alive. A fenced one has no session.
+    /// session, because it may be alive. A fenced broker that has not contacted it gets none.
     /// </summary>
     /// <remarks>The broker of the controller's own node lives as long as the controller does.</remarks>
     public bool IsAlive(BrokerRegistration broker)
@@ -66,6 +69,10 @@ internal sealed class BrokerSessions(ControlState state)
     }
 
     /// <summary>Whether this controller has received a heartbeat from the broker within the session timeout.</summary>
+    /// <remarks>
+    /// Unlike <see cref="IsAlive"/>, it counts neither a session that began without a heartbeat, nor the local broker
+    /// as always alive.
+    /// </remarks>
     public bool HasRecentHeartbeat(BrokerRegistration broker)
     {
         if (!HasSession(broker))
@@ -151,11 +158,9 @@ internal sealed class BrokerSessions(ControlState state)
     {
         if (_sessions.TryGetValue(broker.Id.Value, out var session) && session.Epoch == broker.Epoch)
             return session;
-        return _sessions[broker.Id.Value] = new Session(broker.Epoch)
-        {
-            StartedMs = state.NowMs,
-            LastContactMs = state.NowMs,
-        };
+        var created = new Session(broker.Epoch) { StartedMs = state.NowMs, LastContactMs = state.NowMs };
+        _sessions[broker.Id.Value] = created;
+        return created;
     }
 
     private sealed class Session(BrokerEpoch epoch)

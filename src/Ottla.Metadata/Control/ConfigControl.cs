@@ -21,6 +21,9 @@ namespace Ottla.Metadata.Control;
 /// </remarks>
 public sealed class ConfigControl
 {
+    /// <summary>The topic name with which a ClearElrRecord applies to every topic.</summary>
+    private const string AllTopics = "";
+
     private readonly ControlState _state;
 
     internal ConfigControl(ControlState state) => _state = state;
@@ -122,33 +125,35 @@ public sealed class ConfigControl
         // brokers are being emptied, and deletion protection. A tool that does not know these configs omits them, which
         // must not delete them.
         changes.RemoveAll(change =>
-            change.Operation == ConfigOperation.Delete
-            && (
-                change.Name == TopicSettings.DeletionProtectionName
-                || StateConfigs.Find(resource.Type, change.Name) is not null
-            )
+            change.Operation == ConfigOperation.Delete && IsOttlaState(resource.Type, change.Name)
         );
         return changes;
     }
+
+    private static bool IsOttlaState(ConfigResourceType resourceType, string configName) =>
+        configName == TopicSettings.DeletionProtectionName || StateConfigs.Find(resourceType, configName) is not null;
 
     /// <summary>Validates the changes of one resource and adds their records.</summary>
     private Verdict AlterResource(ConfigResource resource, List<ConfigChange> changes, List<VersionedRecord> records)
     {
         if (ResourceNames.RefuseAlter(resource.Type, resource.Name) is { } nameError)
-            return new(nameError.Error, nameError.Message);
+            return new Verdict(nameError.Error, nameError.Message);
         if (resource.Type == ConfigResourceType.Topic)
         {
             if (TopicName.WhyInvalid(resource.Name) is { } reason)
-                return new(ErrorCode.InvalidTopicException, reason);
+                return new Verdict(ErrorCode.InvalidTopicException, reason);
             if (_state.Image.Topics.Find(resource.Name) is null)
-                return new(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.");
+                return new Verdict(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.");
         }
 
         var current = _state.Image.Configs.Of(resource);
+
+        // Apply stores nothing. It returns an error, or all resulting configs (Configs) and those that differ (Delta).
         var outcome = resource.Type switch
         {
             ConfigResourceType.Topic => TopicChanges.Apply(_state.GetEffectiveConfig(), current, changes),
-            // An empty broker name stands for the cluster-wide default.
+            // An empty broker name stands for the cluster-wide default. The config is null because the controller does
+            // not know other nodes' static configs.
             ConfigResourceType.Broker => BrokerChanges.Apply(
                 config: null,
                 isClusterDefault: resource.Name.Length == 0,
@@ -160,15 +165,15 @@ public sealed class ConfigControl
             _ => ClientMetricsChanges.Apply(current, changes),
         };
         if (outcome.IsRefused)
-            return new(outcome.Error, outcome.Message);
+            return new Verdict(outcome.Error, outcome.Message);
         if (CheckInternalTopicSafety(resource, current, outcome.Configs) is { } safetyError)
-            return new(ErrorCode.InvalidConfig, safetyError);
-        var policy =
+            return new Verdict(ErrorCode.InvalidConfig, safetyError);
+        var policyVerdict =
             resource.Type == ConfigResourceType.Topic
                 ? _state.TopicPolicy.CheckConfigChange(resource.Name, outcome.Configs)
                 : Verdict.Ok;
-        if (!policy.IsOk)
-            return policy;
+        if (!policyVerdict.IsOk)
+            return policyVerdict;
         foreach (var (name, value) in outcome.Delta.Union(TlsStoreLocationChanges(resource, changes)))
             AddConfigRecords(resource, name, value, records);
 
@@ -185,10 +190,10 @@ public sealed class ConfigControl
             Name = name,
             Value = value,
         };
-        records.Add(new(record));
+        records.Add(new VersionedRecord(record));
         // ELR membership depends on min.insync.replicas (KIP-966).
         if (_state.IsElrEnabled && name == MinInsyncReplicas.Name)
-            AddClearElrRecords(resource.Type == ConfigResourceType.Topic ? resource.Name : "", records);
+            AddClearElrRecords(resource.Type == ConfigResourceType.Topic ? resource.Name : AllTopics, records);
     }
 
     /// <summary>
@@ -240,7 +245,7 @@ public sealed class ConfigControl
     /// <param name="records">Receives the records.</param>
     private void AddClearElrRecords(string topic, List<VersionedRecord> records)
     {
-        records.Add(new(new ClearElrRecord { TopicName = topic }));
+        records.Add(new VersionedRecord(new ClearElrRecord { TopicName = topic }));
         var isForOneTopic = topic.Length > 0;
         var affectedTopics = isForOneTopic ? [_state.Image.Topics.Find(topic)!] : _state.Image.Topics.ById.Values;
         foreach (var affectedTopic in affectedTopics)

@@ -31,7 +31,9 @@ public sealed class Controller
 
     /// <param name="settings">The node's settings.</param>
     /// <param name="image">The image of the whole log.</param>
-    /// <param name="lists">The shared lists that the image was built with.</param>
+    /// <param name="lists">
+    /// The pool from which partitions with equal replica lists share one array. The image was built with it.
+    /// </param>
     /// <param name="random">Used for IDs and for the start position of replica placement.</param>
     /// <param name="nowMs">The initial value of <see cref="NowMs"/>.</param>
     public Controller(ControllerSettings settings, MetadataImage image, SharedLists lists, Random random, long nowMs)
@@ -49,7 +51,11 @@ public sealed class Controller
         _state.Sessions.StartSessionsOfDemotedBrokers();
         Reassignments = new ReassignmentControl(_state, Partitions);
         Configs = new ConfigControl(_state);
-        Periodic = new PeriodicControl(_state, Heartbeats, balancer: new(_state, Reassignments, Elections, Configs));
+        Periodic = new PeriodicControl(
+            _state,
+            Heartbeats,
+            new Balancer.BalancerControl(_state, Reassignments, Elections, Configs)
+        );
         Features = new FeatureControl(_state);
         Quotas = new QuotaControl(_state);
         Scram = new ScramControl(_state);
@@ -184,6 +190,8 @@ public sealed class Controller
     {
         _state.Image = delta.Apply(provenance, timestampMs);
         _state.LastAppendMs = NowMs;
+
+        // These handlers keep state that is derived from the image.
         Acls.Replay(delta);
         Limits.Replay(delta);
         Periodic.Replay(delta);

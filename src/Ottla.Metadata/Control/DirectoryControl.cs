@@ -75,7 +75,7 @@ public sealed class DirectoryControl
         }
 
         if (version is { } recordVersion)
-            records.Add(new(change, recordVersion));
+            records.Add(new VersionedRecord(change, recordVersion));
     }
 
     private static bool HaveSameIds(IReadOnlyList<Uuid> list, IReadOnlyList<Uuid> other) =>
@@ -115,7 +115,7 @@ public sealed class DirectoryControl
                 };
                 foreach (var partition in topic.Partitions)
                 {
-                    var error = Assign(
+                    var error = AssignReplica(
                         request.BrokerId,
                         directory.Id,
                         topic.TopicId,
@@ -136,7 +136,7 @@ public sealed class DirectoryControl
         return MetadataDecision.Of(records, response);
     }
 
-    private ErrorCode Assign(
+    private ErrorCode AssignReplica(
         int broker,
         Uuid directory,
         Uuid topicId,
@@ -148,23 +148,19 @@ public sealed class DirectoryControl
             return ErrorCode.UnknownTopicId;
         if (topic.Partition(partitionIndex) is not { } partition)
             return ErrorCode.UnknownTopicOrPartition;
-        var index = Array.IndexOf(partition.Replicas, broker);
-        if (index < 0)
+        var replicaIndex = Array.IndexOf(partition.Replicas, broker);
+        if (replicaIndex < 0)
             return ErrorCode.NotLeaderOrFollower;
-        if (partition.Directories[index] == directory)
+        if (partition.Directories[replicaIndex] == directory)
             return ErrorCode.None;
         List<Uuid> directories = [.. partition.Directories];
-        directories[index] = directory;
+        directories[replicaIndex] = directory;
         var directoryChange = new PartitionChangeRecord { Directories = directories };
         if (HasLastLeaderLostItsDisk(partition, broker, directory))
             directoryChange.LastKnownElr = [];
         // Derive the leader and ISR changes from the partition as it is after the move, and merge both into one record.
-        var change = BuildChangeAfterMove(
-            topic,
-            partitionIndex,
-            partition.After(directoryChange, _state.Lists),
-            broker
-        );
+        var movedPartition = partition.After(directoryChange, _state.Lists);
+        var change = BuildChangeAfterMove(topic, partitionIndex, movedPartition, broker);
         change.LastKnownElr ??= directoryChange.LastKnownElr;
         change.Directories = directories;
         records.Add(_state.ToPartitionChangeRecord(topicId, partitionIndex, change));
@@ -183,6 +179,8 @@ public sealed class DirectoryControl
             return false;
         var registration = _state.Image.Cluster.Brokers[broker];
         var previousDirectory = partition.DirectoryOf(broker);
+
+        // A reserved ID, such as UNASSIGNED, names no real directory, so it does not show that a disk has failed.
         return !DirectoryIds.IsReserved(previousDirectory)
             && !registration.CanServeFrom(previousDirectory)
             && registration.CanServeFrom(directory);
@@ -203,13 +201,13 @@ public sealed class DirectoryControl
         var isAffected = isOnline ? !partition.HasLeader : isLeaderOrInIsr;
         if (!isAffected)
             return new PartitionChangeRecord { Leader = PartitionRegistration.NoLeaderChange };
-        var change = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+        var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             Election = _state.DefaultElectionKind(topic),
         };
         if (!isOnline)
-            change.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
-        return change.Build() ?? new PartitionChangeRecord { Leader = PartitionRegistration.NoLeaderChange };
+            builder.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
+        return builder.Build() ?? new PartitionChangeRecord { Leader = PartitionRegistration.NoLeaderChange };
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Ottla.Configuration.Definitions;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
@@ -41,13 +40,14 @@ public sealed class ElectionControl
             foreach (var partition in partitions)
             {
                 // A partition that is listed twice gets two results but only one election.
-                ref var outcome = ref CollectionsMarshal.GetValueRefOrAddDefault(
-                    outcomes,
-                    new(topic, partition),
-                    out var isDuplicate
-                );
-                if (!isDuplicate)
+                var topicPartition = new TopicPartition(topic, partition);
+                if (!outcomes.TryGetValue(topicPartition, out var outcome))
+                {
                     outcome = Elect(topic, partition, kind, records);
+                    outcomes[topicPartition] = outcome;
+                }
+
+                // As in Kafka, a request for all partitions gets no result for those that needed no election.
                 if (isForAllPartitions && outcome.Code == ErrorCode.ElectionNotNeeded)
                     continue;
                 result.PartitionResult.Add(
@@ -77,15 +77,15 @@ public sealed class ElectionControl
     private Verdict Elect(string name, int partitionIndex, ElectionKind kind, List<VersionedRecord> records)
     {
         if (_state.Image.Topics.Find(name) is not { } topic)
-            return new(ErrorCode.UnknownTopicOrPartition, $"No such topic as {Quote.Of(name)}");
+            return new Verdict(ErrorCode.UnknownTopicOrPartition, $"No such topic as {Quote.Of(name)}");
         if (topic.Partition(partitionIndex) is not { } partition)
-            return new(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partitionIndex}");
+            return new Verdict(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partitionIndex}");
         var isUnnecessary =
             kind == ElectionKind.Preferred
                 ? partition.Leader == partition.PreferredReplica
                 : !CanUncleanElectionHelp(partition);
         if (isUnnecessary)
-            return new(ErrorCode.ElectionNotNeeded);
+            return new Verdict(ErrorCode.ElectionNotNeeded);
         var election = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             Election = kind,
@@ -93,7 +93,7 @@ public sealed class ElectionControl
         };
         election.BuildAndAddTo(records, out var change);
         if (change is null)
-            return new(
+            return new Verdict(
                 kind == ElectionKind.Preferred
                     ? ErrorCode.PreferredLeaderNotAvailable
                     : ErrorCode.EligibleLeadersNotAvailable
@@ -130,11 +130,12 @@ public sealed class ElectionControl
         {
             if (partition.HasLeader || !partition.Replicas.Contains(broker))
                 continue;
-            new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+            var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
             {
                 MayLead = MayLeadAssumingBrokerOnline(partition, broker, onlineDirectories),
                 Election = _state.DefaultElectionKind(topic),
-            }.BuildAndAddTo(records, out _);
+            };
+            builder.BuildAndAddTo(records, out _);
         }
     }
 
@@ -203,14 +204,14 @@ public sealed class ElectionControl
         // The replica's directory is offline, but the broker has nothing to be removed from.
         if (!isReplicaOnline && !hasRoleToLose)
             return null;
-        var change = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+        var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             MayLead = mayLead,
             UncleanShutdownBroker = wasCleanShutdown ? null : broker,
         };
         if (!keepsIsrUnchanged)
-            change.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
-        var record = change.Build();
+            builder.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
+        var record = builder.Build();
         if (record is null)
             return null;
 
@@ -243,15 +244,20 @@ public sealed class ElectionControl
                 partition.Leader == broker
                 || partition.Isr.Contains(broker)
                 || (isUnclean && partition.EligibleLeaderReplicas.Contains(broker));
-            if (!isAffected || (directories is not null && !directories.Contains(partition.DirectoryOf(broker))))
+            if (!isAffected)
                 continue;
-            new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+
+            var isInOtherDirectory = directories is not null && !directories.Contains(partition.DirectoryOf(broker));
+            if (isInOtherDirectory)
+                continue;
+            var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
             {
                 MayLead = id => id != broker && _state.Image.Cluster.CanServe(partition, id),
                 TargetIsr = [.. partition.Isr.Where(id => id != broker)],
                 Election = _state.DefaultElectionKind(topic),
                 UncleanShutdownBroker = isUnclean ? broker : null,
-            }.BuildAndAddTo(records, out _);
+            };
+            builder.BuildAndAddTo(records, out _);
         }
     }
 

@@ -50,12 +50,19 @@ public sealed class FeatureControl
 
         var records = new List<VersionedRecord>(bootstrap.Count + 3);
         if (version.HasTransactions)
-            records.Add(new(new BeginTransactionRecord { Name = "Bootstrap records" }));
+            records.Add(new VersionedRecord(new BeginTransactionRecord { Name = "Bootstrap records" }));
         records.AddRange(bootstrap);
+
+        // ELR needs the same min.insync.replicas on all brokers, so this node's value becomes the cluster-wide one
+        // (KIP-966).
         if (isElrEnabled)
-            records.Add(ClusterMinIsrRecord(MinInsyncReplicas.ClusterDefaultToRecord(new(_state.Settings.Static))));
+            records.Add(
+                ClusterMinIsrRecord(
+                    MinInsyncReplicas.ClusterDefaultToRecord(new EffectiveConfig(_state.Settings.Static))
+                )
+            );
         if (version.HasTransactions)
-            records.Add(new(new EndTransactionRecord()));
+            records.Add(new VersionedRecord(new EndTransactionRecord()));
         return MetadataDecision.Of(records, Done.Instance);
     }
 
@@ -63,7 +70,10 @@ public sealed class FeatureControl
     /// Aborts a metadata transaction that a previous controller left open, which discards its records.
     /// </summary>
     public static MetadataDecision<Done> AbortOpenTransaction() =>
-        MetadataDecision.Of([new(new AbortTransactionRecord { Reason = "controller failover" })], Done.Instance);
+        MetadataDecision.Of(
+            [new VersionedRecord(new AbortTransactionRecord { Reason = "controller failover" })],
+            Done.Instance
+        );
 
     /// <summary>Raises or lowers features, all of them or none (KIP-584).</summary>
     public MetadataDecision<UpdateFeaturesResponse> UpdateFeatures(UpdateFeaturesRequest request, short version)
@@ -83,6 +93,7 @@ public sealed class FeatureControl
         );
         foreach (var update in updates)
         {
+            // Version 0 has only the AllowDowngrade flag instead of an upgrade type.
             var legacyUpgradeType = update.AllowDowngrade ? SafeDowngrade : Upgrade;
             var upgradeType = version == 0 ? legacyUpgradeType : update.UpgradeType;
             var result = UpdateFeature(update.Feature, update.MaxVersionLevel, upgradeType, requestedLevels, records);
@@ -169,8 +180,9 @@ public sealed class FeatureControl
             );
         if (level == currentLevel)
             return Verdict.Ok;
-        records.Add(new(new FeatureLevelRecord { Name = name, FeatureLevel = level }));
-        if (name == FeatureCatalog.EligibleLeaderReplicasName && level >= 1 && currentLevel == 0)
+        records.Add(new VersionedRecord(new FeatureLevelRecord { Name = name, FeatureLevel = level }));
+        var enablesElr = name == FeatureCatalog.EligibleLeaderReplicasName && level >= 1 && currentLevel == 0;
+        if (enablesElr)
             AddMinIsrRecordsForElr(records);
         return Verdict.Ok;
     }
@@ -218,12 +230,12 @@ public sealed class FeatureControl
         {
             var messagePrefix = $"Unsupported metadata.version downgrade from {currentLevel} to {level}. ";
             if (upgradeType == UnsafeDowngrade)
-                return new(
+                return new Verdict(
                     ErrorCode.InvalidUpdateVersion,
                     messagePrefix + "Unsafe metadata downgrade is not supported in this version."
                 );
             if (_state.Version.LosesRecordsAt(new MetadataVersion(level)))
-                return new(
+                return new Verdict(
                     ErrorCode.InvalidUpdateVersion,
                     messagePrefix
                         + "Refusing to perform the requested downgrade because it might delete metadata information."
@@ -232,7 +244,9 @@ public sealed class FeatureControl
 
         if (level != currentLevel)
             records.Add(
-                new(new FeatureLevelRecord { Name = FeatureCatalog.MetadataVersionName, FeatureLevel = level })
+                new VersionedRecord(
+                    new FeatureLevelRecord { Name = FeatureCatalog.MetadataVersionName, FeatureLevel = level }
+                )
             );
         return Verdict.Ok;
     }
@@ -250,16 +264,16 @@ public sealed class FeatureControl
         {
             // The broker resource with an empty name is the cluster-wide default.
             var isSingleBroker = resource.Type == ConfigResourceType.Broker && resource.Name.Length > 0;
-            if (!isSingleBroker || !configs.ContainsKey("min.insync.replicas"))
+            if (!isSingleBroker || !configs.ContainsKey(MinInsyncReplicas.Name))
                 continue;
             // A record without a value deletes the override.
             records.Add(
-                new(
+                new VersionedRecord(
                     new ConfigRecord
                     {
                         ResourceType = (sbyte)resource.Type,
                         ResourceName = resource.Name,
-                        Name = "min.insync.replicas",
+                        Name = MinInsyncReplicas.Name,
                     }
                 )
             );
@@ -267,12 +281,12 @@ public sealed class FeatureControl
     }
 
     private static VersionedRecord ClusterMinIsrRecord(string? value) =>
-        new(
+        new VersionedRecord(
             new ConfigRecord
             {
                 ResourceType = (sbyte)ConfigResourceType.Broker,
                 ResourceName = "",
-                Name = "min.insync.replicas",
+                Name = MinInsyncReplicas.Name,
                 Value = value,
             }
         );

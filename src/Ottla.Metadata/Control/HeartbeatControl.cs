@@ -10,11 +10,18 @@ namespace Ottla.Metadata.Control;
 /// Handles BrokerHeartbeat, in which a broker reports its metadata offset and its desired state (KIP-631).
 /// </summary>
 /// <remarks>
-/// Owned by the metadata loop. It returns records and changes only the sessions; see <see cref="Controller"/> and
-/// <see cref="BrokerSessions"/>.
+/// Owned by the metadata loop. It changes no metadata itself, but returns the records to append. Only the in-memory
+/// <see cref="BrokerSessions"/> change at once. The records are "non-atomic": a broker can have too many partitions for
+/// one batch.
+/// <para>
 /// A broker is unfenced once it has replayed its own registration, and so all earlier metadata. In a controlled
 /// shutdown its leaderships move first. It may stop when every active broker has replayed that change, so that none
 /// still directs clients to it.
+/// </para>
+/// <para>
+/// Besides heartbeats, Ottla has a failure detector. It demotes a broker that is unreachable or has a bad disk, which
+/// means that the broker should not lead.
+/// </para>
 /// </remarks>
 public sealed class HeartbeatControl
 {
@@ -27,14 +34,14 @@ public sealed class HeartbeatControl
     private readonly ControlState _state;
     private readonly ElectionControl _elections;
     private readonly DirectoryControl _directories;
-    private readonly DemotionControl _demotions;
+    private readonly DemotionControl _demotionControl;
 
     internal HeartbeatControl(ControlState state, ElectionControl elections, DirectoryControl directories)
     {
         _state = state;
         _elections = elections;
         _directories = directories;
-        _demotions = new(state, elections);
+        _demotionControl = new DemotionControl(state, elections);
     }
 
     private enum BrokerControlState
@@ -108,8 +115,12 @@ public sealed class HeartbeatControl
     {
         foreach (var broker in _state.Image.Cluster.Brokers.Values)
         {
+            if (broker.Fenced || _state.Sessions.IsAlive(broker))
+                continue;
+
             // A broker that still waits for its last heartbeat response cannot send another, so its session is renewed.
-            if (broker.Fenced || _state.Sessions.IsAlive(broker) || _state.Sessions.RenewIfResponsePending(broker))
+            var wasRenewed = _state.Sessions.RenewIfResponsePending(broker);
+            if (wasRenewed)
                 continue;
             var records = new List<VersionedRecord>();
             AddFencing(broker, records);
@@ -154,7 +165,10 @@ public sealed class HeartbeatControl
                     return BrokerControlState.ShutdownNow;
                 // A broker that the failure detector found unreachable stays fenced despite its heartbeats, unless a
                 // partition needs it.
-                if (_state.Demotions.IsUnreachable(broker.Id) && !_demotions.IsNeededForAvailability(broker.Id.Value))
+                if (
+                    _state.Demotions.IsUnreachable(broker.Id)
+                    && !_demotionControl.IsNeededForAvailability(broker.Id.Value)
+                )
                     return BrokerControlState.Fenced;
                 return !request.WantFence && isCaughtUp ? BrokerControlState.Unfenced : BrokerControlState.Fenced;
             case BrokerControlState.Unfenced:
@@ -168,9 +182,9 @@ public sealed class HeartbeatControl
             default:
                 // The broker is in controlled shutdown. Only the other brokers' metadata offsets matter here, not the
                 // offset in this heartbeat.
-                return _elections.LeadsAnyPartition(broker.Id.Value) || !_state.Sessions.IsShutdownPropagated(broker)
-                    ? BrokerControlState.ControlledShutdown
-                    : BrokerControlState.ShutdownNow;
+                var mustKeepRunning =
+                    _elections.LeadsAnyPartition(broker.Id.Value) || !_state.Sessions.IsShutdownPropagated(broker);
+                return mustKeepRunning ? BrokerControlState.ControlledShutdown : BrokerControlState.ShutdownNow;
         }
     }
 
@@ -204,7 +218,7 @@ public sealed class HeartbeatControl
     }
 
     /// <summary>
-    /// Ends the session, and with it any demotion (the failure detector's decision that the broker should not lead).
+    /// Ends the session, and with it any demotion of the broker.
     /// </summary>
     private void EndSession(BrokerRegistration broker, List<VersionedRecord> records)
     {

@@ -99,12 +99,13 @@ public sealed class InSyncControl
             return ErrorResult(request, election is null ? ErrorCode.IneligibleReplica : ErrorCode.NewLeaderElected);
         }
 
-        var after = new PartitionChangeBuilder(_state, topic, request.PartitionIndex, partition!)
+        var builder = new PartitionChangeBuilder(_state, topic, request.PartitionIndex, partition!)
         {
             Election = _state.DefaultElectionKind(topic),
             TargetIsr = [.. proposedIsr.Select(member => member.Id)],
             RecoveryState = request.LeaderRecoveryState,
-        }.BuildAndAddTo(records, out var change);
+        };
+        var updatedPartition = builder.BuildAndAddTo(records, out var change);
         var electedAnotherLeader =
             change is not null && change.Leader != PartitionRegistration.NoLeaderChange && change.Leader != broker;
         if (electedAnotherLeader)
@@ -114,11 +115,11 @@ public sealed class InSyncControl
             return result;
         }
 
-        result.LeaderId = after.Leader;
-        result.LeaderEpoch = after.LeaderEpoch.Value;
-        result.Isr = [.. after.Isr];
-        result.LeaderRecoveryState = after.LeaderRecoveryState;
-        result.PartitionEpoch = after.PartitionEpoch;
+        result.LeaderId = updatedPartition.Leader;
+        result.LeaderEpoch = updatedPartition.LeaderEpoch.Value;
+        result.Isr = [.. updatedPartition.Isr];
+        result.LeaderRecoveryState = updatedPartition.LeaderRecoveryState;
+        result.PartitionEpoch = updatedPartition.PartitionEpoch;
         return result;
     }
 
@@ -145,16 +146,20 @@ public sealed class InSyncControl
             var successors = withdrawal.Brokers.Intersect(partition.Isr).Where(CanTakeOver).ToList();
             return successors.Count == 0
                 ? null
-                : new(_state, topic, partitionIndex, partition) { MayLead = successors.Contains };
+                : new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+                {
+                    MayLead = successors.Contains,
+                };
         }
 
         // The leader lacks the end of its log, and the withdrawal lists the offline replicas that may have those
-        // records. The leader stays if one of these replicas is online again, or if the topic allows unclean elections.
+        // records. The leader stays if one of these replicas is online again, because it can then fetch the records
+        // from there. It also stays if the topic allows unclean elections.
         if (withdrawal.Brokers.Any(CanTakeOver) || _state.DefaultElectionKind(topic) == ElectionKind.Unclean)
             return null;
 
         // Treat the leader as if it had shut down uncleanly, so that it is in neither the ISR nor the ELR.
-        return new(_state, topic, partitionIndex, partition)
+        return new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             MayLead = CanTakeOver,
             TargetIsr = [.. partition.Isr.Where(id => id != partition.Leader)],
@@ -166,6 +171,17 @@ public sealed class InSyncControl
         AlterPartitionRequest.PartitionData partition,
         ErrorCode error
     ) => new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error };
+
+    /// <summary>
+    /// Whether the proposed ISR consists of distinct replicas of the partition, and includes the leader.
+    /// </summary>
+    private static bool IsWellFormedIsr(PartitionRegistration partition, (int Id, long Epoch)[] proposedIsr)
+    {
+        var hasDuplicates = proposedIsr.DistinctBy(member => member.Id).Count() != proposedIsr.Length;
+        var hasOnlyReplicas = Array.TrueForAll(proposedIsr, member => partition.Replicas.Contains(member.Id));
+        var includesLeader = Array.Exists(proposedIsr, member => member.Id == partition.Leader);
+        return !hasDuplicates && hasOnlyReplicas && includesLeader;
+    }
 
     private ErrorCode ValidateIsrChange(
         int broker,
@@ -183,11 +199,7 @@ public sealed class InSyncControl
             return ErrorCode.InvalidRequest;
         if (request.PartitionEpoch < partition.PartitionEpoch)
             return ErrorCode.InvalidUpdateVersion;
-        if (proposedIsr.Length == 0 || proposedIsr.DistinctBy(member => member.Id).Count() != proposedIsr.Length)
-            return ErrorCode.InvalidRequest;
-        if (!Array.TrueForAll(proposedIsr, member => partition.Replicas.Contains(member.Id)))
-            return ErrorCode.InvalidRequest;
-        if (!Array.Exists(proposedIsr, member => member.Id == partition.Leader))
+        if (!IsWellFormedIsr(partition, proposedIsr))
             return ErrorCode.InvalidRequest;
         if (request.LeaderRecoveryState is not (Recovered or Recovering))
             return ErrorCode.InvalidRequest;

@@ -25,10 +25,13 @@ internal enum ElectionKind
 /// </summary>
 /// <remarks>
 /// It has no side effects and is used once. The steps, in order:
-/// 1. Complete a reassignment whose new replicas are all in sync, unless too few replicas would be in sync afterwards.
-/// 2. Keep eligible leader replicas (ELR) while the ISR is below <c>min.insync.replicas</c> (KIP-966).
-/// 3. Elect a leader if there is no valid one.
-/// 4. Bump the leader epoch if a replica was removed.
+/// <list type="number">
+/// <item>Complete a reassignment whose new replicas are all in sync, unless too few replicas would be in sync
+/// afterwards.</item>
+/// <item>Keep eligible leader replicas (ELR) while the ISR is below <c>min.insync.replicas</c> (KIP-966).</item>
+/// <item>Elect a leader if there is no valid one.</item>
+/// <item>Bump the leader epoch if a replica was removed.</item>
+/// </list>
 /// Without ELR, the ISR never loses its last member, which has all records. With ELR, the ISR may become empty and its
 /// former members stay eligible. The last leader is recorded while the partition has none.
 /// </remarks>
@@ -55,7 +58,7 @@ internal sealed class PartitionChangeBuilder
         _partition = partition;
         _isElrEnabled = state.IsElrEnabled;
         _targetElr = _isElrEnabled ? partition.EligibleLeaderReplicas : [];
-        _initialIsr = _isElrEnabled ? partition.Isr : IsrWithoutElr(partition);
+        _initialIsr = _isElrEnabled ? partition.Isr : IsrWhenElrIsDisabled(partition);
         TargetIsr = _initialIsr;
         TargetReplicas = partition.Replicas;
         AddingReplicas = partition.AddingReplicas;
@@ -132,7 +135,7 @@ internal sealed class PartitionChangeBuilder
     /// Returns the ISR to use when ELR is disabled. If it became empty while ELR was enabled, falls back to the ELR and
     /// then to the last leader, which would have stayed in the ISR without the feature.
     /// </summary>
-    private static int[] IsrWithoutElr(PartitionRegistration partition)
+    private static int[] IsrWhenElrIsDisabled(PartitionRegistration partition)
     {
         if (partition.Isr.Length > 0)
             return partition.Isr;
@@ -206,6 +209,14 @@ internal sealed class PartitionChangeBuilder
             RecoveryState = InSyncControl.Recovering;
     }
 
+    /// <summary>
+    /// Chooses the preferred replica if that was requested, else the current leader, else the healthiest clean
+    /// candidate.
+    /// </summary>
+    /// <remarks>
+    /// Ottla's failure detector demotes a broker that is unreachable or has a slow or full disk. The broker is
+    /// "unhealthy" while the fault lasts, and stays demoted for a while afterwards.
+    /// </remarks>
     private (int Leader, bool IsUnclean) ChooseLeader()
     {
         // ELR members have all committed records. ISR members also have the uncommitted records, so the ELR is used
@@ -218,28 +229,27 @@ internal sealed class PartitionChangeBuilder
             && TargetReplicas is [var preferred, ..]
             && IsUndemotedCleanCandidate(preferred)
         )
-            return (preferred, false);
+            return (preferred, IsUnclean: false);
         if (_partition.HasLeader && IsCleanCandidate(_partition.Leader))
-            return (_partition.Leader, false);
-        // Ottla's failure detector demotes a broker that is unreachable or has a slow or full disk, and the demotion
-        // lasts for a while after the fault is gone. Prefer a replica that is not demoted, then a demoted replica whose
+            return (_partition.Leader, IsUnclean: false);
+        // Prefer a replica that is not demoted, then a demoted replica whose
         // fault is gone, then any clean candidate.
         foreach (var id in TargetReplicas)
         {
             if (IsUndemotedCleanCandidate(id))
-                return (id, false);
+                return (id, IsUnclean: false);
         }
 
         foreach (var id in TargetReplicas)
         {
             if (IsCleanCandidate(id) && !_state.Demotions.IsReplicaUnhealthy(_partition, id))
-                return (id, false);
+                return (id, IsUnclean: false);
         }
 
         foreach (var id in TargetReplicas)
         {
             if (IsCleanCandidate(id))
-                return (id, false);
+                return (id, IsUnclean: false);
         }
 
         return ChooseUncleanLeader();
@@ -248,21 +258,22 @@ internal sealed class PartitionChangeBuilder
     /// <summary>Chooses among the replicas that may lack committed records, or returns no leader.</summary>
     private (int Leader, bool IsUnclean) ChooseUncleanLeader()
     {
-        // If no replica is known to have all committed records, the last leader is the best candidate.
+        // If no replica is known to have all committed records, the last leader is the best candidate. As in Kafka,
+        // LastKnownElr holds that leader.
         var hasNoCleanCandidate = _isElrEnabled && TargetIsr.Length == 0 && _targetElr.Length == 0;
         if (hasNoCleanCandidate && _partition.LastKnownElr is [var lastLeader] && MayLead(lastLeader))
-            return (lastLeader, true);
+            return (lastLeader, IsUnclean: true);
         if (Election != ElectionKind.Unclean)
-            return (PartitionRegistration.NoLeader, false);
+            return (PartitionRegistration.NoLeader, IsUnclean: false);
         foreach (var id in TargetReplicas)
         {
             // Skip a replica whose disk is full. Electing it would lose records, and the partition still could not
             // accept writes.
             if (MayLead(id) && !_state.Demotions.IsReplicaOnFullDisk(_partition, id))
-                return (id, true);
+                return (id, IsUnclean: true);
         }
 
-        return (PartitionRegistration.NoLeader, false);
+        return (PartitionRegistration.NoLeader, IsUnclean: false);
     }
 
     private void SetIsrAndElr(PartitionChangeRecord record)
@@ -305,8 +316,8 @@ internal sealed class PartitionChangeBuilder
     {
         if (leader == PartitionRegistration.NoLeader)
         {
-            var recordsLastLeader = _partition is { HasLeader: true, LastKnownElr: [] };
-            return recordsLastLeader ? [_partition.Leader] : _partition.LastKnownElr;
+            var isLosingItsLeader = _partition is { HasLeader: true, LastKnownElr: [] };
+            return isLosingItsLeader ? [_partition.Leader] : _partition.LastKnownElr;
         }
 
         var isLossAccepted = AcceptsDataLoss || (_partition.IsLossAccepted && leader == _partition.Leader);
@@ -341,7 +352,7 @@ internal sealed class PartitionChangeBuilder
         && record.RemovingReplicas is null
         && record.EligibleLeaderReplicas is null
         && record.LastKnownElr is null
-        && record.LeaderRecoveryState < 0;
+        && record.LeaderRecoveryState <= InSyncControl.NoRecoveryStateChange;
 
     /// <summary>Asserts the invariants that must hold after every change, and returns the record.</summary>
     private PartitionChangeRecord CheckInvariants(PartitionChangeRecord record)

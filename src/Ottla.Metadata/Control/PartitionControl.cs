@@ -67,18 +67,18 @@ public sealed class PartitionControl
     )
     {
         if (_state.Image.Topics.Find(request.Name) is not { } topic)
-            return new(ErrorCode.UnknownTopicOrPartition);
+            return new Verdict(ErrorCode.UnknownTopicOrPartition);
         var currentCount = topic.PartitionCount;
         if (request.Count == currentCount)
-            return new(ErrorCode.InvalidPartitions, $"Topic already has {currentCount} partition(s).");
+            return new Verdict(ErrorCode.InvalidPartitions, $"Topic already has {currentCount} partition(s).");
         if (request.Count < currentCount)
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidPartitions,
                 $"The topic {request.Name} currently has {currentCount} partition(s); {request.Count} would not be an increase."
             );
         if (TopicName.IsOfCoordinator(topic.Name) || topic.Name == "__remote_log_metadata")
         {
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidRequest,
                 $"Cannot add partitions to the internal topic {topic.Name}: its partition count decides where the "
                     + "state of each group, transactional ID or tiered partition is stored, so existing state would no longer be found."
@@ -88,53 +88,68 @@ public sealed class PartitionControl
         var additionalCount = request.Count - currentCount;
         if (request.Assignments is { } assignments && assignments.Count != additionalCount)
         {
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidReplicaAssignment,
                 $"Attempted to add {additionalCount} additional partition(s), but only {assignments.Count} assignment(s) were specified."
             );
         }
 
         if (partitionsAddedByRequest + additionalCount > ControlLimits.PartitionsPerRequestMax)
-            return new(ErrorCode.PolicyViolation, "Excessively large number of additional partitions per request.");
+            return new Verdict(
+                ErrorCode.PolicyViolation,
+                "Excessively large number of additional partitions per request."
+            );
+        // New partitions get the replication factor of the topic's first partition.
         var replicationFactor = topic.Partition(0)?.Replicas.Length ?? 1;
-        var result = PlaceNewPartitions(request, currentCount, additionalCount, replicationFactor, out var placed);
+        var result = PlaceNewPartitions(
+            request,
+            currentCount,
+            additionalCount,
+            replicationFactor,
+            out var replicasByPartition
+        );
         // Check the operator's topic policy, the brokers' memory limit for partitions, and the client's mutation quota.
         if (result.IsOk)
             result = _state.TopicPolicy.CheckPartitionCount(topic.Name, request.Count);
         if (result.IsOk)
-            result = _state.Limits.AdmitPartitions(topic.Name, placed, admittedBytesByBroker);
+            result = _state.Limits.AdmitPartitions(topic.Name, replicasByPartition, admittedBytesByBroker);
         if (result.IsOk)
             result = quotaCharge.ChargePartitions(additionalCount);
         if (!result.IsOk)
             return result;
         partitionsAddedByRequest += additionalCount;
         for (var i = 0; i < additionalCount; i++)
-            records.Add(NewPartitionRecord(topic.Id, currentCount + i, placed[i]));
+            records.Add(NewPartitionRecord(topic.Id, currentCount + i, replicasByPartition[i]));
         return Verdict.Ok;
     }
 
+    /// <summary>
+    /// Determines the replicas of each new partition: those in the request, or else by automatic placement.
+    /// </summary>
     private Verdict PlaceNewPartitions(
         CreatePartitionsRequest.CreatePartitionsTopic request,
         int currentCount,
         int additionalCount,
         int replicationFactor,
-        out IReadOnlyList<int[]> placed
+        out IReadOnlyList<int[]> replicasByPartition
     )
     {
-        placed = [];
+        replicasByPartition = [];
         if (request.Assignments is not { } assignments)
         {
+            // The demotions name the brokers that Ottla's failure detector has found unhealthy. The result is an error
+            // message or null.
             var reason = ReplicaPlacement.Place(
                 _state.Image.Cluster,
                 _state.Demotions,
                 additionalCount,
                 replicationFactor,
                 _state.Random,
-                out placed
+                out replicasByPartition
             );
             return reason is null
                 ? Verdict.Ok
-                : new(
+                : new Verdict(
                     ErrorCode.InvalidReplicationFactor,
                     $"Unable to replicate the partition {replicationFactor} time(s): {reason}"
                 );
@@ -145,14 +160,14 @@ public sealed class PartitionControl
         {
             int[] replicas = [.. assignment.BrokerIds];
             if (ValidateManualAssignment(replicas, replicationFactor) is { } reason)
-                return new(ErrorCode.InvalidReplicaAssignment, reason);
+                return new Verdict(ErrorCode.InvalidReplicaAssignment, reason);
             var partitionIndex = currentCount + replicaLists.Count;
             if (!replicas.Any(_state.Image.Cluster.IsActive))
-                return new(ErrorCode.InvalidReplicaAssignment, AllFencedMessage(partitionIndex));
+                return new Verdict(ErrorCode.InvalidReplicaAssignment, AllFencedMessage(partitionIndex));
             replicaLists.Add(replicas);
         }
 
-        placed = replicaLists;
+        replicasByPartition = replicaLists;
         return Verdict.Ok;
     }
 

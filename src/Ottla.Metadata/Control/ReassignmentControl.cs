@@ -105,14 +105,18 @@ public sealed class ReassignmentControl
     private Verdict Reassign(
         string name,
         AlterPartitionReassignmentsRequest.ReassignablePartition request,
-        bool mayChangeFactor,
+        bool allowsReplicationFactorChange,
         List<VersionedRecord> records
     )
     {
         if (_state.Image.Topics.Find(name) is not { } topic)
-            return new(ErrorCode.UnknownTopicOrPartition, $"Unable to find a topic named {Quote.Of(name)}.");
+            return new Verdict(ErrorCode.UnknownTopicOrPartition, $"Unable to find a topic named {Quote.Of(name)}.");
         if (topic.Partition(request.PartitionIndex) is not { } partition)
-            return new(ErrorCode.UnknownTopicOrPartition, $"Unable to find partition {name}:{request.PartitionIndex}.");
+            return new Verdict(
+                ErrorCode.UnknownTopicOrPartition,
+                $"Unable to find partition {name}:{request.PartitionIndex}."
+            );
+        // These are the replicas from before any reassignment that is in progress.
         int[] originalReplicas = [.. partition.Replicas.Except(partition.AddingReplicas)];
         return request.Replicas is { } replicas
             ? StartReassignment(
@@ -121,7 +125,7 @@ public sealed class ReassignmentControl
                 partition,
                 originalReplicas,
                 [.. replicas],
-                mayChangeFactor,
+                allowsReplicationFactorChange,
                 records
             )
             : CancelReassignment(topic, request.PartitionIndex, partition, originalReplicas, records);
@@ -136,14 +140,14 @@ public sealed class ReassignmentControl
         PartitionRegistration partition,
         int[] originalReplicas,
         int[] targetReplicas,
-        bool mayChangeFactor,
+        bool allowsReplicationFactorChange,
         List<VersionedRecord> records
     )
     {
         if (_partitions.ValidateManualAssignment(targetReplicas, replicationFactor: null) is { } reason)
-            return new(ErrorCode.InvalidReplicaAssignment, reason);
-        if (!mayChangeFactor && targetReplicas.Length != originalReplicas.Length)
-            return new(
+            return new Verdict(ErrorCode.InvalidReplicaAssignment, reason);
+        if (!allowsReplicationFactorChange && targetReplicas.Length != originalReplicas.Length)
+            return new Verdict(
                 ErrorCode.InvalidReplicationFactor,
                 $"The replication factor is changed from {originalReplicas.Length} to {targetReplicas.Length}"
             );
@@ -166,12 +170,13 @@ public sealed class ReassignmentControl
         ];
         int[] removing = [.. partition.Replicas.Intersect(mayHoldRecords).Except(targetReplicas)];
         int[] replicas = [.. targetReplicas, .. removing];
-        new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+        var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             TargetReplicas = replicas,
             AddingReplicas = [.. targetReplicas.Except(originalReplicas)],
             RemovingReplicas = removing,
-        }.BuildAndAddTo(records, out _);
+        };
+        builder.BuildAndAddTo(records, out _);
         return Verdict.Ok;
     }
 
@@ -185,7 +190,7 @@ public sealed class ReassignmentControl
     )
     {
         if (!partition.IsReassigning)
-            return new(ErrorCode.NoReassignmentInProgress);
+            return new Verdict(ErrorCode.NoReassignmentInProgress);
         int[] isr = [.. partition.Isr.Except(partition.AddingReplicas)];
         var election = ElectionKind.Clean;
         if (isr.Length == 0)
@@ -194,17 +199,19 @@ public sealed class ReassignmentControl
             election = _state.DefaultElectionKind(topic);
             if (election != ElectionKind.Unclean)
                 return CannotRevertError(topic, partitionIndex);
+            // The topic allows data loss, so the first original replica is declared in sync, which lets it lead.
             isr = [originalReplicas[0]];
         }
 
-        new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+        var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             TargetReplicas = originalReplicas,
             AddingReplicas = [],
             RemovingReplicas = [],
             TargetIsr = isr,
             Election = election,
-        }.BuildAndAddTo(records, out _);
+        };
+        builder.BuildAndAddTo(records, out _);
         return Verdict.Ok;
     }
 

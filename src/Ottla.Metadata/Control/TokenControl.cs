@@ -21,6 +21,11 @@ public sealed class TokenControl
     private const long DefaultPeriod = -1;
 
     private readonly ControlState _state;
+
+    /// <summary>
+    /// The key from which the tokens' HMACs are computed. Null if <c>delegation.token.secret.key</c> is not set, which
+    /// disables tokens.
+    /// </summary>
     private readonly DelegationTokenSecret? _secret;
 
     internal TokenControl(ControlState state) =>
@@ -41,9 +46,12 @@ public sealed class TokenControl
     public static Principal OwnerOf(CreateDelegationTokenRequest request, Principal requester) =>
         string.IsNullOrEmpty(request.OwnerPrincipalName)
             ? requester
-            : new(request.OwnerPrincipalType ?? Principal.UserType, request.OwnerPrincipalName);
+            : new Principal(request.OwnerPrincipalType ?? Principal.UserType, request.OwnerPrincipalName);
 
-    /// <summary>A response without a token.</summary>
+    /// <summary>
+    /// Builds a response without a token: an error response, or one that <see cref="Create"/> completes. The
+    /// requester's fields exist from version 3.
+    /// </summary>
     public static CreateDelegationTokenResponse Response(
         CreateDelegationTokenRequest request,
         short version,
@@ -71,12 +79,12 @@ public sealed class TokenControl
         if (error != ErrorCode.None)
             return MetadataDecision.WithoutRecords(response);
 
-        Span<byte> id = stackalloc byte[16];
-        _state.Settings.SecureRandom(id);
+        Span<byte> randomIdBytes = stackalloc byte[16];
+        _state.Settings.SecureRandom(randomIdBytes);
         var maxTimestamp = TimestampAfter(CapToConfig(request.MaxLifetimeMs, "delegation.token.max.lifetime.ms"));
         var token = new DelegationTokenRecord
         {
-            TokenId = Uuid.Read(id).ToString(),
+            TokenId = Uuid.Read(randomIdBytes).ToString(),
             Owner = OwnerOf(request, _state.Requester).ToString(),
             Requester = _state.Requester.ToString(),
             Renewers = request.Renewers.ConvertAll(renewer =>
@@ -91,7 +99,7 @@ public sealed class TokenControl
         response.IssueTimestampMs = token.IssueTimestamp;
         response.ExpiryTimestampMs = token.ExpirationTimestamp;
         response.MaxTimestampMs = maxTimestamp;
-        return MetadataDecision.Of([new(token)], response);
+        return MetadataDecision.Of([new VersionedRecord(token)], response);
     }
 
     public MetadataDecision<RenewDelegationTokenResponse> Renew(RenewDelegationTokenRequest request)
@@ -102,7 +110,7 @@ public sealed class TokenControl
             );
         var renewed = WithExpiry(token, ExpiryAfterRenewal(request.RenewPeriodMs));
         return MetadataDecision.Of(
-            [new(renewed)],
+            [new VersionedRecord(renewed)],
             new RenewDelegationTokenResponse { ExpiryTimestampMs = renewed.ExpirationTimestamp }
         );
     }
@@ -126,7 +134,7 @@ public sealed class TokenControl
             );
         var changed = WithExpiry(token, TimestampAfter(request.ExpiryTimePeriodMs));
         return MetadataDecision.Of(
-            [new(changed)],
+            [new VersionedRecord(changed)],
             new ExpireDelegationTokenResponse { ExpiryTimestampMs = changed.ExpirationTimestamp }
         );
     }
@@ -153,6 +161,8 @@ public sealed class TokenControl
         error = AvailabilityError;
         if (error != ErrorCode.None)
             return null;
+        // The HMAC is the token's password and is not stored, so it is computed for each token and compared in constant
+        // time.
         var token = _state.Image.Security.Tokens.Values.FirstOrDefault(token =>
             CryptographicOperations.FixedTimeEquals(_secret!.HmacOf(token.TokenId), hmac.Span)
         );

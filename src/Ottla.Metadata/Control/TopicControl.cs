@@ -52,22 +52,22 @@ public sealed class TopicControl
         {
             var result = new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, ErrorMessage = null };
             var recordsBefore = context.Records.Count;
-            Verdict status;
+            Verdict verdict;
             if (duplicates.Contains(topic.Name))
-                status = new Verdict(ErrorCode.InvalidRequest, "Duplicate topic name.");
+                verdict = new Verdict(ErrorCode.InvalidRequest, "Duplicate topic name.");
             else if (hasTooManyPartitions)
-                status = new Verdict(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
+                verdict = new Verdict(ErrorCode.PolicyViolation, "Excessively large number of partitions per request.");
             else
-                status = CreateTopic(topic, context, brokerConfig, quotaCharge, result);
+                verdict = CreateTopic(topic, context, brokerConfig, quotaCharge, result);
 
-            if (!status.IsOk)
+            if (!verdict.IsOk)
             {
                 context.Records.RemoveRange(recordsBefore, context.Records.Count - recordsBefore);
                 result = new CreateTopicsResponse.CreatableTopicResult
                 {
                     Name = topic.Name,
-                    ErrorCode = status.Code,
-                    ErrorMessage = status.Message,
+                    ErrorCode = verdict.Code,
+                    ErrorMessage = verdict.Message,
                     Configs = [],
                 };
             }
@@ -93,24 +93,27 @@ public sealed class TopicControl
         if (!nameCheck.IsOk)
             return nameCheck;
 
-        var outcome = TopicChanges.ForNewTopic(
+        var configValidation = TopicChanges.ForNewTopic(
             brokerConfig,
             topic.Configs.Select(config => KeyValuePair.Create(config.Name, config.Value))
         );
-        if (outcome.IsRefused)
-            return new(outcome.Error, outcome.Message);
-        var configs = new SortedDictionary<string, string>(outcome.Configs.ToDictionary(), StringComparer.Ordinal);
+        if (configValidation.IsRefused)
+            return new Verdict(configValidation.Error, configValidation.Message);
+        var configs = new SortedDictionary<string, string>(
+            configValidation.Configs.ToDictionary(),
+            StringComparer.Ordinal
+        );
 
-        var status = PlaceReplicas(topic, context, out var partitions);
+        var verdict = PlaceReplicas(topic, context, out var partitions);
         // Check the operator's topic policy, the brokers' memory limit for partitions, and the client's mutation quota.
-        if (status.IsOk)
-            status = _state.TopicPolicy.CheckNewTopic(topic.Name, partitions, configs);
-        if (status.IsOk)
-            status = _state.Limits.AdmitPartitions(topic.Name, partitions, context.BytesByBroker);
-        if (status.IsOk)
-            status = quotaCharge.ChargePartitions(partitions.Count);
-        if (!status.IsOk)
-            return status;
+        if (verdict.IsOk)
+            verdict = _state.TopicPolicy.CheckNewTopic(topic.Name, partitions, configs);
+        if (verdict.IsOk)
+            verdict = _state.Limits.AdmitPartitions(topic.Name, partitions, context.BytesByBroker);
+        if (verdict.IsOk)
+            verdict = quotaCharge.ChargePartitions(partitions.Count);
+        if (!verdict.IsOk)
+            return verdict;
 
         var id = NewTopicId();
         AddTopicRecords(topic.Name, id, configs, partitions, context.Records);
@@ -121,19 +124,22 @@ public sealed class TopicControl
     private Verdict ValidateNewName(string name)
     {
         if (name == TopicName.ClusterMetadata)
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidRequest,
                 $"Creation of internal topic {TopicName.ClusterMetadata} is prohibited."
             );
         if (TopicName.WhyInvalid(name) is { } reason)
-            return new(ErrorCode.InvalidTopicException, reason);
+            return new Verdict(ErrorCode.InvalidTopicException, reason);
         if (_state.Image.Topics.Find(name) is not null)
-            return new(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
+            return new Verdict(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
 
         // Names collide if they differ only in '.' and '_'. As in Kafka, collisions between the topics of one request
         // are not checked.
         if (_state.Image.Topics.CollidingWith(name) is { } other)
-            return new(ErrorCode.InvalidTopicException, $"Topic '{name}' collides with existing topic: {other}");
+            return new Verdict(
+                ErrorCode.InvalidTopicException,
+                $"Topic '{name}' collides with existing topic: {other}"
+            );
 
         return Verdict.Ok;
     }
@@ -146,7 +152,7 @@ public sealed class TopicControl
         List<VersionedRecord> records
     )
     {
-        records.Add(new(new TopicRecord { Name = topic, TopicId = id }));
+        records.Add(new VersionedRecord(new TopicRecord { Name = topic, TopicId = id }));
         foreach (var (name, value) in configs)
         {
             var config = new ConfigRecord
@@ -156,7 +162,7 @@ public sealed class TopicControl
                 Name = name,
                 Value = value,
             };
-            records.Add(new(config));
+            records.Add(new VersionedRecord(config));
         }
 
         for (var partitionIndex = 0; partitionIndex < partitions.Count; partitionIndex++)
@@ -174,14 +180,20 @@ public sealed class TopicControl
         if (topic.Assignments.Count > 0)
             return UseManualAssignment(topic, out partitions);
         if (topic.ReplicationFactor is < -1 or 0)
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidReplicationFactor,
                 "Replication factor must be larger than 0, or -1 to use the default value."
             );
         if (topic.NumPartitions is < -1 or 0)
-            return new(ErrorCode.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.");
+            return new Verdict(
+                ErrorCode.InvalidPartitions,
+                "Number of partitions was set to an invalid non-positive value."
+            );
         var count = topic.NumPartitions == -1 ? context.DefaultPartitions : topic.NumPartitions;
         var factor = topic.ReplicationFactor == -1 ? context.DefaultReplicationFactor : topic.ReplicationFactor;
+
+        // The demotions name the brokers that Ottla's failure detector has found unhealthy. The result is an error
+        // message or null.
         var reason = ReplicaPlacement.Place(
             _state.Image.Cluster,
             _state.Demotions,
@@ -192,36 +204,41 @@ public sealed class TopicControl
         );
         return reason is null
             ? Verdict.Ok
-            : new(ErrorCode.InvalidReplicationFactor, $"Unable to replicate the partition {factor} time(s): {reason}");
+            : new Verdict(
+                ErrorCode.InvalidReplicationFactor,
+                $"Unable to replicate the partition {factor} time(s): {reason}"
+            );
     }
 
     private Verdict UseManualAssignment(CreateTopicsRequest.CreatableTopic topic, out IReadOnlyList<int[]> partitions)
     {
         partitions = [];
         if (topic.ReplicationFactor != -1)
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidRequest,
                 "A manual partition assignment was specified, but replication factor was not set to -1."
             );
         if (topic.NumPartitions != -1)
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidRequest,
                 "A manual partition assignment was specified, but numPartitions was not set to -1."
             );
         var replicasByPartition = new SortedDictionary<int, int[]>();
+
+        // The first assignment sets the replication factor that all others must have.
         int? factor = null;
         foreach (var assignment in topic.Assignments)
         {
             int[] replicas = [.. assignment.BrokerIds];
             if (replicasByPartition.ContainsKey(assignment.PartitionIndex))
-                return new(
+                return new Verdict(
                     ErrorCode.InvalidReplicaAssignment,
                     $"Found multiple manual partition assignments for partition {assignment.PartitionIndex}"
                 );
             if (_partitions.ValidateManualAssignment(replicas, factor) is { } reason)
-                return new(ErrorCode.InvalidReplicaAssignment, reason);
+                return new Verdict(ErrorCode.InvalidReplicaAssignment, reason);
             if (!replicas.Any(_state.Image.Cluster.IsActive))
-                return new(
+                return new Verdict(
                     ErrorCode.InvalidReplicaAssignment,
                     PartitionControl.AllFencedMessage(assignment.PartitionIndex)
                 );
@@ -230,7 +247,7 @@ public sealed class TopicControl
         }
 
         if (!replicasByPartition.Keys.SequenceEqual(Enumerable.Range(0, replicasByPartition.Count)))
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidReplicaAssignment,
                 "partitions should be a consecutive 0-based integer sequence"
             );
@@ -274,23 +291,25 @@ public sealed class TopicControl
         foreach (var topic in requested.Distinct())
         {
             var found = topic.Name is null ? _state.Image.Topics.Find(topic.Id) : _state.Image.Topics.Find(topic.Name);
-            var status = ValidateDeletion(topic, duplicates.Contains(topic), found);
-            if (status.IsOk)
-                status = DeleteExistingTopic(found!, seenTopicIds, quotaCharge, records);
+            var verdict = ValidateDeletion(topic, duplicates.Contains(topic), found);
+            if (verdict.IsOk)
+                verdict = DeleteExistingTopic(found!, seenTopicIds, quotaCharge, records);
             // A deleted or throttled topic is reported with both its name and its ID. Other errors echo the request.
-            var isResolved = status.IsOk || status.Code == ErrorCode.ThrottlingQuotaExceeded;
+            var isResolved = verdict.IsOk || verdict.Code == ErrorCode.ThrottlingQuotaExceeded;
             response.Responses.Add(
                 new DeleteTopicsResponse.DeletableTopicResult
                 {
                     Name = isResolved ? found!.Name : topic.Name,
                     TopicId = isResolved ? found!.Id : topic.Id,
-                    ErrorCode = status.Code,
-                    ErrorMessage = status.Message ?? status.Code.UsualMessage(),
+                    ErrorCode = verdict.Code,
+                    ErrorMessage = verdict.Message ?? verdict.Code.UsualMessage(),
                 }
             );
         }
 
         response.ThrottleTimeMs = quotaCharge.ThrottleTimeMs;
+
+        // The deletions are independent, so their records may be split over several batches.
         return MetadataDecision.NonAtomic(records, response);
     }
 
@@ -308,36 +327,43 @@ public sealed class TopicControl
         // A request can list the same topic once by name and once by ID.
         var isFirstInRequest = seenTopicIds.Add(topic.Id);
         if (!isFirstInRequest)
-            return new(ErrorCode.InvalidRequest, "The provided topic name maps to an ID that was already supplied.");
+            return new Verdict(
+                ErrorCode.InvalidRequest,
+                "The provided topic name maps to an ID that was already supplied."
+            );
 
         var quotaCheck = quotaCharge.ChargePartitions(topic.PartitionCount);
         if (quotaCheck.IsOk)
-            records.Add(new(new RemoveTopicRecord { TopicId = topic.Id }));
+            records.Add(new VersionedRecord(new RemoveTopicRecord { TopicId = topic.Id }));
         return quotaCheck;
     }
 
+    /// <summary>Deletion protection is an Ottla topic config that makes DeleteTopics fail.</summary>
     private Verdict CheckDeletionProtection(string topic)
     {
         const string name = TopicSettings.DeletionProtectionName;
         var value = _state.Image.Configs.Of(ConfigResource.Topic(topic)).GetValueOrDefault(name);
         if (!bool.TryParse(value, out var isProtected) || !isProtected)
             return Verdict.Ok;
-        return new(ErrorCode.PolicyViolation, $"The topic {topic} has {name}=true. Remove that config to delete it.");
+        return new Verdict(
+            ErrorCode.PolicyViolation,
+            $"The topic {topic} has {name}=true. Remove that config to delete it."
+        );
     }
 
     private static Verdict ValidateDeletion(TopicToDelete requested, bool isDuplicate, TopicImage? topic)
     {
         if (requested.Name is null && requested.Id.IsZero)
-            return new(ErrorCode.InvalidRequest, "Neither topic name nor id were specified.");
+            return new Verdict(ErrorCode.InvalidRequest, "Neither topic name nor id were specified.");
         if (requested.Name is not null && !requested.Id.IsZero)
-            return new(ErrorCode.InvalidRequest, "You may not specify both topic name and topic id.");
+            return new Verdict(ErrorCode.InvalidRequest, "You may not specify both topic name and topic id.");
         if (isDuplicate)
-            return new(
+            return new Verdict(
                 ErrorCode.InvalidRequest,
                 requested.Name is null ? "Duplicate topic id." : "Duplicate topic name."
             );
         if (topic is null)
-            return new(requested.Name is null ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition);
+            return new Verdict(requested.Name is null ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition);
         return Verdict.Ok;
     }
 

@@ -13,7 +13,10 @@ namespace Ottla.Metadata.Formatting;
 /// </summary>
 public static class ScramArgument
 {
-    /// <summary>Errors show this instead of the argument, of which any part may belong to the password.</summary>
+    /// <summary>
+    /// Error messages show this form instead of the argument, because any part of a malformed argument may be the
+    /// password.
+    /// </summary>
     private const string ExpectedForm = "Write SCRAM-SHA-256=[name=NAME,password=\"PASSWORD\"].";
 
     private const int SaltBytes = 24;
@@ -23,13 +26,13 @@ public static class ScramArgument
     public static string? TryParse(string argument, out UserScramCredentialRecord record)
     {
         record = new UserScramCredentialRecord();
-        var equals = argument.IndexOf('=', StringComparison.Ordinal);
-        if (equals < 0)
+        var equalsIndex = argument.IndexOf('=', StringComparison.Ordinal);
+        if (equalsIndex < 0)
             return "Failed to find equals sign in SCRAM argument. " + ExpectedForm;
-        var mechanism = argument[..equals];
+        var mechanism = argument[..equalsIndex];
         if (mechanism is not ("SCRAM-SHA-256" or "SCRAM-SHA-512"))
             return $"The add-scram mechanism {mechanism} is not supported.";
-        var body = argument[(equals + 1)..].Trim();
+        var body = argument[(equalsIndex + 1)..].Trim();
         if (body.Length < 2 || body[0] != '[' || body[^1] != ']')
             return "Expected configuration string to start with [ and end with ]. " + ExpectedForm;
         if (ParseFields(body[1..^1], out var fields) is { } error)
@@ -65,11 +68,12 @@ public static class ScramArgument
             return $"The 'iterations' value must be >= {ScramKeys.IterationsMin} for add-scram";
         if (iterations > ScramKeys.IterationsMax)
             return $"The 'iterations' value must be <= {ScramKeys.IterationsMax} for add-scram";
+        // On Linux, .NET needs the OpenSSL library for the cryptography below.
         if (OpenSsl.IsMissing)
             return OpenSsl.Advice;
         // The salt is random unless the argument supplies one.
         var salt = RandomNumberGenerator.GetBytes(SaltBytes);
-        if (fields.TryGetValue("salt", out var saltText) && !TryDecode(saltText, out salt))
+        if (fields.TryGetValue("salt", out var saltText) && !TryDecodeBase64(saltText, out salt))
             return "The 'salt' value is not base64 for add-scram";
         if (ResolveSaltedPassword(fields, hash, salt, iterations, out var saltedPassword) is { } error)
             return error;
@@ -104,6 +108,7 @@ public static class ScramArgument
 
         if (fields.TryGetValue("password", out var password))
         {
+            // SCRAM hashes the normalized password (RFC 5802).
             var bytes = Encoding.UTF8.GetBytes(password.Normalize(NormalizationForm.FormKC));
             var hashLength = hash == HashAlgorithmName.SHA256 ? SHA256.HashSizeInBytes : SHA512.HashSizeInBytes;
             saltedPassword = Rfc2898DeriveBytes.Pbkdf2(bytes, salt, iterations, hash, hashLength);
@@ -112,13 +117,13 @@ public static class ScramArgument
 
         if (!fields.ContainsKey("salt"))
             return "You must supply 'salt' with 'saltedpassword' to add-scram";
-        if (!TryDecode(fields["saltedpassword"], out saltedPassword))
+        if (!TryDecodeBase64(fields["saltedpassword"], out saltedPassword))
             return "The 'saltedpassword' value is not base64 for add-scram";
 
         return null;
     }
 
-    private static bool TryDecode(string text, out byte[] bytes)
+    private static bool TryDecodeBase64(string text, out byte[] bytes)
     {
         bytes = new byte[text.Length];
         if (!Convert.TryFromBase64String(text, bytes, out var length))
@@ -137,11 +142,11 @@ public static class ScramArgument
         var rest = body.AsSpan().Trim();
         while (!rest.IsEmpty)
         {
-            var equals = rest.IndexOf('=');
-            if (equals < 0)
+            var equalsIndex = rest.IndexOf('=');
+            if (equalsIndex < 0)
                 return "Failed to find equals sign in a SCRAM field. " + ExpectedForm;
-            var key = rest[..equals].Trim().ToString();
-            rest = rest[(equals + 1)..].TrimStart();
+            var key = rest[..equalsIndex].Trim().ToString();
+            rest = rest[(equalsIndex + 1)..].TrimStart();
             string value;
             if (rest.StartsWith("\""))
             {

@@ -19,6 +19,11 @@ namespace Ottla.Metadata.Formatting;
 /// snapshot at offset 0. Everything is validated before the first write. <c>meta.properties</c> is written last, so an
 /// interrupted directory counts as unformatted.
 /// Invalid options return an outcome with Kafka's error message. Disk errors throw <see cref="IOException"/>.
+/// <para>
+/// The private steps return an error message, or null on success. <see cref="InitialVoters"/> stands for the quorum
+/// flags: <c>Standalone</c> is <c>--standalone</c>, <c>Named</c> is <c>--initial-controllers</c>, <c>None</c> is
+/// <c>--no-initial-controllers</c>, and <c>FromProperties</c> means that none of them was given.
+/// </para>
 /// </remarks>
 public static class StorageFormatter
 {
@@ -167,6 +172,7 @@ public static class StorageFormatter
         out FormatPlan plan
     )
     {
+        // An empty placeholder, for the error returns.
         plan = new FormatPlan(MetadataVersion.Latest, Records: [], Voters: null, DirectoryIds: []);
         if (ResolveMetadataVersion(request, out var version) is { } versionError)
             return versionError;
@@ -179,24 +185,33 @@ public static class StorageFormatter
                 return scramError;
             if (!version.HasScram)
                 return "SCRAM is only supported in metadata.version 3.5-IV2 or later.";
-            records.Add(new(credential));
+            records.Add(new VersionedRecord(credential));
         }
 
-        var usedIds = ensemble
-            .Formatted.Values.Where(properties => properties.DirectoryId is not null)
-            .Select(properties => properties.DirectoryId!.Value)
-            .ToList();
-        var newDirectoryIds = new Dictionary<string, Uuid>(StringComparer.Ordinal);
-        foreach (var directory in ensemble.Empty)
-        {
-            newDirectoryIds[directory] = MetaProperties.NewDirectoryId(random, usedIds);
-            usedIds.Add(newDirectoryIds[directory]);
-        }
+        var newDirectoryIds = GenerateDirectoryIds(ensemble, random);
 
         if (ResolveVoters(request, levels, ensemble, newDirectoryIds, out var voters) is { } votersError)
             return votersError;
         plan = new FormatPlan(version, records, voters, newDirectoryIds);
         return null;
+    }
+
+    /// <summary>Returns a new, unique ID for each empty directory, by path.</summary>
+    private static Dictionary<string, Uuid> GenerateDirectoryIds(MetaPropertiesEnsemble ensemble, Random random)
+    {
+        var usedIds = ensemble
+            .Formatted.Values.Where(properties => properties.DirectoryId is not null)
+            .Select(properties => properties.DirectoryId!.Value)
+            .ToList();
+        var newIds = new Dictionary<string, Uuid>(StringComparer.Ordinal);
+        foreach (var directory in ensemble.Empty)
+        {
+            var id = MetaProperties.NewDirectoryId(random, usedIds);
+            newIds[directory] = id;
+            usedIds.Add(id);
+        }
+
+        return newIds;
     }
 
     private static string? ResolveMetadataVersion(FormatRequest request, out MetadataVersion version)
@@ -294,8 +309,6 @@ public static class StorageFormatter
     /// </summary>
     private static string? ValidateQuorumOptions(FormatRequest request, Dictionary<string, short> levels)
     {
-        // Standalone is --standalone, Named is --initial-controllers, None is --no-initial-controllers, and
-        // FromProperties means that none of these flags was given.
         var hasInitialVoters = request.Voters is InitialVoters.Standalone or InitialVoters.Named;
         if (request.HasStaticVoters && hasInitialVoters)
         {
@@ -366,6 +379,7 @@ public static class StorageFormatter
         return null;
     }
 
+    /// <summary>Describes the bootstrap records in the same form as Kafka's tool prints them.</summary>
     private static string Describe(FormatPlan plan) =>
         "Bootstrap metadata: BootstrapMetadata(records=["
         + string.Join(", ", plan.Records.Select(Describe))

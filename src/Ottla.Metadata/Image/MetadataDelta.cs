@@ -16,8 +16,12 @@ namespace Ottla.Metadata.Image;
 /// as a partition of an unknown topic, means that the log is corrupt: it throws
 /// <see cref="MalformedMessageException"/>, and the node does not start.
 /// </remarks>
+/// <param name="old">The image before the changes.</param>
+/// <param name="lists">The pool from which partitions with equal replica lists share one array.</param>
 public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
 {
+    // Each part of the image is immutable, and is replaced when a record changes it. So comparing references detects a
+    // change.
     private FeaturesImage _features = old.Features;
     private ClusterImage _cluster = old.Cluster;
     private ClientQuotasImage _quotas = old.Quotas;
@@ -31,6 +35,8 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
     private SecurityImage _security = old.Security;
     private ConfigsImage _configs = old.Configs;
     private readonly HashSet<ConfigResource> _resourcesWithChangedConfigs = [];
+
+    /// <summary>Null until an ACL changes.</summary>
     private HashSet<Uuid>? _changedAclIds;
 
     /// <summary>The image before the changes.</summary>
@@ -95,7 +101,7 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
 
         foreach (var (resource, configs) in image.Configs.ByResource)
         {
-            if (!AreSame(old.Configs.Of(resource), configs))
+            if (!HaveSameConfigs(old.Configs.Of(resource), configs))
                 delta._resourcesWithChangedConfigs.Add(resource);
         }
 
@@ -107,7 +113,8 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
     }
 
     /// <summary>
-    /// Replays one record. Transaction markers and no-ops change nothing here; see <see cref="Log.MetadataReplay"/>.
+    /// Replays one record. The records that begin and end a metadata transaction change nothing here, because
+    /// <see cref="Log.MetadataReplay"/> handles transactions.
     /// </summary>
     public void Replay(object record)
     {
@@ -208,7 +215,10 @@ public sealed class MetadataDelta(MetadataImage old, SharedLists lists)
         };
     }
 
-    private static bool AreSame(IReadOnlyDictionary<string, string> configs, IReadOnlyDictionary<string, string> others)
+    private static bool HaveSameConfigs(
+        IReadOnlyDictionary<string, string> configs,
+        IReadOnlyDictionary<string, string> others
+    )
     {
         if (configs.Count != others.Count)
             return false;

@@ -134,7 +134,10 @@ public sealed class PartitionRegistration
             changed is null ? current : lists.Share([.. changed]);
     }
 
-    /// <summary>The record that a snapshot holds for this registration.</summary>
+    /// <summary>
+    /// The record that a snapshot holds for this registration. Record version 1 added the directories, and version 2
+    /// the ELR.
+    /// </summary>
     public PartitionRecord ToRecord(Uuid topicId, int partition, short version) =>
         new()
         {
@@ -163,17 +166,18 @@ public sealed class PartitionRegistration
             && LeaderEpoch == other.LeaderEpoch
             && Leader == other.Leader
             && LeaderRecoveryState == other.LeaderRecoveryState
-            && HaveSameBrokers(Replicas, other.Replicas)
-            && HaveSameBrokers(Isr, other.Isr)
-            && HaveSameBrokers(AddingReplicas, other.AddingReplicas)
-            && HaveSameBrokers(RemovingReplicas, other.RemovingReplicas)
-            && HaveSameBrokers(EligibleLeaderReplicas, other.EligibleLeaderReplicas)
-            && HaveSameBrokers(LastKnownElr, other.LastKnownElr)
+            && AreEqualInOrder(Replicas, other.Replicas)
+            && AreEqualInOrder(Isr, other.Isr)
+            && AreEqualInOrder(AddingReplicas, other.AddingReplicas)
+            && AreEqualInOrder(RemovingReplicas, other.RemovingReplicas)
+            && AreEqualInOrder(EligibleLeaderReplicas, other.EligibleLeaderReplicas)
+            && AreEqualInOrder(LastKnownElr, other.LastKnownElr)
             && Directories.AsSpan().SequenceEqual(other.Directories)
         );
 
-    private static bool HaveSameBrokers(int[] list, int[] other) => list.AsSpan().SequenceEqual(other);
+    private static bool AreEqualInOrder(int[] list, int[] other) => list.AsSpan().SequenceEqual(other);
 
+    /// <summary>Returns a copy whose ELR and last known ELR are empty. The epochs stay the same.</summary>
     public PartitionRegistration WithoutElr() =>
         new()
         {

@@ -144,7 +144,9 @@ public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TK
     {
         if (!ContainsKey(key))
             return this;
-        return Count == 1 ? Empty : new PersistentMap<TKey, TValue>(RemoveFrom(_root, HashOf(key), key, 0), Count - 1);
+        return Count == 1
+            ? Empty
+            : new PersistentMap<TKey, TValue>(RemoveFrom(_root, HashOf(key), key, shift: 0), Count - 1);
     }
 
     public IEnumerator<PersistentEntry<TKey, TValue>> GetEnumerator() => Walk(_root).GetEnumerator();
@@ -201,6 +203,7 @@ public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TK
     /// </summary>
     private static Node Split(PersistentEntry<TKey, TValue> first, PersistentEntry<TKey, TValue> second, int shift)
     {
+        // Different hashes must diverge before their 32 bits are used up.
         Invariant.That(shift < 32);
         var firstBranch = (int)((first.Hash >> shift) & BranchMask);
         var secondBranch = (int)((second.Hash >> shift) & BranchMask);
@@ -271,7 +274,10 @@ public sealed class PersistentMap<TKey, TValue> : IEnumerable<PersistentEntry<TK
 
         public object[] Slots => slots;
 
-        /// <summary>Returns the slot index of a branch, which is the number of lower branches in use.</summary>
+        /// <summary>
+        /// Returns the slot index of a branch, which is the number of lower branches in use. With branches 1, 4 and 9
+        /// in use, branch 9 is in slot 2.
+        /// </summary>
         public int Index(uint branchBit) => BitOperations.PopCount(bitmap & (branchBit - 1));
 
         public Node Insert(uint branchBit, int index, object slot)

@@ -47,9 +47,9 @@ public sealed record FeaturesImage(
     {
         var all = new List<FeatureLevel>(Levels.Count + 2);
         if (MetadataVersion is { } version)
-            all.Add(new(FeatureCatalog.MetadataVersionName, version.Level));
+            all.Add(new FeatureLevel(FeatureCatalog.MetadataVersionName, version.Level));
         if (KRaftVersion > 0)
-            all.Add(new(FeatureCatalog.KRaftVersionName, KRaftVersion));
+            all.Add(new FeatureLevel(FeatureCatalog.KRaftVersionName, KRaftVersion));
         all.AddRange(Levels);
         return all;
     }
@@ -76,7 +76,8 @@ public sealed record FeaturesImage(
 /// </summary>
 public sealed record ConfigResource(ConfigResourceType Type, string Name)
 {
-    // Written by hand, because the generated Equals uses framework comparers that are JIT-compiled at every startup.
+    // Written by hand, because the generated Equals uses framework comparers that are JIT-compiled at every startup,
+    // and because a key of a PersistentMap needs the same hash in every process.
     public bool Equals(ConfigResource? other) => other is not null && Type == other.Type && Name == other.Name;
 
     public override int GetHashCode() => StableHash.Of(Name) * 31 + (int)Type;
@@ -151,7 +152,7 @@ public sealed record ClientQuotasImage(PersistentMap<QuotaEntity, IReadOnlyDicti
         new(quotas.Count == 0 ? ByEntity.Remove(entity) : ByEntity.SetItem(entity, quotas));
 }
 
-/// <summary>A user's credential for one SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.</summary>
+/// <summary>The key of a user's credential for one SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.</summary>
 public sealed record ScramUser(sbyte Mechanism, string User)
 {
     // Written by hand, because a key of a PersistentMap needs the same hash in every process.
@@ -177,6 +178,8 @@ public sealed record SecurityImage(
 }
 
 /// <summary>The last block of producer ids that was given out.</summary>
+/// <param name="NextProducerId">The first ID of the next block.</param>
+/// <param name="Last">The record that allocated the last block; null before the first.</param>
 public sealed record ProducerIdsImage(long NextProducerId, ProducerIdsRecord? Last)
 {
     public static readonly ProducerIdsImage Empty = new(NextProducerId: 0, Last: null);

@@ -68,7 +68,9 @@ public sealed class TopicsDelta
     /// </summary>
     internal const int PartitionsMax = 4_000_000;
 
-    private readonly TopicsImage _old;
+    private readonly TopicsImage _oldTopics;
+
+    /// <summary>The pool from which partitions with equal replica lists share one array.</summary>
     private readonly SharedLists _lists;
     private readonly Dictionary<string, TopicDelta> _createdByName = new(StringComparer.Ordinal);
     private readonly List<TopicImage> _deletedList = [];
@@ -80,7 +82,7 @@ public sealed class TopicsDelta
 
     internal TopicsDelta(TopicsImage old, SharedLists lists)
     {
-        _old = old;
+        _oldTopics = old;
         _lists = lists;
     }
 
@@ -97,7 +99,7 @@ public sealed class TopicsDelta
 
     internal void Replay(TopicRecord record)
     {
-        var stillExists = _old.Find(record.Name) is { } old && !_deletedById.ContainsKey(old.Id);
+        var stillExists = _oldTopics.Find(record.Name) is { } old && !_deletedById.ContainsKey(old.Id);
         if (_createdByName.ContainsKey(record.Name) || stillExists)
         {
             throw new MalformedMessageException($"The metadata log creates the topic {record.Name} twice");
@@ -138,7 +140,7 @@ public sealed class TopicsDelta
             return changed.Name;
         }
 
-        var old = _deletedById.ContainsKey(record.TopicId) ? null : _old.Find(record.TopicId);
+        var old = _deletedById.ContainsKey(record.TopicId) ? null : _oldTopics.Find(record.TopicId);
         if (old is null)
             throw new MalformedMessageException(
                 $"The metadata log deletes the topic of id {record.TopicId}, which does not exist"
@@ -149,11 +151,12 @@ public sealed class TopicsDelta
 
     internal void Replay(ClearElrRecord record)
     {
-        if (record.TopicName.Length > 0)
+        var isForOneTopic = record.TopicName.Length > 0;
+        if (isForOneTopic)
         {
             var id = _createdByName.TryGetValue(record.TopicName, out var created)
                 ? created.Id
-                : _old.Find(record.TopicName)?.Id;
+                : _oldTopics.Find(record.TopicName)?.Id;
             if (id is null)
                 throw new MalformedMessageException(
                     $"The metadata log clears the ELR of the topic {record.TopicName}, which does not exist"
@@ -163,7 +166,7 @@ public sealed class TopicsDelta
         }
 
         // An empty name means all topics. Create a delta for each one that has an ELR, then clear all deltas.
-        foreach (var topic in _old.ById.Values)
+        foreach (var topic in _oldTopics.ById.Values)
         {
             if (!_deletedById.ContainsKey(topic.Id) && AnyPartitionHasElr(topic.Partitions))
                 GetOrCreateDelta(topic.Id);
@@ -176,7 +179,7 @@ public sealed class TopicsDelta
     /// <summary>Fills this delta with the differences between the old image and a new one from a snapshot.</summary>
     internal void DiffAgainst(TopicsImage image)
     {
-        foreach (var topic in _old.ById.Values)
+        foreach (var topic in _oldTopics.ById.Values)
         {
             if (image.Find(topic.Id) is null)
                 MarkDeleted(topic);
@@ -184,7 +187,7 @@ public sealed class TopicsDelta
 
         foreach (var topic in image.ByName.Values)
         {
-            var old = _old.Find(topic.Id);
+            var old = _oldTopics.Find(topic.Id);
             if (ReferenceEquals(old, topic))
                 continue;
             var delta = new TopicDelta(topic.Name, topic.Id, old);
@@ -193,6 +196,7 @@ public sealed class TopicsDelta
                 if (topic.Partition(partitionIndex) is not { } partition)
                     continue;
 
+                // Says compares all fields.
                 var isUnchanged = partition.Says(old?.Partition(partitionIndex));
                 if (!isUnchanged)
                     delta.Set(partitionIndex, partition);
@@ -206,11 +210,11 @@ public sealed class TopicsDelta
     internal TopicsImage Apply()
     {
         if (IsEmpty)
-            return _old;
-        var byId = _old.ById;
-        var byName = _old.ByName;
+            return _oldTopics;
+        var byId = _oldTopics.ById;
+        var byName = _oldTopics.ByName;
         // This index finds names that differ only in '.' and '_', which collide in metric names.
-        var collisionIndex = _old.CollisionIndex;
+        var collisionIndex = _oldTopics.CollisionIndex;
         foreach (var topic in _deletedList)
         {
             byId = byId.Remove(topic.Id);
@@ -234,7 +238,7 @@ public sealed class TopicsDelta
     {
         if (_changed.TryGetValue(id, out var delta))
             return delta;
-        if (_deletedById.ContainsKey(id) || _old.Find(id) is not { } old)
+        if (_deletedById.ContainsKey(id) || _oldTopics.Find(id) is not { } old)
             throw new MalformedMessageException($"The metadata log refers to topic id {id}, which does not exist");
         delta = new TopicDelta(old.Name, old.Id, old);
         MarkChanged(delta);

@@ -44,25 +44,27 @@ public sealed partial class MetadataLog : IDisposable
     private readonly SnapshotFiles _snapshotFiles;
 
     /// <summary>
-    /// The snapshots on disk, oldest first. The bootstrap snapshot, if it still exists, is the first.
+    /// The snapshots on disk, oldest first. The first may be the bootstrap snapshot, which formatting writes at offset
+    /// 0. It holds the records with which a new cluster begins, and is no image of the log.
     /// </summary>
     private readonly List<SnapshotFile> _snapshotList;
     private readonly BatchEncoder _encoder = new();
 
     private MetadataLog(LogContext context, string logDirectory, MetadataLogLimits limits)
     {
-        Reserve = context.Reserve ?? new(context.Files, logDirectory);
+        Reserve = context.Reserve ?? new DiskReserve(context.Files, logDirectory);
         _context = context with { Reserve = Reserve };
         _limits = limits;
 
         // One stalled write is enough for the timer to report the disk as saturated.
-        WriteTimer = new(context.Time, stalledMax: 1);
+        WriteTimer = new DiskActivity(context.Time, stalledMax: 1);
         Directory = Path.Combine(logDirectory, DirectoryName);
         context.Files.CreateDirectory(Directory);
         _snapshotFiles = new SnapshotFiles(context.Files, Directory);
         _snapshotFiles.DeleteLeftovers();
         _snapshotList = _snapshotFiles.List();
         Bootstrap = ReadBootstrap(logDirectory);
+        // Always recover the log from the latest snapshot on, as if after a crash.
         var snapshotEnd = LatestSnapshot?.EndOffset ?? Offset.Zero;
         _log = PartitionLog.Open(
             _context,
@@ -153,7 +155,12 @@ public sealed partial class MetadataLog : IDisposable
             : null;
 
         var image = fullReplay.Fork().BuildImage(out _);
-        return new LoadedMetadata(image, voters, fullReplay.OpenTransactionRecords is not null, fullReplay.RecordCount)
+        return new LoadedMetadata(
+            image,
+            voters,
+            HasOpenTransaction: fullReplay.OpenTransactionRecords is not null,
+            fullReplay.RecordCount
+        )
         {
             CommittedReplay = committed,
             FullReplay = fullReplay,
@@ -288,6 +295,8 @@ public sealed partial class MetadataLog : IDisposable
     {
         var hasHeader = BatchHeader.TryRead(batch.Span, out var header);
         Invariant.That(hasHeader);
+
+        // The log writes the base offset and the leader epoch into the header, so it needs writable memory.
         PendingBatch[] pending =
         [
             new PendingBatch(System.Runtime.InteropServices.MemoryMarshal.AsMemory(batch), header),
@@ -373,7 +382,7 @@ public sealed partial class MetadataLog : IDisposable
     private void RemoveAllBefore(OffsetAndEpoch snapshot)
     {
         _ = _log.DeleteRecords(snapshot.EndOffset);
-        _log.ApplyRetention(snapshot.EndOffset);
+        _log.ApplyRetention(highWatermark: snapshot.EndOffset);
         while (_snapshotList[0].Id != snapshot)
         {
             _snapshotFiles.Remove(_snapshotList[0].Id);

@@ -17,8 +17,10 @@ namespace Ottla.Metadata.Log;
 /// A record that contradicts earlier ones means that the log is corrupt, and throws
 /// <see cref="MalformedMessageException"/>.
 /// </remarks>
+/// <param name="lists">The pool from which partitions with equal replica lists share one array.</param>
 internal sealed class MetadataReplay(SharedLists lists) : IRecordSink
 {
+    /// <summary>The changes since the last image was built.</summary>
     private MetadataDelta _delta = new(MetadataImage.Empty, lists);
     private readonly List<VoterChange> _voterChanges = [];
     private List<object>? _openTransactionRecords;
@@ -94,7 +96,11 @@ internal sealed class MetadataReplay(SharedLists lists) : IRecordSink
         _delta.ReplayKRaftVersion(level);
     }
 
-    public void OnVoters(IReadOnlyList<Voter> voters) => LastVoters = _batchVoters = voters;
+    public void OnVoters(IReadOnlyList<Voter> voters)
+    {
+        LastVoters = voters;
+        _batchVoters = voters;
+    }
 
     public void OnSnapshotHeader(long lastContainedTimestampMs) => _lastTimestampMs = lastContainedTimestampMs;
 
@@ -126,8 +132,8 @@ internal sealed class MetadataReplay(SharedLists lists) : IRecordSink
     }
 
     /// <summary>
-    /// Returns an independent replay at the same position. It also starts a new delta in this replay, as
-    /// <see cref="BuildImage"/> does.
+    /// Returns an independent replay at the same position, without the <see cref="VoterChanges"/> so far. It also
+    /// starts a new delta in this replay, as <see cref="BuildImage"/> does.
     /// </summary>
     public MetadataReplay Fork()
     {
@@ -151,6 +157,8 @@ internal sealed class MetadataReplay(SharedLists lists) : IRecordSink
     public void ContinueFrom(MetadataImage image, IReadOnlyList<object>? transaction)
     {
         Invariant.That(!_inSnapshot && image.Provenance.EndOffset >= End.EndOffset);
+
+        // An image's provenance is the log's end offset and epoch after its last record.
         End = image.Provenance;
         _openTransactionRecords = transaction is null ? null : [.. transaction];
         _lastTimestampMs = image.LastTimestampMs;

@@ -38,6 +38,7 @@ internal sealed class IntactRange(FilePosition start)
 /// </remarks>
 internal sealed class SegmentScan
 {
+    /// <summary>The snapshot's end offset (<c>End</c>), and the epoch of its last record.</summary>
     private readonly LogPoint _snapshotEnd;
     private readonly IRecordSink _controlRecordSink;
 
@@ -66,7 +67,7 @@ internal sealed class SegmentScan
                 Path.Combine(directory, SegmentFiles.Name(baseOffset, SegmentFiles.Log)),
                 OpenFor.Reading
             );
-            Scan(file, baseOffset, bytes);
+            ScanSegment(file, baseOffset, bytes);
         }
     }
 
@@ -77,7 +78,8 @@ internal sealed class SegmentScan
     public IntactRange? UsableRange { get; private set; }
 
     /// <summary>How far the snapshot and the usable batches reach.</summary>
-    public LogPoint UsableEnd => UsableRange is null ? _snapshotEnd : new(UsableRange.End.Offset, UsableRange.Epoch);
+    public LogPoint UsableEnd =>
+        UsableRange is null ? _snapshotEnd : new LogPoint(UsableRange.End.Offset, UsableRange.Epoch);
 
     /// <summary>The end of the last valid batch, usable or not.</summary>
     public LogPoint LastValidEnd { get; private set; } = LogPoint.Start;
@@ -85,7 +87,7 @@ internal sealed class SegmentScan
     /// <summary>Where the first damage or offset gap inside a segment begins; null if there is none.</summary>
     public FilePosition? FirstInvalidPosition { get; private set; }
 
-    private void Scan(IStorageFile file, long baseOffset, int segmentBytes)
+    private void ScanSegment(IStorageFile file, long baseOffset, int segmentBytes)
     {
         var start = new FilePosition(baseOffset, Position: 0, new Offset(baseOffset));
         // A range continues into the next segment if no offsets are missing.
@@ -94,11 +96,8 @@ internal sealed class SegmentScan
         else
             BeginRange(start);
 
-        const long unknownEndOffset = long.MaxValue;
-        using var scanner = new VerifyingScanner(file, baseOffset, new(unknownEndOffset, segmentBytes))
-        {
-            ExpectsNoGaps = true,
-        };
+        var segmentEnd = new SegmentEnd(VerifyingScanner.UnknownEndOffset, segmentBytes);
+        using var scanner = new VerifyingScanner(file, baseOffset, segmentEnd) { ExpectsNoGaps = true };
         while (scanner.NextSkippingDamage())
             AddBatch(scanner.Batch, baseOffset);
 
@@ -135,8 +134,9 @@ internal sealed class SegmentScan
         if (header.IsControl)
             BatchDecoder.Decode(batch.Bytes, _controlRecordSink);
 
-        LastValidEnd = new(header.NextOffset, header.PartitionLeaderEpoch);
-        // The log up to here diverges from the snapshot, so only later batches can continue the snapshot.
+        LastValidEnd = new LogPoint(header.NextOffset, header.PartitionLeaderEpoch);
+        // This batch ends where the snapshot does, but in another epoch. So the log up to here diverges from the
+        // snapshot, and only later batches can continue the snapshot.
         if (end.Offset == _snapshotEnd.End && header.PartitionLeaderEpoch != _snapshotEnd.Epoch)
         {
             BeginRange(end);
@@ -170,7 +170,7 @@ internal sealed class SegmentScan
     /// </summary>
     private void BeginRange(FilePosition start)
     {
-        _currentRange = new(start);
+        _currentRange = new IntactRange(start);
         if (start.Offset != _snapshotEnd.End)
             return;
         _currentRange.Epoch = _snapshotEnd.Epoch;

@@ -17,8 +17,10 @@ internal sealed class BatchEncoder : IDisposable
     /// <summary>Largest batch that Kafka's quorum takes (`internal.metadata.max.batch.size.in.bytes`).</summary>
     public const int BatchBytesMax = 8 << 20;
 
-    private readonly MessageWriter _writer = new(4096);
-    private readonly BatchBuilder _builder = new(new BatchOptions(), 4096);
+    private const int InitialBufferBytes = 4096;
+
+    private readonly MessageWriter _writer = new(InitialBufferBytes);
+    private readonly BatchBuilder _builder = new(new BatchOptions(), InitialBufferBytes);
 
     /// <summary>
     /// Encodes the records of one controller operation: into one batch if they must be atomic, otherwise into as many
@@ -167,6 +169,8 @@ internal sealed class BatchEncoder : IDisposable
             new SnapshotHeaderRecord { LastContainedLogTimestamp = lastContainedTimestampMs },
             nowMs
         );
+
+        // Static voters (kraft.version 0) come from the configuration, and are not stored.
         if (voters is { KRaftVersion: >= 1 })
             AddVoters(voters, nowMs);
         nextOffset = _builder.LastOffset + 1;
@@ -243,7 +247,7 @@ internal sealed class BatchEncoder : IDisposable
     private void AddControl(ControlRecordType type, IMessage message, long nowMs)
     {
         _writer.Reset();
-        message.Write(_writer, 0);
+        message.Write(_writer, version: 0);
         _builder.AppendControl(nowMs, type, _writer.WrittenSpan);
     }
 }

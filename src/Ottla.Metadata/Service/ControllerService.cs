@@ -58,6 +58,9 @@ public sealed class ControllerService
 
     /// <summary>When the tick timer fires; <see cref="long.MaxValue"/> if it is not set.</summary>
     private long _nextTickMs = long.MaxValue;
+
+    // What the log contained when it was opened, for the topic checks at startup. Both are null once the quorum has
+    // started.
     private LoadedMetadata? _loadedAtOpen;
     private IReadOnlySet<Uuid>? _mentionedTopicIds;
     private bool _isStarted;
@@ -92,7 +95,7 @@ public sealed class ControllerService
     /// <summary>The committed metadata. Any thread may read it.</summary>
     public MetadataImage Image => _metadata.Image;
 
-    /// <summary>Reports damage of the local metadata files, and its repair.</summary>
+    /// <summary>Reports damage to the local metadata files, and its repair.</summary>
     internal MetadataDamageReporter DamageReporter { get; }
 
     public string ClusterId => _options.Settings.ClusterId;
@@ -158,6 +161,9 @@ public sealed class ControllerService
     {
         var lists = new SharedLists();
         var damage = new MetadataDamageReporter(options.Context.Logger);
+
+        // The flushed-end file records how far the log was flushed. It distinguishes a torn tail from the loss of
+        // acknowledged records.
         var flushedEndFile = MetadataLogRecovery.Run(options, damage);
         var log = MetadataLog.Open(options.Context, options.MetadataLogDir, options.Limits);
         try
@@ -290,7 +296,8 @@ public sealed class ControllerService
         {
             if (_quorum.Node.Role != QuorumRole.Leader)
                 return false;
-            // This input makes the leader resign if the other voters can elect a successor.
+            // DiskDegraded is the quorum's input for stepping down voluntarily. It makes the leader resign if the other
+            // voters can elect a successor.
             StepQuorum(new QuorumInput.DiskDegraded());
             return _quorum.Node.Role != QuorumRole.Leader;
         });
@@ -360,6 +367,8 @@ public sealed class ControllerService
         _loop.Run(() =>
         {
             var (node, snapshot) = (_quorum.Node, _snapshotScheduler.LastSnapshot);
+
+            // Each voter change creates a new set, so two different instances mean a change above the high watermark.
             var hasUncommittedVoterChange = !ReferenceEquals(
                 node.VotersAt(_log.LogEndOffset),
                 node.VotersAt(node.HighWatermark)
@@ -389,6 +398,7 @@ public sealed class ControllerService
     public Task<DescribeQuorumResponse> DescribeQuorum(DescribeQuorumRequest request) =>
         _loop.Run(() =>
         {
+            // The quorum uses a monotonic clock. Adding this difference converts its times to Unix time.
             var unixOffsetMs = _options.Context.Time.GetUtcNow().ToUnixTimeMilliseconds() - _quorum.NowMs();
             return DescribeQuorumResponseBuilder.BuildResponse(
                 request,
@@ -483,6 +493,7 @@ public sealed class ControllerService
         StepQuorum(new QuorumInput.Started());
     }
 
+    /// <summary>Passes one event to the Raft state machine, which may change the leader.</summary>
     private void StepQuorum(QuorumInput input)
     {
         _quorum.Step(input);
@@ -497,17 +508,17 @@ public sealed class ControllerService
     private void ScheduleTick()
     {
         var hasOtherNodes = Image.Cluster.Brokers.Count > 1 || !IsSoleVoter;
-        var next = long.MaxValue;
+        var dueMs = long.MaxValue;
         if (_metadata.ActiveController is { } controller && hasOtherNodes && !_isStopping)
-            next = controller.Periodic.NextMs;
+            dueMs = controller.Periodic.NextMs;
 
-        if (next == _nextTickMs)
+        if (dueMs == _nextTickMs)
             return;
-        _nextTickMs = next;
+        _nextTickMs = dueMs;
         _tickTimer?.Dispose();
-        var waitMs = next - _metadata.ElapsedMs;
+        var waitMs = dueMs - _metadata.ElapsedMs;
         _tickTimer =
-            next == long.MaxValue
+            dueMs == long.MaxValue
                 ? null
                 : _options.Context.Time.CreateTimer(
                     _ => _loop.Post(Tick),
@@ -544,13 +555,16 @@ public sealed class ControllerService
         PublishLeader();
     }
 
+    /// <summary>
+    /// Makes the leader that the quorum currently knows visible to other threads, and reports a change.
+    /// </summary>
     private void PublishLeader()
     {
-        var hint = _quorum.Node.Hint;
-        if (hint == Leader)
+        var currentLeader = _quorum.Node.Hint;
+        if (currentLeader == Leader)
             return;
-        Volatile.Write(ref _leader, new StrongBox<LeaderHint>(hint));
-        _options.LeaderChanged?.Invoke(hint);
+        Volatile.Write(ref _leader, new StrongBox<LeaderHint>(currentLeader));
+        _options.LeaderChanged?.Invoke(currentLeader);
     }
 
     private void CancelQuorumRequest(

@@ -18,9 +18,9 @@ namespace Ottla.Metadata.Control.Balancer;
 /// <remarks>
 /// <para>
 /// A rebalance starts when the eligible brokers differ from those of the last rebalance, which are stored in a
-/// cluster-wide config. Every uncordoned broker is eligible, unless it is fenced, has no replicas and was not in the
-/// last rebalance. Load never starts a rebalance, so the balancer cannot oscillate or undo an operator's later
-/// reassignment.
+/// cluster-wide config. Every uncordoned broker is eligible, with one exception: a fenced broker that has no replicas
+/// and was not in the last rebalance either. Load never starts a rebalance, so the balancer cannot oscillate or undo an
+/// operator's later reassignment.
 /// </para>
 /// <para>
 /// Replicas move to the target brokers. These are the eligible brokers, except those that `ottla rebalance --drain` has
@@ -56,11 +56,18 @@ internal sealed class BalancerControl(
 
     /// <summary>A disabled balancer still ticks until it has cleaned up its stored state.</summary>
     private bool _isEnabledOrHasStoredState;
+
+    /// <summary>The rate that was last written to the throttle configs.</summary>
     private long _appliedBytesPerSecond;
     private string? _lastWarning;
     private ClusterImage? _clusterAtLastTick;
     private long _nextTickMs;
-    private int[]? _targetBrokers;
+
+    /// <summary>
+    /// The target brokers at the last tick, to detect a change. Null before the first tick and while the balancer is
+    /// disabled.
+    /// </summary>
+    private int[]? _lastTargetBrokers;
     private long _targetBrokersSinceMs;
 
     /// <summary>The offline broker that was last logged, so that the message is not repeated.</summary>
@@ -138,7 +145,7 @@ internal sealed class BalancerControl(
 
     private IEnumerable<IReadOnlyList<VersionedRecord>> CancelRebalance(BalancerView view, Action<string> log)
     {
-        _targetBrokers = null;
+        _lastTargetBrokers = null;
         _remainingMoves = null;
         _lastBatch = null;
         if (!view.StoredState.IsRebalancing)
@@ -146,7 +153,7 @@ internal sealed class BalancerControl(
         var cancellations = CancelReassignments(view.RunningBalancerMoves().Select(move => move.Partition));
         yield return cancellations;
         // An empty batch removes all of the balancer's throttles.
-        yield return UpdateThrottles(view, [], log);
+        yield return UpdateThrottles(view, batch: [], log);
         yield return BalancerState.Stopped.RecordsToStore(state.Image);
         Invariant.That(!BalancerState.Of(state.Image).IsRebalancing);
         log(
@@ -160,10 +167,10 @@ internal sealed class BalancerControl(
     /// </summary>
     private IEnumerable<IReadOnlyList<VersionedRecord>> Balance(BalancerView view, Action<string> log)
     {
-        if (_targetBrokers is null || !_targetBrokers.SequenceEqual(view.TargetBrokers))
+        if (_lastTargetBrokers is null || !_lastTargetBrokers.SequenceEqual(view.TargetBrokers))
         {
             // The brokers have changed, so restart the delay and discard the plan.
-            _targetBrokers = view.TargetBrokers;
+            _lastTargetBrokers = view.TargetBrokers;
             _targetBrokersSinceMs = state.NowMs;
             _remainingMoves = null;
         }
@@ -173,7 +180,8 @@ internal sealed class BalancerControl(
             && (view.EligibleBrokers.SequenceEqual(view.BrokersOfLastRebalance) || state.Image.Topics.Count == 0);
         if (hasNothingToMove)
         {
-            yield return StoreState(view, isMoving: false);
+            // Record the current brokers as balanced, so that only a later change starts a rebalance.
+            yield return BalancerStateRecords(view, isRebalancing: false);
             yield break;
         }
 
@@ -211,6 +219,7 @@ internal sealed class BalancerControl(
     {
         if (_lastBatch is { Count: > 0 } finished)
         {
+            // A partition that lacks its planned replicas had its move rejected or cancelled.
             _isPlanStale |= finished.Exists(move => !HasReplicas(move.Partition, move.To));
             yield return ElectPreferred(finished);
         }
@@ -218,7 +227,9 @@ internal sealed class BalancerControl(
         var batch = AreTargetBrokersReady(view, log) ? TakeNextBatch(view, log) : [];
         if (batch.Count > 0)
         {
-            yield return StoreState(view, isMoving: true);
+            // The order matters. The state comes first, so that the next controller knows of the throttles after a
+            // failover. The throttles precede the moves, so that no move runs unthrottled.
+            yield return BalancerStateRecords(view, isRebalancing: true);
             yield return UpdateThrottles(view, batch, log);
             _lastBatch = batch;
             yield return Reassign(batch.Select(move => (move.Partition, (IReadOnlyList<int>?)move.To)));
@@ -249,7 +260,7 @@ internal sealed class BalancerControl(
         // Internal topics that have gained replicas can now have a higher minimum ISR.
         foreach (var target in InternalTopicReplicas.WithLowMinIsr(state.Image, state.Settings.Static))
             yield return RaiseMinIsr(target, log);
-        yield return StoreState(view, isMoving: false);
+        yield return BalancerStateRecords(view, isRebalancing: false);
         log($"The rebalance for brokers {string.Join(", ", view.TargetBrokers)} is complete.");
     }
 
@@ -261,17 +272,17 @@ internal sealed class BalancerControl(
     {
         if (state.NowMs - _targetBrokersSinceMs < _settings.DelayMs)
             return false;
-        var offline = view
+        var offlineBroker = view
             .TargetBrokers.Where(id => !state.Image.Cluster.IsActive(id))
             .Select(id => (int?)id)
             .FirstOrDefault();
-        if (offline is not null && offline != _lastLoggedOfflineBroker)
+        if (offlineBroker is not null && offlineBroker != _lastLoggedOfflineBroker)
             log(
-                $"The rebalance waits for broker {offline}, which is offline. "
+                $"The rebalance waits for broker {offlineBroker}, which is offline. "
                     + "Start it, or unregister it if it is permanently lost."
             );
-        _lastLoggedOfflineBroker = offline;
-        if (offline is not null)
+        _lastLoggedOfflineBroker = offlineBroker;
+        if (offlineBroker is not null)
             return false;
         var demoted = state.Demotions.InEffect.FirstOrDefault(demotion =>
             view.TargetBrokers.Contains(demotion.Broker.Value)
@@ -339,8 +350,8 @@ internal sealed class BalancerControl(
     private bool HasReplicas(TopicPartition partition, IReadOnlyList<int> replicas) =>
         state.Image.Topics.Find(partition)?.Replicas.SequenceEqual(replicas) ?? false;
 
-    private List<VersionedRecord> StoreState(BalancerView view, bool isMoving) =>
-        new BalancerState(view.EligibleBrokers, isMoving).RecordsToStore(state.Image);
+    private List<VersionedRecord> BalancerStateRecords(BalancerView view, bool isRebalancing) =>
+        new BalancerState(view.EligibleBrokers, isRebalancing).RecordsToStore(state.Image);
 
     /// <summary>
     /// Returns the config records that throttle exactly this batch of moves, and remembers the rate as applied.
@@ -354,9 +365,8 @@ internal sealed class BalancerControl(
             BalancerState.ConfigRecordOf(ResourceOf(change.Config), change.Config.Name, change.Value)
         );
 
-        IEnumerable<(int, int)> ReplicasOf(string name)
+        IEnumerable<(int Partition, int Broker)> ReplicasOf(string name)
         {
-            // Lists each replica of the topic as a pair of partition index and broker ID.
             var topic = state.Image.Topics.Find(name);
             return from number in Enumerable.Range(0, topic?.PartitionCount ?? 0)
                 from broker in topic!.Partition(number)?.Replicas ?? []
