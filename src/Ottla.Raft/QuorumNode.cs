@@ -197,7 +197,7 @@ public sealed class QuorumNode
                 _core.BeginShutdown();
                 break;
             default:
-                throw new InvariantException($"The quorum does not know {input.GetType()}");
+                throw new InvariantException($"Unexpected input of type {input.GetType()}");
         }
     }
 

@@ -63,7 +63,7 @@ internal static class CatalogTable
             else if (flag is "internal")
                 isInternal = true;
             else
-                Invariant.Fail("an unknown mark in a catalog");
+                Invariant.Fail("A catalog table has an unknown flag.");
         }
 
         var isRequired = defaultColumn is "required";
@@ -97,7 +97,7 @@ internal static class CatalogTable
             "list" => ConfigType.List,
             "class" => ConfigType.Class,
             "password" => ConfigType.Password,
-            _ => throw new InvariantException($"{text} is no type of a config."),
+            _ => throw new InvariantException($"{text} is not a valid config type."),
         };
 
     private static ConfigImportance ReadImportance(ReadOnlySpan<char> text) =>
@@ -106,7 +106,7 @@ internal static class CatalogTable
             "low" => ConfigImportance.Low,
             "medium" => ConfigImportance.Medium,
             "high" => ConfigImportance.High,
-            _ => throw new InvariantException($"{text} is no importance of a config."),
+            _ => throw new InvariantException($"{text} is not a valid config importance."),
         };
 
     private static AllowedValues ReadAllowed(ConfigType type, ReadOnlySpan<char> text)

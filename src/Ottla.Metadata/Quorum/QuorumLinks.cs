@@ -96,7 +96,7 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
                     AnswersIn.From
                 )
                 .ConfigureAwait(false),
-            _ => throw new InvariantException($"The quorum's links do not know {request.GetType()}"),
+            _ => throw new InvariantException($"Unexpected request of type {request.GetType()}"),
         };
     }
 

@@ -95,7 +95,7 @@ internal static class MetadataRecordWriter
                 Write(writer, r, record.Version);
                 break;
             default:
-                throw new InvariantException($"{record.Record.GetType().Name} is no metadata record");
+                throw new InvariantException($"{record.Record.GetType().Name} is not a metadata record");
         }
     }
 

@@ -275,7 +275,7 @@ internal sealed class QuorumDriver : IDisposable
                 _onShutdownComplete();
                 break;
             default:
-                throw new InvariantException($"The quorum's driver does not know {output.GetType()}");
+                throw new InvariantException($"Unexpected output of type {output.GetType()}");
         }
     }
 

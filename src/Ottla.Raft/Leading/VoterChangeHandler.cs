@@ -49,7 +49,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
                 HandleRaiseKRaftVersion(requestId, raise);
                 break;
             default:
-                throw new InvariantException($"The quorum does not know {request.GetType()}");
+                throw new InvariantException($"Unexpected request of type {request.GetType()}");
         }
     }
 

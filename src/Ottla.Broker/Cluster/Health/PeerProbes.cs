@@ -171,7 +171,7 @@ internal sealed class PeerProbes
             case ProbeInput.TimePassed:
                 break;
             default:
-                throw new InvariantException($"PeerProbes does not know {input.GetType()}");
+                throw new InvariantException($"Unexpected input of type {input.GetType()}");
         }
 
         ConnectDuePeers(now);

@@ -230,7 +230,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 BeginShutdown(now);
                 break;
             default:
-                throw new InvariantException($"A broker's life does not know {input.GetType()}");
+                throw new InvariantException($"Unexpected input of type {input.GetType()}");
         }
     }
 

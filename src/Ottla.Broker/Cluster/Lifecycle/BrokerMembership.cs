@@ -215,7 +215,7 @@ internal sealed partial class BrokerMembership : IDisposable
                 LogNotice(_log, text);
                 break;
             default:
-                throw new InvariantException($"Nobody knows how to do {output.GetType()}");
+                throw new InvariantException($"Unexpected output of type {output.GetType()}");
         }
     }
 
