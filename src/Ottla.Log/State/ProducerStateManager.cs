@@ -140,7 +140,8 @@ internal sealed class ProducerStateManager
         var kept = stored.Select(entry => entry.ProducerId).ToHashSet();
         _state?.RemoveWhere(entry => !kept.Contains(entry.ProducerId));
 
-        // That count is of the producers that another recovery would bring back, and the new snapshot excludes these.
+        // RemovedSinceRoll counts the removed producers that another recovery would bring back. The new snapshot
+        // excludes the ones removed here.
         _state?.RemovedSinceRoll = 0;
     }
 

@@ -19,7 +19,7 @@ namespace Ottla.Broker.Replication.Following;
 /// commit until its followers fetch.
 /// </para>
 /// <para>
-/// A failed request is retried with a backoff, starting at <see cref="LinkOptions.ReconnectBackoffMs"/>. No response
+/// A failed request is retried with a backoff, starting at <see cref="FollowerLimits.FirstBackoffMs"/>. No response
 /// can stop the fetcher: invalid data is an error of its partition.
 /// </para>
 /// </remarks>
