@@ -46,6 +46,8 @@ internal sealed partial class InitialSetup(
             if (await TryCreateTopic(topic).ConfigureAwait(false))
                 continue;
             LogTopicWaits(_log, topic.Name);
+
+            // Retry in the background, so that startup continues. An exception goes to the node's fault handler.
             Unawaited.Watch(RetryCreateTopic(topic), node.Host.Fault);
         }
     }
@@ -67,11 +69,9 @@ internal sealed partial class InitialSetup(
         var stored = node.PublishedMetadata.Image.Security.Scram.GetValueOrDefault(new(hash.Code, user));
         if (stored is not null)
         {
-            var keys = hash.KeysOf(
-                hash.SaltPassword(password, stored.Salt.Span, stored.Iterations),
-                stored.Salt.Span,
-                stored.Iterations
-            );
+            // The password itself is not stored, so derive its key with the stored salt and compare the keys.
+            var saltedWithStoredSalt = hash.SaltPassword(password, stored.Salt.Span, stored.Iterations);
+            var keys = hash.KeysOf(saltedWithStoredSalt, stored.Salt.Span, stored.Iterations);
             var isPasswordUnchanged = keys.StoredKey.Span.SequenceEqual(stored.StoredKey.Span);
             if (isPasswordUnchanged)
                 return;
@@ -127,12 +127,13 @@ internal sealed partial class InitialSetup(
             Configs = topic.CleanupPolicy is { } policy ? [new() { Name = "cleanup.policy", Value = policy }] : [],
         };
         var result = await creation.Create(request, client: null).ConfigureAwait(false);
-        if (
+        // INVALID_REPLICATION_FACTOR is retriable here, because more brokers may still be starting.
+        var isRetriable =
             result.ErrorCode
             is ErrorCode.InvalidReplicationFactor
                 or ErrorCode.NotController
-                or ErrorCode.RequestTimedOut
-        )
+                or ErrorCode.RequestTimedOut;
+        if (isRetriable)
             return false;
         if (result.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
             LogTopicRefused(_log, topic.Name, result.ErrorMessage ?? result.ErrorCode.ProtocolName());

@@ -45,6 +45,9 @@ internal sealed partial class TopicCreation(
     /// </summary>
     private const int InProgressMax = 1_000;
 
+    private const string OffsetsFactorConfig = "offsets.topic.replication.factor";
+    private const string TransactionsFactorConfig = "transaction.state.log.replication.factor";
+
     /// <summary>
     /// The delay before a topic that a client requested is created. It is shorter than clients' retry backoff (100 ms
     /// or more).
@@ -75,8 +78,8 @@ internal sealed partial class TopicCreation(
         || (settings.Current.Topics.AutoCreateTopicsEnable && !_mirrors.WouldMirror(topic));
 
     /// <summary>
-    /// Whether the topic policy and this broker's partition limit, if it has one, allow the topic. A refusal is
-    /// recorded.
+    /// Whether the operator's topic policy and this broker's partition limit, if it has one, allow the topic. A policy
+    /// violation is logged, and a refusal by the limit is recorded for the client.
     /// </summary>
     public bool IsWithinLimits(string topic, RequestContext context)
     {
@@ -145,8 +148,8 @@ internal sealed partial class TopicCreation(
         RequestContext? client = null
     )
     {
-        if (_inProgress.TryGetValue(topic, out var known))
-            return known;
+        if (_inProgress.TryGetValue(topic, out var runningCreation))
+            return runningCreation;
         if (client is not null && _inProgress.Count >= InProgressMax)
             return Task.CompletedTask;
         var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -233,21 +236,26 @@ internal sealed partial class TopicCreation(
         if (TopicName.IsCreatedByBroker(topic))
             return true;
 
+        // The cached rules are reused while the config is unchanged. Null means that no policy is configured.
         var rules = TopicRules.Of(config, _cachedPolicyRules);
         _cachedPolicyRules = rules;
         if (rules is null)
             return true;
         // An automatic topic has no configs of its own, so the policy is checked against the broker's defaults.
-        var values = TopicPolicyInput
+        var policyInput = TopicPolicyInput
             .OfConfigs(config, EffectiveConfig.None)
             .WithNameAndSize(
                 config.ValueOf("num.partitions").AsInt(),
                 config.ValueOf("default.replication.factor").AsInt()
             );
-        if (rules.ViolationMessage(topic, values) is not { } violation)
+        if (rules.ViolationMessage(topic, policyInput) is not { } violation)
             return true;
         LogIfRejected(
-            new() { ErrorCode = ErrorCode.PolicyViolation, ErrorMessage = violation },
+            new CreateTopicsResponse.CreatableTopicResult
+            {
+                ErrorCode = ErrorCode.PolicyViolation,
+                ErrorMessage = violation,
+            },
             DefaultTopicSpec(topic)
         );
         return false;
@@ -281,10 +289,11 @@ internal sealed partial class TopicCreation(
         var isWithinLogRateLimit = _rejectionWarningLimiter.MaySay(out var suppressed);
         if (!isWithinLogRateLimit)
             return;
-        // The partition limit and the topic policy share an error code, so the config that the message names tells them
-        // apart.
-        // The partition limit logs its own warning, with the right advice.
-        if (result.ErrorMessage?.Contains(StateKind.Partitions.ConfigName, StringComparison.Ordinal) == true)
+        // The partition limit and the topic policy both return POLICY_VIOLATION, so only the config name in the message
+        // tells them apart. The partition limit logs its own warning, with the right advice.
+        var exceedsPartitionLimit =
+            result.ErrorMessage?.Contains(StateKind.Partitions.ConfigName, StringComparison.Ordinal) == true;
+        if (exceedsPartitionLimit)
             return;
         var violatesTopicPolicy = result.ErrorMessage?.Contains(TopicRules.Prefix, StringComparison.Ordinal) == true;
         var property = violatesTopicPolicy ? null : FindConfigToChange(result.ErrorCode, spec.Name);
@@ -330,9 +339,6 @@ internal sealed partial class TopicCreation(
 
         return null;
     }
-
-    private const string OffsetsFactorConfig = "offsets.topic.replication.factor";
-    private const string TransactionsFactorConfig = "transaction.state.log.replication.factor";
 
     [LoggerMessage(
         EventId = 1201,

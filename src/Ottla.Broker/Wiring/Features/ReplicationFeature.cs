@@ -53,25 +53,25 @@ internal sealed class ReplicationFeature : BrokerFeature
         NodeParts node,
         StorageFeature storage,
         MetadataApplier applier,
-        Func<Partition, RemoteReplica>? attachRemote
+        Func<Partition, RemoteReplica>? attachTieredStorage
     )
     {
         (_node, _storage, _applier) = (node, storage, applier);
-        var (settings, host, dynamic) = (node.Settings, node.Host, node.DynamicSettings);
-        _policies = new TopicPolicies(dynamic, host.Memory, node.Logger(nameof(TopicPolicies)));
+        var (settings, host, dynamicSettings) = (node.Settings, node.Host, node.DynamicSettings);
+        _policies = new TopicPolicies(dynamicSettings, host.Memory, node.Logger(nameof(TopicPolicies)));
         _alterPartitions = new AlterPartitionManager(
             AlterPartitionManager.CreateSender(node.ClusterMember.BrokerToControllerChannel, node.Stopping),
             () => (settings.NodeId, node.OwnBrokerEpoch()),
             host.Time,
             host.Fault
         );
-        var replicaContext = CreateReplicaContext(attachRemote);
+        var replicaContext = CreateReplicaContext(attachTieredStorage);
         IsrChangeCounters = replicaContext.IsrChangeCounters;
         var throttles = CreateThrottles(node);
         _fetchers = new ReplicaFetchers(
             FetcherContext.Of(settings, host, node.Security.ToBrokers, node.OwnBrokerEpoch, throttles),
             settings.Node.InterBrokerListenerName,
-            () => dynamic.Current.Replication.NumFetchers
+            () => dynamicSettings.Current.Replication.NumFetchers
         );
         Partitions = new Partitions(
             replicaContext,
@@ -112,8 +112,8 @@ internal sealed class ReplicationFeature : BrokerFeature
             host.Fault,
             host.Loops
         );
-        StuckRequestInterrupter = new(Partitions, host.Time, host.Fault);
-        Delays = new(host.Time);
+        StuckRequestInterrupter = new StuckRequestInterrupter(Partitions, host.Time, host.Fault);
+        Delays = new LeaderDelays(host.Time);
 
         // Give the node's failure detection access to the local replicas.
         node.ClusterMember.Health.Replicas = new ReplicaHealth(
@@ -158,6 +158,9 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public IsrChangeCounters IsrChangeCounters { get; }
 
+    /// <summary>
+    /// Whether a partition still has to change its role, or waits for a hung write before it can fetch from its leader.
+    /// </summary>
     private bool HasChangesToRetry => _fetchers.HasStalledPartitions || _partitionsWithDeferredChange.Count > 0;
 
     /// <summary>One of the coordinators' topics, as its coordinator reads and writes it.</summary>
@@ -238,8 +241,8 @@ internal sealed class ReplicationFeature : BrokerFeature
     }
 
     /// <summary>Creates the settings and callbacks that all partitions share.</summary>
-    /// <param name="attachRemote">Connects a partition to tiered storage. Null if this broker has none.</param>
-    private ReplicaContext CreateReplicaContext(Func<Partition, RemoteReplica>? attachRemote)
+    /// <param name="attachTieredStorage">Connects a partition to tiered storage. Null if this broker has none.</param>
+    private ReplicaContext CreateReplicaContext(Func<Partition, RemoteReplica>? attachTieredStorage)
     {
         var settings = _node.Settings;
         return new ReplicaContext
@@ -258,7 +261,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             AlterPartitions = _alterPartitions,
             Flushes = _storage.Logs.Flushes,
             Threads = _storage.Logs.Threads,
-            AttachRemote = attachRemote,
+            AttachRemote = attachTieredStorage,
         };
     }
 
@@ -267,12 +270,12 @@ internal sealed class ReplicationFeature : BrokerFeature
         var replication = node.Settings.Replication;
         var window = QuotaWindow.Of(replication.QuotaWindowNum, replication.QuotaWindowSizeSeconds);
         return new ReplicationThrottles(
-            Leader: new(
+            Leader: new ReplicationThrottle(
                 budget: new(node.Host.Time, window),
                 () => node.DynamicSettings.Current.Replication.LeaderThrottledRate,
                 policy => policy.ThrottledLeaders
             ),
-            Follower: new(
+            Follower: new ReplicationThrottle(
                 budget: new(node.Host.Time, window),
                 () => node.DynamicSettings.Current.Replication.FollowerThrottledRate,
                 policy => policy.ThrottledFollowers
@@ -291,12 +294,12 @@ internal sealed class ReplicationFeature : BrokerFeature
     {
         if (!HasChangesToRetry || _deferredRetryTimer is not null)
             return;
-        var delay = _deferredRetryInterval;
+        // A tick is skipped while the applier has other work queued. The timer repeats, so no retry is lost.
         _deferredRetryTimer = _node.Host.Time.CreateTimer(
             _ => _applier.PostIfIdle(RetryDeferredChanges),
-            null,
-            delay,
-            delay
+            state: null,
+            dueTime: _deferredRetryInterval,
+            period: _deferredRetryInterval
         );
     }
 
@@ -308,10 +311,12 @@ internal sealed class ReplicationFeature : BrokerFeature
     {
         if (_node.Stopping.IsCancellationRequested)
             return;
-        foreach (
-            var partition in _partitionsWithDeferredChange.Where(partition => !partition.WriteMonitor.IsHung).ToList()
-        )
+        var retriablePartitions = _partitionsWithDeferredChange
+            .Where(partition => !partition.WriteMonitor.IsHung)
+            .ToList();
+        foreach (var partition in retriablePartitions)
         {
+            // If the change is deferred again, OnChangeDeferred puts the partition back into the set.
             _partitionsWithDeferredChange.Remove(partition);
             var hasTakenEffect = partition.ApplyDeferred();
             if (!hasTakenEffect)
@@ -333,7 +338,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     private IEnumerable<BlockedTombstoneRemoval> FindBlockedTombstoneRemovals() =>
         BlockedTombstoneRemovals
             .Find(_node.PublishedMetadata.Image, _node.DynamicSettings.Current.Config)
-            .Where(wait => wait.Leader == _node.PublishedMetadata.Self.Value);
+            .Where(blocked => blocked.Leader == _node.PublishedMetadata.Self.Value);
 
     /// <summary>
     /// Opens the logs in the directories, and sets aside those that the first image does not assign to this broker.

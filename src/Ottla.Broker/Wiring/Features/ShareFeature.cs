@@ -32,12 +32,12 @@ internal sealed class ShareFeature : BrokerFeature
     private readonly CoordinatorLeadership _leadership;
     private readonly GroupFeature _groups;
     private readonly PartitionFinder _finder;
-    private readonly Func<string, ShareGroupSettings> _settingsOf;
+    private readonly Func<string, ShareGroupSettings> _groupSettingsOf;
     private readonly ShareCounters _counters = new();
     private readonly ShareCoordinator _coordinator;
     private readonly RemoteShareCoordinators _remoteCoordinators;
     private readonly BrokerLinks _deadLetterLinks;
-    private readonly SharePartitions _partitions;
+    private readonly SharePartitions _sharePartitions;
     private readonly ShareSessions _sessions;
     private readonly PartitionLookups _lookups;
     private readonly ShareProgress _progress;
@@ -45,9 +45,10 @@ internal sealed class ShareFeature : BrokerFeature
     public ShareFeature(NodeParts node, ReplicationFeature replication, GroupFeature groups, TopicFeature topics)
     {
         (_node, _groups, _finder) = (node, groups, replication.Finder);
-        var (host, cluster, config) = (node.Host, node.PublishedMetadata, node.Settings.Config);
+        var (host, metadata, config) = (node.Host, node.PublishedMetadata, node.Settings.Config);
         var logger = node.Logger(nameof(ShareCoordinator));
-        _settingsOf = group => groups.Protocols.LimitToFeatureLevel(groups.Settings.ShareSettingsOf(group));
+        // A group's dead-letter topic is ignored while `share.version` is too low to support it.
+        _groupSettingsOf = group => groups.Protocols.LimitToFeatureLevel(groups.Settings.ShareSettingsOf(group));
         _coordinator = new ShareCoordinator(
             () => ShareCoordinatorSettings.Of(config),
             replication.CoordinatorLogOf(
@@ -55,7 +56,7 @@ internal sealed class ShareFeature : BrokerFeature
                 config.ValueOf("share.coordinator.load.buffer.size").AsInt()
             ),
             (partition, offset) => DeleteStateRecordsBefore(partition, offset.Value),
-            new TopicCatalog(cluster),
+            new TopicCatalog(metadata),
             host.Time,
             logger,
             host.Fault,
@@ -68,7 +69,7 @@ internal sealed class ShareFeature : BrokerFeature
         var stateClient = new ShareStateClient(
             _coordinator,
             _remoteCoordinators,
-            cluster,
+            metadata,
             () => topics.Creation.EnsureInternal(TopicNames.ShareGroupState),
             host.Time,
             node.Stopping
@@ -80,7 +81,7 @@ internal sealed class ShareFeature : BrokerFeature
         _deadLetterLinks = node.CreateBrokerLinks("dead-letters");
         var deadLetters = new DeadLetterWriter(
             _finder,
-            cluster,
+            metadata,
             node.DynamicSettings,
             _deadLetterLinks,
             topic => topics.Creation.Create(topic, client: null),
@@ -88,26 +89,34 @@ internal sealed class ShareFeature : BrokerFeature
             host.Time,
             logger
         );
-        _partitions = new SharePartitions(
+        _sharePartitions = new SharePartitions(
             _finder,
-            new(stateClient, deadLetters, _settingsOf, _counters, host.Time, logger, host.Fault)
+            services: new(stateClient, deadLetters, _groupSettingsOf, _counters, host.Time, logger, host.Fault)
         );
         _sessions = new ShareSessions(
-            _partitions,
+            _sharePartitions,
             () => config.ValueOf("group.share.max.share.sessions").AsInt(),
             _counters,
             host.Fault
         );
-        _lookups = new PartitionLookups(_finder, cluster, topics.LeaderLinks);
-        _progress = new ShareProgress(stateClient, _lookups, cluster, _settingsOf, host.Time);
-        _leadership = new(node, TopicNames.ShareGroupState, _coordinator.OnElected, _coordinator.OnResigned);
+        // A group's lag is computed from its share state and the offsets at the partition leaders.
+        _lookups = new PartitionLookups(_finder, metadata, topics.LeaderLinks);
+        _progress = new ShareProgress(stateClient, _lookups, metadata, _groupSettingsOf, host.Time);
+        // The coordinator follows the leadership of the state topic's partitions. Usually a metadata image changes it
+        // (see AfterPublish). The two events cover a disk write that hangs and later returns.
+        _leadership = new CoordinatorLeadership(
+            node,
+            TopicNames.ShareGroupState,
+            _coordinator.OnElected,
+            _coordinator.OnResigned
+        );
         replication.LeadershipAbandoned += _leadership.UnloadIfNotLeader;
         replication.ServingChanged += _leadership.Reload;
     }
 
     public override IEnumerable<Endpoint> Endpoints()
     {
-        var (groups, protocols, cluster) = (_groups.Coordinator, _groups.Protocols, _node.PublishedMetadata);
+        var (groups, protocols, metadata) = (_groups.Coordinator, _groups.Protocols, _node.PublishedMetadata);
         return
         [
             Serve.With<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, ShareGroupHeartbeat>(
@@ -121,13 +130,13 @@ internal sealed class ShareFeature : BrokerFeature
                     _sessions,
                     _finder,
                     protocols,
-                    _settingsOf,
+                    _groupSettingsOf,
                     () => _node.DynamicSettings.Current.Requests.FetchMaxBytes,
                     _node.Host.Time
                 )
             ),
             Serve.With<ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareAcknowledge>(
-                new(_sessions, _finder, protocols, _settingsOf)
+                new(_sessions, _finder, protocols, _groupSettingsOf)
             ),
             Serve.With<InitializeShareGroupStateRequest, InitializeShareGroupStateResponse, InitializeShareGroupState>(
                 new(_coordinator)
@@ -145,13 +154,13 @@ internal sealed class ShareFeature : BrokerFeature
                 ReadShareGroupStateSummary
             >(new(_coordinator)),
             Serve.With<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, DescribeShareGroupOffsets>(
-                new(groups, _progress, cluster, protocols)
+                new(groups, _progress, metadata, protocols)
             ),
             Serve.With<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, AlterShareGroupOffsets>(
-                new(groups, cluster, protocols)
+                new(groups, metadata, protocols)
             ),
             Serve.With<DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse, DeleteShareGroupOffsets>(
-                new(groups, cluster, protocols)
+                new(groups, metadata, protocols)
             ),
         ];
     }
@@ -161,7 +170,7 @@ internal sealed class ShareFeature : BrokerFeature
             new ShareMetrics(_coordinator, _sessions, _counters, _node.Host.Time),
             new ShareGroupMetrics(
                 _groups.Coordinator,
-                _partitions,
+                _sharePartitions,
                 _progress,
                 _lookups,
                 _node.Settings.Node.Metrics.GroupOffsetsMax,
@@ -175,16 +184,16 @@ internal sealed class ShareFeature : BrokerFeature
         if (delta.Topics.Deleted.Count > 0)
             _coordinator.OnTopicsDeleted(delta.Topics.Deleted.Select(static topic => topic.Id).ToHashSet());
         if (!delta.Topics.IsEmpty)
-            _partitions.CheckLeadership();
+            _sharePartitions.CheckLeadership();
 
         // A change of a group's isolation level or record lock limit can make records available to waiting fetches.
         if (delta.ChangedConfigs.Count > 0)
-            _partitions.WakeWaiters();
+            _sharePartitions.WakeWaiters();
     }
 
     public override Task CompleteWaitingRequests()
     {
-        _partitions.Stop();
+        _sharePartitions.Stop();
         _remoteCoordinators.Dispose();
         _deadLetterLinks.Dispose();
         return _coordinator.Stop();
