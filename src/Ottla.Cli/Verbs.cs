@@ -39,10 +39,14 @@ public static class Verbs
                 new(
                     "start",
                     "run a node: ottla start [FILE.properties] [--override KEY=VALUE]...",
-                    null,
+                    Create: null,
                     IsOttlaOnly: true
                 ),
-                new("server-start", "run a node with the arguments of kafka-server-start.sh, including -daemon", null),
+                new(
+                    "server-start",
+                    "run a node with the arguments of kafka-server-start.sh, including -daemon",
+                    Create: null
+                ),
                 new("server-stop", "stop the nodes on this machine gracefully", static () => new ServerStop()),
                 new("storage", "format or inspect a node's log directories", static () => new Storage()),
                 new(
@@ -51,8 +55,8 @@ public static class Verbs
                     static () => new SecurityTool(),
                     IsOttlaOnly: true
                 ),
-                new("lab", "run a local cluster and simulate failures: ottla lab 3", null, IsOttlaOnly: true),
-                new("console", "serve the web console for any Kafka cluster", null, IsOttlaOnly: true),
+                new("lab", "run a local cluster and simulate failures: ottla lab 3", Create: null, IsOttlaOnly: true),
+                new("console", "serve the web console for any Kafka cluster", Create: null, IsOttlaOnly: true),
             ]
         ),
         new(

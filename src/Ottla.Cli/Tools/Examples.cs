@@ -17,7 +17,7 @@ namespace Ottla.Cli.Tools;
 /// <summary>The example commands at the end of each verb's help.</summary>
 internal static class Examples
 {
-    private const string Node = "--bootstrap-server localhost:9092";
+    private const string Bootstrap = "--bootstrap-server localhost:9092";
 
     /// <summary>A task, and the command for it.</summary>
     public static IReadOnlyList<(string Task, string Command)> Of(IVerb verb) =>
@@ -25,118 +25,121 @@ internal static class Examples
         {
             Backups.BackupTool =>
             [
-                ("back up all topics", $"backup {Node} --to backups"),
+                ("back up all topics", $"backup {Bootstrap} --to backups"),
                 ("check every file", "backup --from backups --verify"),
                 ("keep the last seven backups", "backup --from backups --prune --keep 7"),
             ],
             Backups.RestoreTool =>
             [
-                ("restore everything into a new cluster", $"restore {Node} --from backups"),
+                ("restore everything into a new cluster", $"restore {Bootstrap} --from backups"),
                 (
                     "restore one topic beside the original",
-                    $"restore {Node} --from backups --topic orders --rename orders=old"
+                    $"restore {Bootstrap} --from backups --topic orders --rename orders=old"
                 ),
             ],
             Topics =>
             [
-                ("create a topic", $"topics {Node} --create --topic orders --partitions 6"),
-                ("show leaders, replicas and configs", $"topics {Node} --describe --topic orders"),
-                ("show its consumer groups and their lag", $"topics {Node} --describe --topic orders --groups"),
-                ("add partitions", $"topics {Node} --alter --topic orders --partitions 12"),
+                ("create a topic", $"topics {Bootstrap} --create --topic orders --partitions 6"),
+                ("show leaders, replicas and configs", $"topics {Bootstrap} --describe --topic orders"),
+                ("show its consumer groups and their lag", $"topics {Bootstrap} --describe --topic orders --groups"),
+                ("add partitions", $"topics {Bootstrap} --alter --topic orders --partitions 12"),
             ],
             ConsoleProducer =>
             [
-                ("send lines", $"console-producer {Node} --topic orders"),
+                ("send lines", $"console-producer {Bootstrap} --topic orders"),
                 (
                     "send keys and values, KEY:VALUE",
-                    $"console-producer {Node} --topic orders --reader-property parse.key=true --reader-property key.separator=:"
+                    $"console-producer {Bootstrap} --topic orders --reader-property parse.key=true --reader-property key.separator=:"
                 ),
             ],
             ConsoleConsumer =>
             [
                 (
                     "consume from the beginning and keep waiting",
-                    $"console-consumer {Node} --topic orders --from-beginning"
+                    $"console-consumer {Bootstrap} --topic orders --from-beginning"
                 ),
                 (
                     "also print keys, partitions and offsets",
-                    $"console-consumer {Node} --topic orders --formatter-property print.key=true --formatter-property print.offset=true"
+                    $"console-consumer {Bootstrap} --topic orders --formatter-property print.key=true --formatter-property print.offset=true"
                 ),
                 (
                     "consume ten records from one partition",
-                    $"console-consumer {Node} --topic orders --partition 0 --offset 100 --max-messages 10"
+                    $"console-consumer {Bootstrap} --topic orders --partition 0 --offset 100 --max-messages 10"
                 ),
             ],
             ConsoleShareConsumer =>
             [
-                ("consume records as a queue", $"console-share-consumer {Node} --topic orders --group workers"),
+                ("consume records as a queue", $"console-share-consumer {Bootstrap} --topic orders --group workers"),
             ],
             GetOffsets =>
             [
-                ("show end offsets", $"get-offsets {Node} --topic orders"),
-                ("show start offsets", $"get-offsets {Node} --topic orders --time earliest"),
+                ("show end offsets", $"get-offsets {Bootstrap} --topic orders"),
+                ("show start offsets", $"get-offsets {Bootstrap} --topic orders --time earliest"),
             ],
             DeleteRecords =>
             [
-                ("delete records up to the offsets in a file", $"delete-records {Node} --offset-json-file before.json"),
+                (
+                    "delete records up to the offsets in a file",
+                    $"delete-records {Bootstrap} --offset-json-file before.json"
+                ),
             ],
             ConsumerGroups =>
             [
-                ("show a group's lag", $"consumer-groups {Node} --describe --group billing"),
-                ("watch it", $"consumer-groups {Node} --describe --group billing --watch"),
+                ("show a group's lag", $"consumer-groups {Bootstrap} --describe --group billing"),
+                ("watch it", $"consumer-groups {Bootstrap} --describe --group billing --watch"),
                 (
                     "reset its offsets to the beginning",
-                    $"consumer-groups {Node} --group billing --topic orders --reset-offsets --to-earliest --execute"
+                    $"consumer-groups {Bootstrap} --group billing --topic orders --reset-offsets --to-earliest --execute"
                 ),
-                ("delete it", $"consumer-groups {Node} --delete --group billing"),
+                ("delete it", $"consumer-groups {Bootstrap} --delete --group billing"),
             ],
-            GroupsTool => [("list groups of all types", $"groups {Node} --list")],
-            ShareGroups => [("show a share group's offsets", $"share-groups {Node} --describe --group workers")],
+            GroupsTool => [("list groups of all types", $"groups {Bootstrap} --list")],
+            ShareGroups => [("show a share group's offsets", $"share-groups {Bootstrap} --describe --group workers")],
             DeadLettersTool =>
             [
-                ("send dead letters back to the queue", $"dead-letters {Node} --group workers --redrive"),
+                ("send dead letters back to the queue", $"dead-letters {Bootstrap} --group workers --redrive"),
             ],
-            StreamsGroups => [("show an application's tasks", $"streams-groups {Node} --describe --group app")],
+            StreamsGroups => [("show an application's tasks", $"streams-groups {Bootstrap} --describe --group app")],
             StreamsApplicationReset =>
             [
                 (
                     "preview a reset",
-                    $"streams-application-reset {Node} --application-id app --input-topics orders --dry-run"
+                    $"streams-application-reset {Bootstrap} --application-id app --input-topics orders --dry-run"
                 ),
             ],
             Transactions =>
             [
-                ("list transactional ids", $"transactions {Node} list"),
-                ("find hanging transactions", $"transactions {Node} find-hanging --topic orders"),
+                ("list transactional ids", $"transactions {Bootstrap} list"),
+                ("find hanging transactions", $"transactions {Bootstrap} find-hanging --topic orders"),
             ],
             ConfigsTool =>
             [
-                ("show a topic's config overrides", $"configs {Node} --describe --topic orders"),
+                ("show a topic's config overrides", $"configs {Bootstrap} --describe --topic orders"),
                 (
                     "set retention to one day",
-                    $"configs {Node} --alter --topic orders --add-config retention.ms=86400000"
+                    $"configs {Bootstrap} --alter --topic orders --add-config retention.ms=86400000"
                 ),
-                ("show all configs of a broker", $"configs {Node} --describe --broker 1 --all"),
+                ("show all configs of a broker", $"configs {Bootstrap} --describe --broker 1 --all"),
                 (
                     "limit a client to 1 MB per second",
-                    $"configs {Node} --alter --client app --add-config producer_byte_rate=1000000"
+                    $"configs {Bootstrap} --alter --client app --add-config producer_byte_rate=1000000"
                 ),
             ],
             FeaturesTool =>
             [
-                ("show feature levels", $"features {Node} describe"),
-                ("raise them after an upgrade", $"features {Node} upgrade --release-version 4.4"),
+                ("show feature levels", $"features {Bootstrap} describe"),
+                ("raise them after an upgrade", $"features {Bootstrap} upgrade --release-version 4.4"),
             ],
             AclsTool =>
             [
                 (
                     "allow a user to read a topic",
-                    $"acls {Node} --add --allow-principal User:ann --consumer --topic orders --group billing"
+                    $"acls {Bootstrap} --add --allow-principal User:ann --consumer --topic orders --group billing"
                 ),
-                ("list ACLs", $"acls {Node} --list"),
+                ("list ACLs", $"acls {Bootstrap} --list"),
                 (
                     "find out why a user is denied",
-                    $"acls {Node} --explain --principal User:ann --operation Write --topic orders"
+                    $"acls {Bootstrap} --explain --principal User:ann --operation Write --topic orders"
                 ),
             ],
             SecurityTool =>
@@ -149,90 +152,90 @@ internal static class Examples
             ],
             DelegationTokens =>
             [
-                ("list tokens", $"delegation-tokens {Node} --describe --command-config admin.properties"),
+                ("list tokens", $"delegation-tokens {Bootstrap} --describe --command-config admin.properties"),
             ],
             ClientMetrics =>
             [
                 (
                     "have producers push all metrics every minute",
-                    $"client-metrics {Node} --alter --name all --metrics org.apache.kafka.producer. --interval 60000"
+                    $"client-metrics {Bootstrap} --alter --name all --metrics org.apache.kafka.producer. --interval 60000"
                 ),
             ],
             BenchTool =>
             [
-                ("measure 10,000 records a second", $"bench {Node} --label before --json before.json"),
+                ("measure 10,000 records a second", $"bench {Bootstrap} --label before --json before.json"),
                 (
                     "measure again, and plot both runs",
-                    $"bench {Node} --label after --compare before.json --html report.html"
+                    $"bench {Bootstrap} --label after --compare before.json --html report.html"
                 ),
             ],
-            Doctor => [("diagnose a cluster", $"doctor {Node}")],
+            Doctor => [("diagnose a cluster", $"doctor {Bootstrap}")],
             ClusterTool =>
             [
-                ("list the nodes", $"cluster list-endpoints {Node}"),
-                ("unregister a removed broker", $"cluster unregister {Node} --id 3"),
+                ("list the nodes", $"cluster list-endpoints {Bootstrap}"),
+                ("unregister a removed broker", $"cluster unregister {Bootstrap} --id 3"),
             ],
-            BrokerApiVersions => [("show the API versions that brokers support", $"broker-api-versions {Node}")],
+            BrokerApiVersions => [("show the API versions that brokers support", $"broker-api-versions {Bootstrap}")],
             MetadataQuorum =>
             [
-                ("show the quorum leader", $"metadata-quorum {Node} describe --status"),
-                ("show replication lag", $"metadata-quorum {Node} describe --replication --human-readable"),
+                ("show the quorum leader", $"metadata-quorum {Bootstrap} describe --status"),
+                ("show replication lag", $"metadata-quorum {Bootstrap} describe --replication --human-readable"),
             ],
             Comparing.CompareReplicas =>
             [
-                ("check all compacted topics", $"compare-replicas {Node}"),
-                ("print a result for each follower", $"compare-replicas {Node} --output json"),
+                ("check all compacted topics", $"compare-replicas {Bootstrap}"),
+                ("print a result for each follower", $"compare-replicas {Bootstrap} --output json"),
             ],
             ClientsTool =>
             [
-                ("list all connections", $"clients {Node}"),
-                ("list them as JSON", $"clients {Node} --output json"),
+                ("list all connections", $"clients {Bootstrap}"),
+                ("list them as JSON", $"clients {Bootstrap} --output json"),
             ],
             Scrubbing.Scrub =>
             [
-                ("check all topics", $"scrub {Node}"),
-                ("check the topics whose names begin with a letter", $"scrub {Node} --topics '[a-z].*'"),
+                ("check all topics", $"scrub {Bootstrap}"),
+                ("check the topics whose names begin with a letter", $"scrub {Bootstrap} --topics '[a-z].*'"),
             ],
             RemoteStorage.RemoteMetadataTool =>
             [
-                ("compare the metadata with the store", $"remote-metadata {Node} --config server.properties"),
-                ("rebuild what is missing", $"remote-metadata {Node} --config server.properties --rebuild"),
+                ("compare the metadata with the store", $"remote-metadata {Bootstrap} --config server.properties"),
+                ("rebuild what is missing", $"remote-metadata {Bootstrap} --config server.properties --rebuild"),
             ],
             LeaderElection =>
             [
                 (
                     "move leadership back to the preferred replicas",
-                    $"leader-election {Node} --election-type preferred --all-topic-partitions"
+                    $"leader-election {Bootstrap} --election-type preferred --all-topic-partitions"
                 ),
             ],
             Mirrors.MirrorTool =>
             [
                 (
                     "copy topics from another cluster",
-                    $"mirror {Node} --create --name old --source source.properties --topics 'orders.*'"
+                    $"mirror {Bootstrap} --create --name old --source source.properties --topics 'orders.*'"
                 ),
-                ("show the state and the lag", $"mirror {Node} --describe"),
-                ("make the topics writable", $"mirror {Node} --promote --name old"),
+                ("show the state and the lag", $"mirror {Bootstrap} --describe"),
+                ("make the topics writable", $"mirror {Bootstrap} --promote --name old"),
             ],
             Rebalancing.RebalanceTool =>
             [
-                ("show the skew and the plan", $"rebalance {Node}"),
-                ("carry it out at 100 MB/s per broker", $"rebalance {Node} --execute --throttle 100000000"),
-                ("empty broker 4", $"rebalance {Node} --drain 4 --execute"),
-                ("even out the leaders of one topic", $"rebalance {Node} --topic orders --leaders-only --execute"),
+                ("show the skew and the plan", $"rebalance {Bootstrap}"),
+                ("carry it out at 100 MB/s per broker", $"rebalance {Bootstrap} --execute --throttle 100000000"),
+                ("empty broker 4", $"rebalance {Bootstrap} --drain 4 --execute"),
+                ("even out the leaders of one topic", $"rebalance {Bootstrap} --topic orders --leaders-only --execute"),
             ],
             ReassignPartitions =>
             [
                 (
                     "propose a reassignment",
-                    $"reassign-partitions {Node} --generate --topics-to-move-json-file topics.json --broker-list 1,2,3"
+                    $"reassign-partitions {Bootstrap} --generate --topics-to-move-json-file topics.json --broker-list 1,2,3"
                 ),
                 (
                     "execute it and wait",
-                    $"reassign-partitions {Node} --execute --reassignment-json-file plan.json --throttle 50000000 --wait"
+                    $"reassign-partitions {Bootstrap} --execute --reassignment-json-file plan.json --throttle 50000000 --wait"
                 ),
             ],
-            LogDirs => [("show disk usage", $"log-dirs {Node} --describe --output table")],
+            LogDirs => [("show disk usage", $"log-dirs {Bootstrap} --describe --output table")],
             ReplicaVerification =>
             [
                 (
@@ -251,37 +254,37 @@ internal static class Examples
             [
                 (
                     "produce a million records at full speed",
-                    $"producer-perf-test {Node} --topic load --num-records 1000000 --record-size 1024 --throughput -1"
+                    $"producer-perf-test {Bootstrap} --topic load --num-records 1000000 --record-size 1024 --throughput -1"
                 ),
             ],
-            ConsumerPerfTest => [("read them", $"consumer-perf-test {Node} --topic load --num-records 1000000")],
+            ConsumerPerfTest => [("read them", $"consumer-perf-test {Bootstrap} --topic load --num-records 1000000")],
             ShareConsumerPerfTest =>
             [
                 (
                     "consume them with a share group",
-                    $"share-consumer-perf-test {Node} --topic load --num-records 1000000"
+                    $"share-consumer-perf-test {Bootstrap} --topic load --num-records 1000000"
                 ),
             ],
             EndToEndLatency =>
             [
                 (
                     "measure latency one record at a time",
-                    $"e2e-latency {Node} --topic load --num-records 10000 --producer-acks all --record-size 100"
+                    $"e2e-latency {Bootstrap} --topic load --num-records 10000 --producer-acks all --record-size 100"
                 ),
             ],
             VerifiableProducer =>
             [
-                ("send a thousand numbers", $"verifiable-producer {Node} --topic check --max-messages 1000"),
+                ("send a thousand numbers", $"verifiable-producer {Bootstrap} --topic check --max-messages 1000"),
             ],
             VerifiableConsumer =>
             [
-                ("read them", $"verifiable-consumer {Node} --topic check --group-id checkers --max-messages 1000"),
+                ("read them", $"verifiable-consumer {Bootstrap} --topic check --group-id checkers --max-messages 1000"),
             ],
             VerifiableShareConsumer =>
             [
                 (
                     "consume them with a share group",
-                    $"verifiable-share-consumer {Node} --topic check --group-id checkers --max-messages 1000"
+                    $"verifiable-share-consumer {Bootstrap} --topic check --group-id checkers --max-messages 1000"
                 ),
             ],
             DumpLog =>

@@ -9,10 +9,10 @@ namespace Ottla.Cli.Tools;
 /// <summary>`ottla features` describes, upgrades and downgrades the cluster's feature levels.</summary>
 internal sealed class FeaturesTool : CommandTool
 {
-    // A short name of '\0' means that there is none.
+    private const char NoShortName = '\0';
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
-        '\0',
+        NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,..."
     )
     {
@@ -22,7 +22,7 @@ internal sealed class FeaturesTool : CommandTool
 
     private static readonly CommandOption _controllers = new(
         "bootstrap-controller",
-        '\0',
+        NoShortName,
         "The controllers to bootstrap from, instead of brokers."
     )
     {
@@ -32,37 +32,45 @@ internal sealed class FeaturesTool : CommandTool
 
     private static readonly CommandOption _config = new(
         "command-config",
-        '\0',
+        NoShortName,
         "Properties file for the admin client."
     );
-    private static readonly CommandOption _node = new("node-id", '\0', "The node to query.") { IsInteger = true };
+    private static readonly CommandOption _node = new("node-id", NoShortName, "The node to query.")
+    {
+        IsInteger = true,
+    };
     private static readonly CommandOption _metadataVersion = new(
         "metadata",
-        '\0',
+        NoShortName,
         "Deprecated: the metadata.version level, such as 4.4-IV2."
     );
     private static readonly CommandOption _releaseVersion = new(
         "release-version",
-        '\0',
+        NoShortName,
         "Use the feature levels of this release, such as 4.4."
     );
     private static readonly CommandOption _feature = new(
         "feature",
-        '\0',
+        NoShortName,
         "A feature and its level, as NAME=LEVEL.",
         Repeatable: true
     );
-    private static readonly CommandOption _featureToDisable = new("feature", '\0', "The feature.", Repeatable: true);
+    private static readonly CommandOption _featureToDisable = new(
+        "feature",
+        NoShortName,
+        "The feature.",
+        Repeatable: true
+    );
     private static readonly CommandOption _requiredFeature = _feature with { Required = true };
     private static readonly CommandOption _unsafe = new(
         "unsafe",
-        '\0',
+        NoShortName,
         "Proceed even if metadata may be lost.",
         TakesValue: false
     );
     private static readonly CommandOption _dryRun = new(
         "dry-run",
-        '\0',
+        NoShortName,
         "Validate the change without applying it.",
         TakesValue: false
     );
@@ -147,10 +155,10 @@ internal sealed class FeaturesTool : CommandTool
         }
 
         foreach (var feature in features)
-            Print(feature, epoch, context.Out);
+            PrintInKafkaFormat(feature, epoch, context.Out);
     }
 
-    private static void Print(FeatureDescription feature, long epoch, TextWriter output)
+    private static void PrintInKafkaFormat(FeatureDescription feature, long epoch, TextWriter output)
     {
         var range = feature.Supported;
         output.WriteLine(

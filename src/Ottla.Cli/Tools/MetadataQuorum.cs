@@ -12,10 +12,10 @@ namespace Ottla.Cli.Tools;
 /// </summary>
 internal sealed class MetadataQuorum : CommandTool
 {
-    // A short name of '\0' means that there is none.
+    private const char NoShortName = '\0';
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
-        '\0',
+        NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,..."
     )
     {
@@ -25,7 +25,7 @@ internal sealed class MetadataQuorum : CommandTool
 
     private static readonly CommandOption _controllers = new(
         "bootstrap-controller",
-        '\0',
+        NoShortName,
         "The controllers to bootstrap from, instead of brokers."
     )
     {
@@ -35,31 +35,31 @@ internal sealed class MetadataQuorum : CommandTool
 
     private static readonly CommandOption _config = new(
         "command-config",
-        '\0',
+        NoShortName,
         "Properties file for the admin client; for add-controller, the controller's properties file."
     );
 
     private static readonly CommandOption _status = new(
         "status",
-        '\0',
+        NoShortName,
         "Show a summary of the quorum.",
         TakesValue: false
     );
     private static readonly CommandOption _replication = new(
         "replication",
-        '\0',
+        NoShortName,
         "Show the replication progress of each node.",
         TakesValue: false
     );
     private static readonly CommandOption _humanReadable = new(
         "human-readable",
-        '\0',
+        NoShortName,
         "Show timestamps as relative times.",
         TakesValue: false
     );
     private static readonly CommandOption _dryRun = new(
         "dry-run",
-        '\0',
+        NoShortName,
         "Show the change without applying it.",
         TakesValue: false
     );
@@ -110,6 +110,12 @@ internal sealed class MetadataQuorum : CommandTool
             return await AddController(command, context);
         if (command.Command == _remove)
             return await RemoveController(command, context);
+
+        return await Describe(command, context);
+    }
+
+    private static async Task<int> Describe(ParsedCommand command, CliContext context)
+    {
         if (command.Has(_status) && command.Has(_replication))
             throw new ToolException(
                 "Only one of --status or --replication should be specified with describe sub-command"
@@ -306,8 +312,12 @@ internal sealed class MetadataQuorum : CommandTool
 
     private static Uuid ReadDirectoryId(NodeSettings node, CliContext context)
     {
-        var formatted = MetaPropertiesEnsemble.Load(context.Files, node.LogDirs, node.MetadataLogDir).Formatted;
-        return formatted.TryGetValue(node.MetadataLogDir, out var properties) && properties.DirectoryId is { } id
+        var propertiesByDirectory = MetaPropertiesEnsemble
+            .Load(context.Files, node.LogDirs, node.MetadataLogDir)
+            .Formatted;
+        return
+            propertiesByDirectory.TryGetValue(node.MetadataLogDir, out var properties)
+            && properties.DirectoryId is { } id
             ? id
             : throw new ToolException(
                 $"{node.MetadataLogDir} has no directory.id: format it and start the controller before adding it"

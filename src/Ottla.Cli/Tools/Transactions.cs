@@ -10,24 +10,24 @@ namespace Ottla.Cli.Tools;
 internal sealed class Transactions : CommandTool
 {
     /// <summary>The default of `transaction.max.timeout.ms`, in minutes.</summary>
-    private const int MaxTimeoutMinutes = 15;
+    private const int DefaultMaxTimeoutMinutes = 15;
 
-    // A short name of '\0' means that the option has no short form.
+    private const char NoShortName = '\0';
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
-        '\0',
+        NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );
     private static readonly CommandOption _config = new(
         "command-config",
-        '\0',
+        NoShortName,
         "Properties file for the admin client."
     );
     private static readonly CommandOption _version = new("version", 'v', "Print the version.", TakesValue: false);
     private static readonly CommandOption _duration = new(
         "duration-filter",
-        '\0',
+        NoShortName,
         "Only transactions that have been running for longer than this, in ms."
     )
     {
@@ -35,29 +35,37 @@ internal sealed class Transactions : CommandTool
     };
     private static readonly CommandOption _pattern = new(
         "transactional-id-pattern",
-        '\0',
+        NoShortName,
         "Only transactional ids that match this regular expression."
     );
     private static readonly CommandOption _transactionalId = new(
         "transactional-id",
-        '\0',
+        NoShortName,
         "The transactional id.",
         Required: true
     );
-    private static readonly CommandOption _fencedId = new(
+
+    /// <summary>Apache Kafka's tool spells the option differently for forceTerminateTransaction.</summary>
+    private static readonly CommandOption _idToTerminate = new(
         "transactionalId",
-        '\0',
+        NoShortName,
         "The transactional id.",
         Required: true
     );
-    private static readonly CommandOption _broker = new("broker-id", '\0', "The broker to query.") { IsInteger = true };
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic.");
-    private static readonly CommandOption _partition = new("partition", '\0', "The partition.") { IsInteger = true };
+    private static readonly CommandOption _broker = new("broker-id", NoShortName, "The broker to query.")
+    {
+        IsInteger = true,
+    };
+    private static readonly CommandOption _topic = new("topic", NoShortName, "The topic.");
+    private static readonly CommandOption _partition = new("partition", NoShortName, "The partition.")
+    {
+        IsInteger = true,
+    };
     private static readonly CommandOption _requiredTopic = _topic with { Required = true };
     private static readonly CommandOption _requiredPartition = _partition with { Required = true };
     private static readonly CommandOption _maxTimeout = new(
         "max-transaction-timeout",
-        '\0',
+        NoShortName,
         "The maximum transaction timeout, in minutes; 15 by default."
     )
     {
@@ -66,7 +74,7 @@ internal sealed class Transactions : CommandTool
 
     private static readonly CommandOption _startOffset = new(
         "start-offset",
-        '\0',
+        NoShortName,
         "The first offset of the transaction."
     )
     {
@@ -74,17 +82,21 @@ internal sealed class Transactions : CommandTool
     };
     private static readonly CommandOption _producerId = new(
         "producer-id",
-        '\0',
+        NoShortName,
         "The producer id, for brokers before 3.0."
     )
     {
         IsLong = true,
     };
-    private static readonly CommandOption _producerEpoch = new("producer-epoch", '\0', "The producer epoch.")
+    private static readonly CommandOption _producerEpoch = new("producer-epoch", NoShortName, "The producer epoch.")
     {
         IsInteger = true,
     };
-    private static readonly CommandOption _coordinatorEpoch = new("coordinator-epoch", '\0', "The coordinator's epoch.")
+    private static readonly CommandOption _coordinatorEpoch = new(
+        "coordinator-epoch",
+        NoShortName,
+        "The coordinator's epoch."
+    )
     {
         IsInteger = true,
     };
@@ -129,7 +141,7 @@ internal sealed class Transactions : CommandTool
     private static readonly Command _forceTerminate = new(
         "forceTerminateTransaction",
         "Fence the producer of a transactional id and abort its transaction.",
-        _fencedId
+        _idToTerminate
     );
 
     protected override CommandParser Parser { get; } =
@@ -161,7 +173,7 @@ internal sealed class Transactions : CommandTool
         else if (command.Command == _findHanging)
             await FindHanging(admin, command, context);
         else
-            await admin.Transactions.Fence(command.Text(_fencedId)!, context.Cancelled);
+            await admin.Transactions.Fence(command.Text(_idToTerminate)!, context.Cancelled);
         return 0;
     }
 
@@ -178,13 +190,12 @@ internal sealed class Transactions : CommandTool
         {
             // -1 disables the duration filter.
             var minDurationMs = command.Has(_duration) ? command.Long(_duration) : -1;
-            foreach (
-                var transaction in await admin.Transactions.List(
-                    command.Text(_pattern),
-                    minDurationMs,
-                    cancellation: context.Cancelled
-                )
-            )
+            var transactions = await admin.Transactions.List(
+                command.Text(_pattern),
+                minDurationMs,
+                cancellation: context.Cancelled
+            );
+            foreach (var transaction in transactions)
                 table.Add(transaction.Id, $"{transaction.Coordinator}", $"{transaction.ProducerId}", transaction.State);
         }
         catch (BrokerException refused)
@@ -228,14 +239,11 @@ internal sealed class Transactions : CommandTool
         }
         catch (BrokerException refused)
         {
-            throw new ToolException(
-                $"Failed to describe transaction state of transactional-id `{id}`: "
-                    + (
-                        refused.Code == ErrorCode.TransactionalIdNotFound
-                            ? "the ID could not be found"
-                            : Failures.Message(refused)
-                    )
-            );
+            var reason =
+                refused.Code == ErrorCode.TransactionalIdNotFound
+                    ? "the ID could not be found"
+                    : Failures.Message(refused);
+            throw new ToolException($"Failed to describe transaction state of transactional-id `{id}`: {reason}");
         }
 
         table.Write(context);
@@ -334,6 +342,9 @@ internal sealed class Transactions : CommandTool
 
         var hanging = oldOpenTransactions.FindAll(open => !ongoing.Contains((open.Producer.Id, open.Partition)));
         PrintHanging(hanging, now, context);
+
+        // ACLs can distort the result in two ways: they hide topics from the search, and transactional IDs from the
+        // list.
         if (!command.Has(_topic))
             await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(_ => true);
         var hasUnknownProducer = oldOpenTransactions
@@ -356,7 +367,7 @@ internal sealed class Transactions : CommandTool
         CliContext context
     )
     {
-        var maxTimeoutMinutes = command.Has(_maxTimeout) ? command.Int(_maxTimeout) : MaxTimeoutMinutes;
+        var maxTimeoutMinutes = command.Has(_maxTimeout) ? command.Int(_maxTimeout) : DefaultMaxTimeoutMinutes;
         var found = new List<(TopicPartition Partition, ProducerDescription Producer)>();
         foreach (var partition in await PartitionsToSearch(admin, command, context))
         {

@@ -73,9 +73,7 @@ internal sealed class BenchRun(
         {
             await ReportEachSecond(start, work);
 
-            var drainStart = _time.GetTimestamp();
-            while ((!generator.IsCompleted || OutstandingCount > 0) && _time.GetElapsedTime(drainStart) < _drainTimeout)
-                await Task.Delay(_drainPollInterval, _time, context.Cancelled);
+            await WaitForOutstandingRecords(generator);
         }
         finally
         {
@@ -83,10 +81,10 @@ internal sealed class BenchRun(
             await Task.WhenAll(work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var unsent = workload.Rate == 0 ? 0 : (long)workload.Rate * (warmupSeconds + measuredSeconds) - _sent;
+        var unsent = IsClosedLoop ? 0 : ScheduledRecordCount - _sent;
         var recordsPerSecond = (double)_acknowledgedWhileMeasuring / measuredSeconds;
         var failed = unsent + _failedSends + OutstandingCount;
-        return new(
+        return new BenchResult(
             label,
             workload.ToString(),
             recordsPerSecond,
@@ -113,6 +111,24 @@ internal sealed class BenchRun(
         }
     }
 
+    private bool IsClosedLoop => workload.Rate == 0;
+
+    /// <summary>The number of records that a run at a fixed rate should send, including the warm-up.</summary>
+    private long ScheduledRecordCount => (long)workload.Rate * (warmupSeconds + measuredSeconds);
+
+    /// <summary>Waits until all records are sent, acknowledged and consumed, or the drain timeout expires.</summary>
+    private async Task WaitForOutstandingRecords(Task generator)
+    {
+        var drainStart = _time.GetTimestamp();
+        while (!generator.IsCompleted || OutstandingCount > 0)
+        {
+            if (_time.GetElapsedTime(drainStart) >= _drainTimeout)
+                return;
+
+            await Task.Delay(_drainPollInterval, _time, context.Cancelled);
+        }
+    }
+
     private long TimestampAfter(long start, double elapsedSeconds) =>
         start + (long)(elapsedSeconds * _time.TimestampFrequency);
 
@@ -125,7 +141,9 @@ internal sealed class BenchRun(
         var partitions = Enumerable.Range(0, workload.Partitions).ToList();
         foreach (var producer in producers)
             await Task.WhenAll(
-                partitions.Select(index => producer.Send(new(topic) { Partition = index }, context.Cancelled))
+                partitions.Select(index =>
+                    producer.Send(new ProducerRecord(topic) { Partition = index }, context.Cancelled)
+                )
             );
         foreach (var consumer in consumers)
             consumer.Assign(
@@ -133,6 +151,7 @@ internal sealed class BenchRun(
             );
     }
 
+    /// <summary>Keeps the generator off the thread pool, because it sleeps and blocks between records.</summary>
     private static Task RunOnDedicatedThread(Action work)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -146,7 +165,7 @@ internal sealed class BenchRun(
 
     private void Generate(Sender[] senders, long start)
     {
-        if (workload.Rate == 0)
+        if (IsClosedLoop)
             GenerateClosedLoop(senders);
         else
             GenerateAtFixedRate(senders, start);
@@ -168,7 +187,7 @@ internal sealed class BenchRun(
 
     private void GenerateAtFixedRate(Sender[] senders, long start)
     {
-        var count = (long)workload.Rate * (warmupSeconds + measuredSeconds);
+        var count = ScheduledRecordCount;
         for (long record = 0; record < count; record++)
         {
             var due = TimestampAfter(start, (double)record / workload.Rate);
@@ -184,6 +203,7 @@ internal sealed class BenchRun(
         {
             foreach (var record in await consumer.Poll(PollMs, _stop.Token).ConfigureAwait(false))
             {
+                // The records that Connect sent have no value, and are not measured.
                 if (record.Value is { Length: >= DueTimestampBytes } value)
                     RecordLatency(_endToEndLatency, value.Span);
             }
@@ -277,11 +297,12 @@ internal sealed class BenchRun(
 
         private void ReleaseInFlightSlot()
         {
-            if (run.Workload.Rate == 0)
+            if (run.IsClosedLoop)
                 run._freeInFlightSlots.Add(this);
         }
     }
 
+    // These two exist for Sender, because a nested class cannot read the primary constructor's parameters.
     private Workload Workload => workload;
 
     private string Topic => topic;

@@ -23,9 +23,9 @@ internal sealed class BenchTool : OptionTool
         _topicConfig,
         _workload,
         _rate,
-        _size,
+        _recordSize,
         _partitions,
-        _replicas;
+        _replicationFactor;
     private readonly Option _producers,
         _subscriptions,
         _duration,
@@ -60,9 +60,9 @@ internal sealed class BenchTool : OptionTool
             "Integer: records per second",
             "The fixed rate of all producers together; 0 finds the highest."
         );
-        _size = Parser.Value("record-size", "Integer: bytes", "The size of a value.");
+        _recordSize = Parser.Value("record-size", "Integer: bytes", "The size of a value.");
         _partitions = Parser.Value("partitions", "Integer: count", "Number of partitions of the topic.");
-        _replicas = Parser.Value(
+        _replicationFactor = Parser.Value(
             "replication-factor",
             "Integer: count",
             "The topic's replication factor. The default is the number of brokers, up to 3."
@@ -99,7 +99,7 @@ internal sealed class BenchTool : OptionTool
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
-        // Only a comparison of saved results needs no cluster.
+        // Only a comparison of saved results needs no cluster. --json saves a new measurement, so it needs one.
         if (!options.Has(_compare) || options.Has(_json))
             options.Require(_server);
         var runCount = options.All(_compare).Count + (options.Has(_server) ? 1 : 0);
@@ -109,10 +109,7 @@ internal sealed class BenchTool : OptionTool
         // Check the output paths first, so that a long measurement is not lost to a mistyped directory.
         foreach (var path in options.All(_json).Concat(options.All(_html)))
         {
-            if (
-                path.Length == 0
-                || !context.Files.DirectoryExists(Path.GetDirectoryName(Path.GetFullPath(path)) ?? path)
-            )
+            if (!HasExistingDirectory(path, context))
                 throw new ToolException($"Cannot write '{path}': its directory does not exist");
         }
 
@@ -124,13 +121,20 @@ internal sealed class BenchTool : OptionTool
             Save(json, results[^1].ToJson() + "\n", context);
         if (options.Text(_html) is { } html)
             Save(html, HtmlReport.Render(results), context);
-        return options.Has(_server) && results[^1].Failed > 0 ? 1 : 0;
+        // A new measurement is the last result. Failures in saved results do not affect the exit code.
+        var hasFailedRecords = options.Has(_server) && results[^1].Failed > 0;
+        return hasFailedRecords ? 1 : 0;
     }
+
+    private static bool HasExistingDirectory(string path, CliContext context) =>
+        path.Length > 0 && context.Files.DirectoryExists(Path.GetDirectoryName(Path.GetFullPath(path)) ?? path);
 
     private async Task<BenchResult> Measure(ParsedOptions options, CliContext context)
     {
         var servers = options.Text(_server)!;
         var workload = BuildWorkload(options);
+
+        // These two options have defaults, so their values are never null.
         var warmup = IntInRange(options, _warmup, 0, SecondsMax)!.Value;
         var duration = IntInRange(options, _duration, 1, SecondsMax)!.Value;
         var clientProperties = BuildClientProperties(servers, options, context);
@@ -138,7 +142,7 @@ internal sealed class BenchTool : OptionTool
         PropertyList.Add(configs, options.All(_topicConfig));
 
         using var admin = Clients.CreateAdmin(servers, clientProperties, context);
-        var replicas = IntInRange(options, _replicas, 1, short.MaxValue)
+        var replicas = IntInRange(options, _replicationFactor, 1, short.MaxValue)
             ?? await DefaultReplicationFactor(admin, context);
 
         var topic = new NewTopic($"ottla-bench-{context.Random.Next():x8}")
@@ -210,7 +214,7 @@ internal sealed class BenchTool : OptionTool
         return preset with
         {
             Rate = IntInRange(options, _rate, 0, 100_000_000) ?? preset.Rate,
-            RecordBytes = IntInRange(options, _size, BenchRun.DueTimestampBytes, 100 << 20) ?? preset.RecordBytes,
+            RecordBytes = IntInRange(options, _recordSize, BenchRun.DueTimestampBytes, 100 << 20) ?? preset.RecordBytes,
             Partitions = IntInRange(options, _partitions, 1, 100_000) ?? preset.Partitions,
             Producers = IntInRange(options, _producers, 1, 1_000) ?? preset.Producers,
             ConsumerCount = IntInRange(options, _subscriptions, 0, 1_000) ?? preset.ConsumerCount,

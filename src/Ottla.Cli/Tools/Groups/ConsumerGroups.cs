@@ -31,11 +31,11 @@ internal sealed class ConsumerGroups : OptionTool
     {
         _groupOptions.Validate(options);
         var filter = new GroupFilter(_groupOptions, options);
-        if (
+        var isImplicitDryRun =
             options.Has(_groupOptions.ResetOffsets)
             && !options.Has(_groupOptions.DryRun)
-            && !options.Has(_groupOptions.Execute)
-        )
+            && !options.Has(_groupOptions.Execute);
+        if (isImplicitDryRun)
             context.Error.WriteLine(
                 "WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will require either "
                     + "--dry-run or --execute to be specified. You should add the --dry-run option explicitly if you are scripting this command "
@@ -47,6 +47,8 @@ internal sealed class ConsumerGroups : OptionTool
         }
         catch (BrokerException failure)
         {
+            // The error appears on both streams: ReportFailure writes to standard output, and records the failure for
+            // --strict.
             context.ReportFailure(
                 $"Executing consumer group command failed due to {Failures.FormatWithExceptionName(failure)}"
             );
@@ -162,7 +164,7 @@ internal sealed class ConsumerGroups : OptionTool
             return;
         }
 
-        var columns = new List<(string, int)> { ("GROUP", 25) };
+        var columns = new List<(string Header, int Width)> { ("GROUP", 25) };
         if (withType)
             columns.Add(("TYPE", 20));
         if (withState)
@@ -208,18 +210,18 @@ internal sealed class ConsumerGroups : OptionTool
         var partitions = new List<TopicPartition>();
         var rows = new List<(string Topic, string Partition, ErrorCode Error)>();
 
-        // A scope is a whole topic, or some of its partitions (`topic:0,1`). A whole topic that cannot be described
-        // gets a single error row.
-        foreach (var scope in PartitionSelection.Parse(options.All(_groupOptions.Topic)))
+        // Each --topic selects a whole topic, or some of its partitions (`topic:0,1`). A whole topic that cannot be
+        // described gets a single error row.
+        foreach (var selection in PartitionSelection.Parse(options.All(_groupOptions.Topic)))
         {
-            var described = await admin.DescribeTopics([scope.Topic], cancellation: context.Cancelled);
+            var described = await admin.DescribeTopics([selection.Topic], cancellation: context.Cancelled);
             var topic = described is [var first, ..] ? first : null;
-            if (scope.Partitions is { } chosen)
-                partitions.AddRange(chosen.Select(p => new TopicPartition(scope.Topic, p)));
+            if (selection.Partitions is { } chosen)
+                partitions.AddRange(chosen.Select(p => new TopicPartition(selection.Topic, p)));
             else if (topic is not null && topic.Error == ErrorCode.None)
-                partitions.AddRange(topic.Partitions.Select(p => new TopicPartition(scope.Topic, p.Index)));
+                partitions.AddRange(topic.Partitions.Select(p => new TopicPartition(selection.Topic, p.Index)));
             else
-                rows.Add((scope.Topic, "-", topic?.Error ?? ErrorCode.UnknownTopicOrPartition));
+                rows.Add((selection.Topic, "-", topic?.Error ?? ErrorCode.UnknownTopicOrPartition));
         }
 
         var (groupError, partitionErrors) = await admin.Groups.DeleteOffsets(group, partitions, context.Cancelled);

@@ -25,7 +25,10 @@ internal static partial class OffsetFileParser
         "expected TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET, "
         + "or the output of --describe with its header and its GROUP column";
 
-    /// <param name="onSkipped">Receives the number of each skipped line, and the rest of a sentence about it.</param>
+    /// <param name="onSkipped">
+    /// Receives the number of each skipped line, and the text to print after that number, such as "has no offset and is
+    /// skipped as a title or header".
+    /// </param>
     /// <returns>At least one row, and at most one per group and partition.</returns>
     /// <exception cref="TextFormatException">The text is invalid or ambiguous.</exception>
     public static IReadOnlyList<OffsetRow> Parse(string text, Action<int, string> onSkipped)
@@ -36,7 +39,8 @@ internal static partial class OffsetFileParser
         if (looksLikeJson)
             throw new TextFormatException(1, "this is JSON. Save the output of --describe without --output json");
 
-        // The predicate recognizes a correctly split row, which lets the reader detect the file's separator.
+        // Text that is not output of --describe is read as CSV. IsDataOrHeader recognizes a correctly split row, which
+        // lets the reader detect the file's separator.
         var rows = DescribeOutputParser.Read(text, SkipTitle) ?? CsvReader.Read(text, IsDataOrHeader);
         return ParseRows(rows, SkipTitle, onSkipped);
     }
@@ -122,9 +126,14 @@ internal static partial class OffsetFileParser
     /// Whether a row cannot be damaged data: it is a comment, or has no integer cell and does not look like data with
     /// another separator.
     /// </summary>
-    private static bool IsTitle(CsvRow row) =>
-        row.Cells[0].StartsWith('#')
-        || (!row.Cells.Any(cell => ParseInteger(cell) is not null) && !UnsplitDataRow().IsMatch(row.Cells[0]));
+    private static bool IsTitle(CsvRow row)
+    {
+        if (row.Cells[0].StartsWith('#'))
+            return true;
+
+        var hasIntegerCell = row.Cells.Any(cell => ParseInteger(cell) is not null);
+        return !hasIntegerCell && !UnsplitDataRow().IsMatch(row.Cells[0]);
+    }
 
     /// <summary>Returns the column positions that a header row names, or null if the row is not a header.</summary>
     private static Columns? ColumnsFromHeader(CsvRow row)
@@ -189,14 +198,15 @@ internal static partial class OffsetFileParser
         var group = columns.Group < 0 ? null : RequiredCell(columns.Group, "group");
         var topic = RequiredCell(columns.Topic, "topic");
         var partition = RequiredInteger(columns.Partition, "partition");
-        return partition is >= 0 and <= int.MaxValue
-            ? new OffsetRow(
-                row.Line,
-                group,
-                new TopicPartition(topic, (int)partition),
-                RequiredInteger(columns.Offset, "offset")
-            )
-            : throw new TextFormatException(row.Line, $"{partition} is not a valid partition number");
+        if (partition is < 0 or > int.MaxValue)
+            throw new TextFormatException(row.Line, $"{partition} is not a valid partition number");
+
+        return new OffsetRow(
+            row.Line,
+            group,
+            new TopicPartition(topic, (int)partition),
+            RequiredInteger(columns.Offset, "offset")
+        );
 
         string RequiredCell(int column, string name) =>
             column < row.Cells.Count && row.Cells[column].Length > 0
@@ -207,10 +217,13 @@ internal static partial class OffsetFileParser
         {
             var cell = RequiredCell(column, name);
             if (AmbiguousNumber().IsMatch(cell))
+            {
+                var leadingDigits = cell[..^",000".Length];
                 throw new TextFormatException(
                     row.Line,
-                    $"the {name} '{cell}' can mean {cell[..^4]} or {cell[..^4]}000. Write it without a separator"
+                    $"the {name} '{cell}' can mean {leadingDigits} or {leadingDigits}000. Write it without a separator"
                 );
+            }
             return ParseInteger(cell)
                 ?? throw new TextFormatException(
                     row.Line,
@@ -248,7 +261,9 @@ internal static partial class OffsetFileParser
     [GeneratedRegex("^[0-9](?:[.,](?<fraction>[0-9]+))?[eE][+]?(?<exponent>[0-9]{1,2})$")]
     private static partial Regex Scientific();
 
-    /// <summary>An integer, with or without thousands separators and a fraction of zeros.</summary>
+    /// <summary>
+    /// An integer, with or without thousands separators and a fraction of zeros: 1234, 1'234 or 1,234.00.
+    /// </summary>
     [GeneratedRegex(
         @"^(?<integer>[+-]?(?:[1-9][0-9]{0,2}(?<separator>[,.'\u2019 \u00A0\u202F])[0-9]{3}(?:\k<separator>[0-9]{3})*|[0-9]+))(?:[.,]0+)?$"
     )]

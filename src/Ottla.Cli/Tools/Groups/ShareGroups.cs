@@ -106,11 +106,8 @@ internal sealed class ShareGroups : OptionTool
             ("START-OFFSET", 13),
             ("LAG", 3),
         ]);
-        foreach (
-            var (partition, shareOffset) in offsets
-                .OrderBy(o => o.Key.Topic, StringComparer.Ordinal)
-                .ThenBy(o => o.Key.Partition)
-        )
+        var sortedOffsets = offsets.OrderBy(o => o.Key.Topic, StringComparer.Ordinal).ThenBy(o => o.Key.Partition);
+        foreach (var (partition, shareOffset) in sortedOffsets)
         {
             var leaderEpoch = shareOffset.LeaderEpoch >= 0 ? $"{shareOffset.LeaderEpoch}" : MissingValue;
             var lag = shareOffset.Lag >= 0 ? $"{shareOffset.Lag}" : MissingValue;
@@ -186,33 +183,38 @@ internal sealed class ShareGroups : OptionTool
     private static async Task Delete(AdminClient admin, IReadOnlyList<string> groups, CliContext context)
     {
         var states = (await _lister.List(admin, [], context)).ToDictionary(g => g.Id, g => g.State);
-        var faults = new List<(string Group, string Fault)>();
+        var failures = new List<(string Group, string Fault)>();
         var deleted = new List<string>();
         foreach (var group in groups)
         {
+            // The messages name Java exceptions, to match the output of Apache Kafka's tool.
             if (!states.TryGetValue(group, out var state))
-                faults.Add((group, $"java.lang.IllegalArgumentException: Group '{group}' is not a share group."));
+                failures.Add((group, $"java.lang.IllegalArgumentException: Group '{group}' is not a share group."));
             else if (state != GroupDescription.Empty)
-                faults.Add(
+                failures.Add(
                     (
                         group,
                         $"org.apache.kafka.common.errors.GroupNotEmptyException: Share group '{group}' is not EMPTY."
                     )
                 );
-            else if (await admin.Groups.Delete(group, context.Cancelled) is { Error: not ErrorCode.None } failure)
-                faults.Add((group, Failures.FormatWithExceptionName(failure.Error, failure.Message)));
             else
-                deleted.Add($"'{group}'");
+            {
+                var result = await admin.Groups.Delete(group, context.Cancelled);
+                if (result.Error == ErrorCode.None)
+                    deleted.Add($"'{group}'");
+                else
+                    failures.Add((group, Failures.FormatWithExceptionName(result.Error, result.Message)));
+            }
         }
 
-        if (faults.Count == 0)
+        if (failures.Count == 0)
         {
             context.Out.WriteLine($"Deletion of requested share groups ({string.Join(", ", deleted)}) was successful.");
             return;
         }
 
         context.ReportFailure("Deletion of some share groups failed:");
-        foreach (var (group, fault) in faults)
+        foreach (var (group, fault) in failures)
             context.Out.WriteLine($"* Group '{group}' could not be deleted due to: {fault}");
         if (deleted.Count > 0)
             context.Out.WriteLine($"\nThese share groups were deleted successfully: {string.Join(", ", deleted)}");
@@ -239,9 +241,9 @@ internal sealed class ShareGroups : OptionTool
     private async Task<int> ResetOffsets(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var id = options.Text(_groupOptions.Group)!;
-        var known = await _lister.List(admin, [], context);
+        var existingGroups = await _lister.List(admin, [], context);
         // A group that does not exist yet can be reset too.
-        var group = known.FirstOrDefault(g => g.Id == id);
+        var group = existingGroups.FirstOrDefault(g => g.Id == id);
         var isInUse = group is not null && group.State is not (GroupDescription.Empty or GroupDescription.Dead);
         if (isInUse)
         {

@@ -144,36 +144,49 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
             throw new ToolException(
                 $"ERROR: these topics do not exist: {string.Join(", ", missing)}. Nothing was done."
             );
+        // Choose them before any offset is reset, because an invalid --internal-topics throws.
         var internalTopics = ChooseInternalTopics(applicationId, topics.Except(userTopics), options);
         if (inputs.Count > 0)
-        {
-            var file = options.Text(FromFile) is { } path
-                ? OffsetCsv.Read(path, [applicationId], context).FilterTo(PartitionSelection.Parse(inputs), context)
-                : null;
-            var plan = new ResetOffsetCalculator(this, admin, options, context, defaultsToEarliest: true);
-            await PrintAndCommitOffsets(
-                admin,
-                applicationId,
-                "input",
-                await plan.ComputeOffsets(applicationId, inputs, file),
-                options,
-                context
-            );
-        }
-
+            await ResetInputTopics(admin, applicationId, inputs, options, context);
         if (intermediates.Count > 0)
-        {
-            var described = await admin.DescribeTopics(intermediates, cancellation: context.Cancelled);
-            var partitions = described.SelectMany(t => t.Partitions.Select(p => new TopicPartition(t.Name, p.Index)));
-            var ends = await LogOffsets.At(admin, partitions, LatestTimestamp, context.Cancelled);
-            await PrintAndCommitOffsets(admin, applicationId, "intermediate", ends, options, context);
-        }
-
+            await SkipIntermediateTopicsToEnd(admin, applicationId, intermediates, options, context);
         await DeleteInternalTopics(admin, internalTopics, options, context);
+
+        // The internal topics were inferred from the topic list, which omits those that the user may not describe.
         if (!options.Has(_internalTopics))
             await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(topic =>
                 StreamsInternalTopics.HasInternalName(topic, applicationId)
             );
+    }
+
+    private async Task ResetInputTopics(
+        AdminClient admin,
+        string applicationId,
+        List<string> inputs,
+        ParsedOptions options,
+        CliContext context
+    )
+    {
+        var offsetsFromFile = options.Text(FromFile) is { } path
+            ? OffsetCsv.Read(path, [applicationId], context).FilterTo(PartitionSelection.Parse(inputs), context)
+            : null;
+        var calculator = new ResetOffsetCalculator(this, admin, options, context, defaultsToEarliest: true);
+        var offsets = await calculator.ComputeOffsets(applicationId, inputs, offsetsFromFile);
+        await PrintAndCommitOffsets(admin, applicationId, "input", offsets, options, context);
+    }
+
+    private async Task SkipIntermediateTopicsToEnd(
+        AdminClient admin,
+        string applicationId,
+        List<string> intermediates,
+        ParsedOptions options,
+        CliContext context
+    )
+    {
+        var described = await admin.DescribeTopics(intermediates, cancellation: context.Cancelled);
+        var partitions = described.SelectMany(t => t.Partitions.Select(p => new TopicPartition(t.Name, p.Index)));
+        var endOffsets = await LogOffsets.At(admin, partitions, LatestTimestamp, context.Cancelled);
+        await PrintAndCommitOffsets(admin, applicationId, "intermediate", endOffsets, options, context);
     }
 
     private async Task EnsureGroupIsInactive(

@@ -104,11 +104,8 @@ internal sealed class StreamsGroups : OptionTool
             ? [("CURRENT-OFFSET", 15), ("LEADER-EPOCH", 15), ("LOG-END-OFFSET", 15)]
             : [];
         var table = new Table([("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), .. verboseColumns, ("OFFSET-LAG", 15)]);
-        foreach (
-            var (partition, committedOffset) in committed
-                .OrderBy(o => o.Key.Topic, StringComparer.Ordinal)
-                .ThenBy(o => o.Key.Partition)
-        )
+        var sortedOffsets = committed.OrderBy(o => o.Key.Topic, StringComparer.Ordinal).ThenBy(o => o.Key.Partition);
+        foreach (var (partition, committedOffset) in sortedOffsets)
         {
             var end = endOffsets[partition].Offset.Value;
             var leaderEpoch =
@@ -183,13 +180,14 @@ internal sealed class StreamsGroups : OptionTool
     private async Task Delete(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var states = (await _lister.List(admin, [], context)).ToDictionary(g => g.Id, g => g.State);
-        var faults = new List<(string Group, string Fault)>();
+        var failures = new List<(string Group, string Fault)>();
         var deleted = new List<string>();
         foreach (var id in await SelectedGroups(admin, options, context))
         {
+            // The messages name Java exceptions, to match the output of Apache Kafka's tool.
             if (!states.TryGetValue(id, out var state))
             {
-                faults.Add(
+                failures.Add(
                     (id, $"java.lang.IllegalArgumentException: Group '{id}' does not exist or is not a streams group.")
                 );
                 continue;
@@ -197,7 +195,7 @@ internal sealed class StreamsGroups : OptionTool
 
             if (state != GroupDescription.Empty)
             {
-                faults.Add(
+                failures.Add(
                     (id, $"org.apache.kafka.common.errors.GroupNotEmptyException: Streams group '{id}' is not EMPTY.")
                 );
                 continue;
@@ -209,23 +207,26 @@ internal sealed class StreamsGroups : OptionTool
                 : [];
             var result = await admin.Groups.Delete(id, context.Cancelled);
             if (result.Error != ErrorCode.None)
-                faults.Add((id, Failures.FormatWithExceptionName(result.Error, result.Message)));
-            else
-                deleted.Add($"'{id}'");
-            if (result.Error == ErrorCode.None && internalTopics.Count > 0)
+            {
+                failures.Add((id, Failures.FormatWithExceptionName(result.Error, result.Message)));
+                continue;
+            }
+
+            deleted.Add($"'{id}'");
+            if (internalTopics.Count > 0)
                 await DeleteTopics(admin, internalTopics, context);
         }
 
-        PrintDeletions(deleted, faults, context);
+        PrintDeletions(deleted, failures, context);
     }
 
     private static void PrintDeletions(
         List<string> deleted,
-        List<(string Group, string Fault)> faults,
+        List<(string Group, string Fault)> failures,
         CliContext context
     )
     {
-        if (faults.Count == 0)
+        if (failures.Count == 0)
         {
             context.Out.WriteLine(
                 $"Deletion of requested streams groups ({string.Join(", ", deleted)}) was successful."
@@ -234,7 +235,7 @@ internal sealed class StreamsGroups : OptionTool
         }
 
         context.ReportFailure("Deletion of some streams groups failed:");
-        foreach (var (group, fault) in faults)
+        foreach (var (group, fault) in failures)
             context.Out.WriteLine($"* Group '{group}' could not be deleted due to: {fault}");
         if (deleted.Count > 0)
             context.Out.WriteLine($"\nThese streams groups were deleted successfully: {string.Join(", ", deleted)}");
@@ -247,9 +248,9 @@ internal sealed class StreamsGroups : OptionTool
         var inputTopics = options.Has(_groupOptions.Topic)
             ? options.All(_groupOptions.Topic)
             : (await admin.StreamsGroups.Describe(id, context.Cancelled)).SourceTopics;
-        // A scope is a whole topic, or some of its partitions (`topic:0,1`).
-        var scopes = PartitionSelection.Parse(inputTopics);
-        partitionsToDelete.RemoveAll(partition => !scopes.Any(scope => scope.Contains(partition)));
+        // A selection is a whole topic, or some of its partitions (`topic:0,1`).
+        var selections = PartitionSelection.Parse(inputTopics);
+        partitionsToDelete.RemoveAll(partition => !selections.Any(selection => selection.Contains(partition)));
         var (error, partitionErrors) = await admin.Groups.DeleteOffsets(id, partitionsToDelete, context.Cancelled);
         BrokerException.ThrowIf(error);
         context.HasFailure |= partitionErrors.Values.Any(result => result != ErrorCode.None);
@@ -270,12 +271,12 @@ internal sealed class StreamsGroups : OptionTool
         // The reset action first gets a group's state from the callback below, and then calls IsInputTopic. The
         // callback stores the group's description, from which IsInputTopic reads the source topics.
         var described = new Dictionary<string, StreamsGroupDescription>();
-        var resets = new ResetOffsetsAction(_groupOptions, admin, options, context)
+        var resetAction = new ResetOffsetsAction(_groupOptions, admin, options, context)
         {
             IsInputTopic = (id, topic) =>
                 described.TryGetValue(id, out var group) && group.SourceTopics.Contains(topic),
         };
-        var resetGroups = await resets.Run(groups, async id =>
+        var resetGroups = await resetAction.Run(groups, async id =>
         {
             var description = await admin.StreamsGroups.Describe(id, context.Cancelled);
             described[id] = description;

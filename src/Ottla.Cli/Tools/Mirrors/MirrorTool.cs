@@ -70,7 +70,11 @@ internal sealed class MirrorTool : OptionTool
             "String: config file",
             "Client properties for the source. Paths in it refer to files on the destination's brokers."
         );
-        _topics = new(Parser, "String: regex", "The topics to mirror, or those to pause, resume, promote or remove.");
+        _topics = new TopicSelector(
+            Parser,
+            "String: regex",
+            "The topics to mirror, or those to pause, resume, promote or remove."
+        );
         _groups = Parser.Value("groups", "String: regex", "The groups whose offsets are copied; all by default.");
         _acls = Parser.Flag("acls", "Also copy the ACLs of those topics and groups, and of transactional IDs.");
         _schemas = Parser.Flag(
@@ -120,7 +124,7 @@ internal sealed class MirrorTool : OptionTool
         var request = BuildRequest(options, context);
         var deadline = Deadline.In(context.Time, options.Int(_timeout)!.Value);
         using var admin = Clients.CreateAdmin(options.Text(_server)!, options.Text(_config), context);
-        // This first request uses the client that reports connection problems while it waits.
+        // This request only tests the connection. While it waits, the client prints why a broker is not responding.
         await admin.DescribeCluster(context.Cancelled);
 
         // A mirror command normally takes seconds, which the first client would report as an unresponsive broker. So
@@ -235,6 +239,8 @@ internal sealed class MirrorTool : OptionTool
             throw new OptionException("--output applies only to --describe.");
         if (action == MirrorAction.Create)
             options.Require(_source);
+
+        // Creating needs either --topic or --topics.
         if (action == MirrorAction.Create && !options.Has(_topics.Topic))
             options.Require(_topics.Topics);
         if (action == MirrorAction.Alter && !settings.Any(options.Has))
@@ -245,7 +251,7 @@ internal sealed class MirrorTool : OptionTool
     private MirrorRequest BuildRequest(ParsedOptions options, CliContext context)
     {
         var action = ValidateAndGetAction(options, context);
-        return new(options.Has(_dryRun) ? MirrorAction.Preview : action, options.Text(_name))
+        return new MirrorRequest(options.Has(_dryRun) ? MirrorAction.Preview : action, options.Text(_name))
         {
             Source = options.Text(_source) is { } path ? ReadSourceProperties(path, context) : null,
             Topics = PatternOf(_topics.Pattern(options)),

@@ -15,16 +15,21 @@ internal sealed class ProducerPerfTest : CommandTool
     private const string PayloadOptionGroup = "payload";
     private const int DefaultTransactionMs = 3_000;
 
-    // A short name of '\0' means that the option has no short form.
+    private const char NoShortName = '\0';
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        '\0',
+        NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,..."
     );
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to produce to.", Required: true);
+    private static readonly CommandOption _topic = new(
+        "topic",
+        NoShortName,
+        "The topic to produce to.",
+        Required: true
+    );
     private static readonly CommandOption _recordCount = new(
         "num-records",
-        '\0',
+        NoShortName,
         "Number of records to produce.",
         Required: true
     )
@@ -33,7 +38,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _delimiter = new(
         "payload-delimiter",
-        '\0',
+        NoShortName,
         "A regular expression that separates the payloads of --payload-file."
     )
     {
@@ -41,7 +46,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _throughput = new(
         "throughput",
-        '\0',
+        NoShortName,
         "Maximum records per second; -1 disables throttling.",
         Required: true
     )
@@ -50,7 +55,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _deprecatedProperties = new(
         "producer-props",
-        '\0',
+        NoShortName,
         "Deprecated: use --command-property."
     )
     {
@@ -58,7 +63,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _properties = new(
         "command-property",
-        '\0',
+        NoShortName,
         "Producer properties, as NAME=VALUE ..."
     )
     {
@@ -66,24 +71,28 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _deprecatedConfig = new(
         "producer.config",
-        '\0',
+        NoShortName,
         "Deprecated: use --command-config."
     );
-    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the producer.");
+    private static readonly CommandOption _config = new(
+        "command-config",
+        NoShortName,
+        "Properties file for the producer."
+    );
     private static readonly CommandOption _metrics = new(
         "print-metrics",
-        '\0',
+        NoShortName,
         "Print the producer's metrics at the end.",
         TakesValue: false
     );
     private static readonly CommandOption _transactionalId = new(
         "transactional-id",
-        '\0',
+        NoShortName,
         "Use transactions, with this transactional id."
     );
     private static readonly CommandOption _transactionMs = new(
         "transaction-duration-ms",
-        '\0',
+        NoShortName,
         "Use transactions of this duration, in ms."
     )
     {
@@ -91,7 +100,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _warmup = new(
         "warmup-records",
-        '\0',
+        NoShortName,
         "Number of initial records to exclude from a second, steady-state summary."
     )
     {
@@ -100,7 +109,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _interval = new(
         "reporting-interval",
-        '\0',
+        NoShortName,
         "Interval between lines of statistics, in ms."
     )
     {
@@ -109,7 +118,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _recordSize = new(
         "record-size",
-        '\0',
+        NoShortName,
         "Use random payloads of this many bytes."
     )
     {
@@ -119,7 +128,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _payloadFile = new(
         "payload-file",
-        '\0',
+        NoShortName,
         "A file of payloads. Each record uses one at random."
     )
     {
@@ -128,7 +137,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _monotonic = new(
         "payload-monotonic",
-        '\0',
+        NoShortName,
         "Use the record's sequence number as its payload.",
         TakesValue: false
     )
@@ -138,7 +147,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _strict = new(
         "strict",
-        '\0',
+        NoShortName,
         "Ottla only: exit with status 1 if any record was rejected.",
         TakesValue: false
     );
@@ -273,9 +282,15 @@ internal sealed class ProducerPerfTest : CommandTool
                 "--command-config and --producer.config cannot be specified together.",
                 context.Error
             );
-        if (
-            !new[] { _bootstrapServer, _properties, _deprecatedProperties, _config, _deprecatedConfig }.Any(command.Has)
-        )
+        CommandOption[] connectionOptions =
+        [
+            _bootstrapServer,
+            _properties,
+            _deprecatedProperties,
+            _config,
+            _deprecatedConfig,
+        ];
+        if (!connectionOptions.Any(command.Has))
         {
             throw Parser.UsageError(
                 _command,

@@ -13,8 +13,11 @@ namespace Ottla.Cli.Tools.Rebalancing;
 /// One run of `ottla rebalance`. Every method throws <see cref="ToolException"/> with a message for the operator.
 /// </summary>
 /// <remarks>
+/// <para>A move is the reassignment of one partition. Hidden topics are those that the user may not describe.</para>
+/// <para>
 /// The controller has its own automatic balancer. This tool marks the brokers that `--drain` empties as drained in the
 /// cluster, so that the balancer does not fill them again.
+/// </para>
 /// </remarks>
 internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings, CliContext context)
 {
@@ -52,7 +55,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         var lowMinIsr = await FindInternalTopicsWithLowMinIsr(snapshot);
         foreach (var target in lowMinIsr)
             context.Out.WriteLine($"min.insync.replicas of {target.Topic} rises from 1 to {target.MinIsr}.");
-        if (plan.Moves.Count + lowMinIsr.Count > 0)
+        if (plan.Moves.Count > 0 || lowMinIsr.Count > 0)
             context.Out.WriteLine("Nothing was changed. Add --execute to carry out this plan.");
     }
 
@@ -64,15 +67,15 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         await executor.RemoveThrottles(context.Cancelled);
         var balancer = await ReadBalancerStatus();
         // A broker whose outgoing moves were cancelled keeps its replicas, so it is no longer drained.
-        var sources = snapshot.Active.SelectMany(active => active.Move.From);
+        var sourceBrokers = snapshot.Active.SelectMany(active => active.Move.From);
         await BalancerStatus.SetDrained(
             admin,
-            balancer.Drained.Intersect(sources),
+            balancer.Drained.Intersect(sourceBrokers),
             isDrained: false,
             context.Cancelled
         );
         var deniedTopics = snapshot.HiddenTopics.Names.Concat(executor.DeniedTopics).ToList();
-        // HasLeftRates is true if a broker was offline, so that its throttle rate could not be removed.
+        // A broker that is offline keeps its throttle rate.
         var hasRemainingThrottles = executor.HasLeftRates || deniedTopics.Count > 0;
         var throttlesNote = hasRemainingThrottles ? "" : " and removed the throttles";
         context.Out.WriteLine(
@@ -121,13 +124,17 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
             context.Cancelled
         );
 
-        var refilled = plan
+        var brokersThatAcceptReplicas = plan
             .Brokers.Where(load => !load.Broker.IsDraining && !settings.IsLeadersOnly)
             .Select(load => load.Broker.Id);
-        await BalancerStatus.SetDrained(admin, drainedEarlier.Intersect(refilled), isDrained: false, context.Cancelled);
+        await BalancerStatus.SetDrained(
+            admin,
+            drainedEarlier.Intersect(brokersThatAcceptReplicas),
+            isDrained: false,
+            context.Cancelled
+        );
 
-        // A broker keeps the replicas of topics that this run does not select. Hidden topics are those that the user
-        // may not describe.
+        // A broker keeps the replicas of topics that this run does not select.
         bool WillBeEmpty(int broker) =>
             TopicsOn(broker, snapshot).Concat(snapshot.HiddenTopicsOn(broker)).All(settings.Topics.Contains);
     }
@@ -218,9 +225,9 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
         var topics = snapshot.Metadata.Topics;
         var unselected = topics.Keys.Where(topic => !settings.Topics.Contains(topic));
         var selected = snapshot.Metadata with { Topics = topics.RemoveRange(unselected) };
-        var elected = await executor.ElectPreferred(selected, context.Cancelled);
-        if (elected > 0)
-            context.Out.WriteLine($"Elected the preferred leader of {Amounts.Count(elected, "partition")}.");
+        var electedCount = await executor.ElectPreferred(selected, context.Cancelled);
+        if (electedCount > 0)
+            context.Out.WriteLine($"Elected the preferred leader of {Amounts.Count(electedCount, "partition")}.");
         new OutcomeReport(snapshot, settings, context).Write(areThrottlesRemoved: !executor.HasLeftRates);
     }
 

@@ -131,6 +131,7 @@ public sealed class SecuritySetup(string directory, CliContext context)
     }
 
     /// <summary>Writes a key store with a new certificate of the directory's authority.</summary>
+    /// <param name="hosts">A node's hosts, or empty for a client certificate.</param>
     /// <exception cref="IOException">The authority cannot be read, or the file cannot be written.</exception>
     public void Issue(string name, IReadOnlyCollection<string> hosts, int days, string path)
     {
@@ -243,6 +244,7 @@ public sealed class SecuritySetup(string directory, CliContext context)
             (prefix + "scram-sha-512.sasl.jaas.config", JaasModule.Format(JaasModule.Scram)),
             (prefix + "scram-sha-256.sasl.jaas.config", JaasModule.Format(JaasModule.Scram)),
             (AuthorizerCheck.Name, AuthorizerCheck.Standard),
+            // A node has two principals: its SASL user at brokers, and its certificate's subject at controllers.
             (AuthorizerCheck.SuperUsers, $"User:{admin};User:{NodeUser};User:CN={NodeUser}"),
             (OwnConfig.MetricsTokenName, metricsToken)
         );
@@ -262,7 +264,7 @@ public sealed class SecuritySetup(string directory, CliContext context)
             )
         );
 
-        // librdkafka's files have no escapes.
+        // librdkafka's files have no escapes, so this one is not formatted with Lines.
         WriteSecret(
             LibrdkafkaFile,
             $"""
@@ -293,15 +295,14 @@ public sealed class SecuritySetup(string directory, CliContext context)
             _ => $"{character}",
         };
 
-    private List<CertificateId> ReadRevoked() =>
-        context.Files.FileExists(RevocationFile)
-            ?
-            [
-                .. RevocationList
-                    .ReadAll(context.Files.ReadAll(RevocationFile, FileBytesMax))
-                    .SelectMany(list => list.Revoked),
-            ]
-            : [];
+    private List<CertificateId> ReadRevoked()
+    {
+        if (!context.Files.FileExists(RevocationFile))
+            return [];
+
+        var lists = RevocationList.ReadAll(context.Files.ReadAll(RevocationFile, FileBytesMax));
+        return [.. lists.SelectMany(list => list.Revoked)];
+    }
 
     private string KeyStoreOf(int node) => Path.Combine(DirectoryOf(node), "keystore.pem");
 

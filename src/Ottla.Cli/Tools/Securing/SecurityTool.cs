@@ -9,6 +9,7 @@ namespace Ottla.Cli.Tools.Securing;
 /// <summary>`ottla security`: creates everything that a secured cluster needs, and further certificates.</summary>
 internal sealed class SecurityTool : CommandTool
 {
+    private const char NoShortName = '\0';
     private const int NodesMax = 100;
     private const int ControllersMax = 3;
 
@@ -41,18 +42,22 @@ internal sealed class SecurityTool : CommandTool
         Default = "9092",
         IsInteger = true,
     };
-    private static readonly CommandOption _httpPort = new("http-port", '\0', "The port of the console and the metrics.")
+    private static readonly CommandOption _httpPort = new(
+        "http-port",
+        NoShortName,
+        "The port of the console and the metrics."
+    )
     {
         Default = "8080",
         IsInteger = true,
     };
-    private static readonly CommandOption _admin = new("admin", '\0', "The name of the super user.")
+    private static readonly CommandOption _admin = new("admin", NoShortName, "The name of the super user.")
     {
         Default = SecuritySetup.DefaultAdmin,
     };
     private static readonly CommandOption _hosts = new(
         "hosts",
-        '\0',
+        NoShortName,
         "For a node: its host names, *.DOMAIN wildcards and addresses, separated by commas."
     )
     {
@@ -61,14 +66,14 @@ internal sealed class SecurityTool : CommandTool
     };
     private static readonly CommandOption _client = new(
         "client",
-        '\0',
+        NoShortName,
         "For a client: its name. Its principal is User:CN=NAME."
     )
     {
         ExclusiveGroup = "holder",
         IsGroupRequired = true,
     };
-    private static readonly CommandOption _days = new("days", '\0', "How long the certificate is valid.")
+    private static readonly CommandOption _days = new("days", NoShortName, "How long the certificate is valid.")
     {
         Default = $"{SecuritySetup.ValidDays}",
         IsInteger = true,
@@ -203,14 +208,10 @@ internal sealed class SecurityTool : CommandTool
         if (path == setup.AuthorityKeyFile || path == setup.AuthorityFile)
             throw new ToolException("--out would replace the authority. Nothing was changed.");
         setup.Issue(name, command.Has(_hosts) ? ParseHosts(_hosts, command) : [], days, path);
-        context.Out.WriteLine(
-            $"Wrote a key and a certificate for CN={name} to {path}. "
-                + (
-                    command.Has(_hosts)
-                        ? "A running node that uses this file reloads it within seconds."
-                        : "Use it as ssl.keystore.location, on an SSL listener with ssl.client.auth=required."
-                )
-        );
+        var usageHint = command.Has(_hosts)
+            ? "A running node that uses this file reloads it within seconds."
+            : "Use it as ssl.keystore.location, on an SSL listener with ssl.client.auth=required.";
+        context.Out.WriteLine($"Wrote a key and a certificate for CN={name} to {path}. {usageHint}");
     }
 
     private static void Revoke(SecuritySetup setup, ParsedCommand command, CliContext context)
@@ -262,7 +263,14 @@ internal sealed class SecurityTool : CommandTool
         foreach (var host in hosts)
         {
             var nodesOnHost = nodes.Count(node => Canonical(node.Host) == Canonical(host));
-            nodes.Add(new(nodes.Count + 1, host, port + PortStep * nodesOnHost, httpPort + nodesOnHost));
+            nodes.Add(
+                new Node(
+                    Id: nodes.Count + 1,
+                    host,
+                    ClientPort: port + PortStep * nodesOnHost,
+                    HttpPort: httpPort + nodesOnHost
+                )
+            );
         }
 
         // The client port must be below the maximum, because the controller uses the next one.
@@ -288,6 +296,8 @@ internal sealed class SecurityTool : CommandTool
         var controllerListener = isController
             ? $",{SecuritySetup.ControllerListener}://{bindAddress.Address(node.ControllerPort)}"
             : "";
+
+        // The console uses plain HTTP only on loopback.
         var httpScheme = node.IsLocal ? "" : "https://";
         var nodeSettings = SecuritySetup.Lines(
             ("process.roles", isController ? "broker,controller" : "broker"),

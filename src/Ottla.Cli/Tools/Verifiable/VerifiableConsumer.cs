@@ -15,35 +15,45 @@ internal sealed class VerifiableConsumer : CommandTool
     private const int PollMs = 60_000;
     private const string RangeAssignor = "org.apache.kafka.clients.consumer.RangeAssignor";
 
-    // A short name of '\0' means that the option has no short form.
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to consume from.", Required: true);
-    private static readonly CommandOption _protocol = new("group-protocol", '\0', "classic or consumer.")
+    private const char NoShortName = '\0';
+    private static readonly CommandOption _topic = new(
+        "topic",
+        NoShortName,
+        "The topic to consume from.",
+        Required: true
+    );
+    private static readonly CommandOption _protocol = new("group-protocol", NoShortName, "classic or consumer.")
     {
         Default = "classic",
     };
     private static readonly CommandOption _remoteAssignor = new(
         "group-remote-assignor",
-        '\0',
+        NoShortName,
         "The server-side assignor, for the consumer protocol."
     );
-    private static readonly CommandOption _group = new("group-id", '\0', "The consumer group id.", Required: true);
+    private static readonly CommandOption _group = new(
+        "group-id",
+        NoShortName,
+        "The consumer group id.",
+        Required: true
+    );
     private static readonly CommandOption _instance = new(
         "group-instance-id",
-        '\0',
+        NoShortName,
         "Join as a static member with this instance id."
     );
-    private static readonly CommandOption _max = new(
+    private static readonly CommandOption _maxMessages = new(
         "max-messages",
-        '\0',
+        NoShortName,
         "Number of records to consume; -1 means no limit."
     )
     {
         IsInteger = true,
         Default = "-1",
     };
-    private static readonly CommandOption _session = new(
+    private static readonly CommandOption _sessionTimeout = new(
         "session-timeout",
-        '\0',
+        NoShortName,
         "Session timeout in ms, for the classic protocol."
     )
     {
@@ -51,19 +61,19 @@ internal sealed class VerifiableConsumer : CommandTool
     };
     private static readonly CommandOption _verbose = new(
         "verbose",
-        '\0',
+        NoShortName,
         "Print an event for each record.",
         TakesValue: false
     );
     private static readonly CommandOption _autoCommit = new(
         "enable-autocommit",
-        '\0',
+        NoShortName,
         "Commit offsets automatically.",
         TakesValue: false
     );
-    private static readonly CommandOption _reset = new(
+    private static readonly CommandOption _resetPolicy = new(
         "reset-policy",
-        '\0',
+        NoShortName,
         "Where to start if there is no committed offset."
     )
     {
@@ -71,7 +81,7 @@ internal sealed class VerifiableConsumer : CommandTool
     };
     private static readonly CommandOption _strategy = new(
         "assignment-strategy",
-        '\0',
+        NoShortName,
         "The assignor, for the classic protocol."
     )
     {
@@ -79,13 +89,17 @@ internal sealed class VerifiableConsumer : CommandTool
     };
     private static readonly CommandOption _oldConfig = new(
         "consumer.config",
-        '\0',
+        NoShortName,
         "Deprecated: use --command-config."
     );
-    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the consumer.");
+    private static readonly CommandOption _config = new(
+        "command-config",
+        NoShortName,
+        "Properties file for the consumer."
+    );
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        '\0',
+        NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );
@@ -103,11 +117,11 @@ internal sealed class VerifiableConsumer : CommandTool
                 _remoteAssignor,
                 _group,
                 _instance,
-                _max,
-                _session,
+                _maxMessages,
+                _sessionTimeout,
                 _verbose,
                 _autoCommit,
-                _reset,
+                _resetPolicy,
                 _strategy,
                 _oldConfig,
                 _config,
@@ -130,7 +144,7 @@ internal sealed class VerifiableConsumer : CommandTool
             }
             catch (OperationCanceledException)
             {
-                // Disposing of the consumer leaves the group.
+                // An interrupt is the normal way to stop this tool. Disposing of the consumer leaves the group.
             }
 
             events.Write("shutdown_requested");
@@ -147,11 +161,13 @@ internal sealed class VerifiableConsumer : CommandTool
         CliContext context
     )
     {
-        var maxRecords = command.Int(_max);
-        for (var consumedCount = 0; maxRecords < 0 || consumedCount < maxRecords; )
+        var maxRecords = command.Int(_maxMessages);
+        var isUnlimited = maxRecords < 0;
+        var consumedCount = 0;
+        while (isUnlimited || consumedCount < maxRecords)
         {
             var polled = await consumer.Poll(PollMs, context.Cancelled);
-            var records = maxRecords < 0 ? polled : [.. polled.Take(maxRecords - consumedCount)];
+            var records = isUnlimited ? polled : [.. polled.Take(maxRecords - consumedCount)];
             if (records.Count == 0)
                 continue;
             consumedCount += records.Count;
@@ -251,7 +267,7 @@ internal sealed class VerifiableConsumer : CommandTool
         settings["group.id"] = command.Text(_group)!;
         settings["group.protocol"] = command.Text(_protocol)!;
         settings["enable.auto.commit"] = command.Has(_autoCommit) ? "true" : "false";
-        settings["auto.offset.reset"] = command.Text(_reset)!;
+        settings["auto.offset.reset"] = command.Text(_resetPolicy)!;
         if (command.Text(_instance) is { } instance)
             settings["group.instance.id"] = instance;
         if (command.Text(_remoteAssignor) is { } remote)
@@ -260,7 +276,7 @@ internal sealed class VerifiableConsumer : CommandTool
         if (settings["group.protocol"].Equals("consumer", StringComparison.OrdinalIgnoreCase))
             return settings;
         settings["partition.assignment.strategy"] = command.Text(_strategy)!;
-        if (command.Text(_session) is { } session)
+        if (command.Text(_sessionTimeout) is { } session)
             settings["session.timeout.ms"] = session;
         return settings;
     }
