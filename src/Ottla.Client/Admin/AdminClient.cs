@@ -17,8 +17,9 @@ namespace Ottla.Client.Admin;
 public sealed class AdminClient(ClientOptions options, NetworkPlatform platform) : IDisposable
 {
     /// <summary>
-    /// Sends requests with retries. The function passed to each call selects the response's error code that decides on
-    /// a retry.
+    /// Sends requests with retries. Each call takes the operation's name for error messages, and a function that picks
+    /// an error code from the response. The request is repeated if that code is retriable, so <c>_ =>
+    /// ErrorCode.None</c> accepts every response.
     /// </summary>
     private readonly AdminCalls _calls = new(options, platform);
 
@@ -296,8 +297,8 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         {
             foreach (var partition in topic.Partitions)
                 reassignments.Add(
-                    new(topic.Name, partition.PartitionIndex),
-                    new(partition.Replicas, partition.AddingReplicas, partition.RemovingReplicas)
+                    new TopicPartition(topic.Name, partition.PartitionIndex),
+                    new Reassignment(partition.Replicas, partition.AddingReplicas, partition.RemovingReplicas)
                 );
         }
 
@@ -433,14 +434,21 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     )
     {
         var results = await LeaderCalls
-            .SendWithRetries<Offset>(Cluster, "deleteRecords", before.Keys, Delete, waitsForLeaders: true, cancellation)
+            .SendWithRetries<Offset>(
+                Cluster,
+                "deleteRecords",
+                before.Keys,
+                SendToLeader,
+                waitsForLeaders: true,
+                cancellation
+            )
             .ConfigureAwait(false);
         return results.Values.ToDictionary(
             r => r.Partition,
             r => (r.Error, r.Error == ErrorCode.None ? r.Value : Offset.None)
         );
 
-        async Task<IEnumerable<PartitionResult<Offset>>> Delete(
+        async Task<IEnumerable<PartitionResult<Offset>>> SendToLeader(
             Connection leader,
             IReadOnlyList<TopicPartition> partitions,
             ClusterMetadata metadata,
@@ -471,7 +479,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
             var response = await leader.SendRequest(Apis.DeleteRecords, request, token).ConfigureAwait(false);
             return response.Topics.SelectMany(topic =>
                 topic.Partitions.Select(p => new PartitionResult<Offset>(
-                    new(topic.Name, p.PartitionIndex),
+                    new TopicPartition(topic.Name, p.PartitionIndex),
                     p.ErrorCode,
                     new Offset(p.LowWatermark)
                 ))

@@ -8,10 +8,10 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Admin;
 
 /// <summary>
-/// One run of <see cref="DeadLetterAdmin.Redrive"/>. It reads a group's dead letters, each of which names a record that
-/// the group failed to process, and appends those records to their original partitions again. A record comes from the
-/// letter's copy or is read from its original offset. Progress is stored as the committed offsets of a separate
-/// consumer group.
+/// One run of <see cref="DeadLetterAdmin.Redrive"/>. It reads a share group's dead letters: the records of its
+/// dead-letter topic. The headers of each letter name an original record that the group failed to process, and appends
+/// those records to their original partitions again. A record comes from the letter's copy or is read from its original
+/// offset. Progress is stored as the committed offsets of a separate consumer group.
 /// </summary>
 /// <remarks>
 /// It reads only up to the end offsets that it found when it started, so a record that fails again meanwhile is not
@@ -20,7 +20,7 @@ namespace Ottla.Client.Admin;
 /// </remarks>
 internal sealed class DeadLetterRedrive(
     AdminClient admin,
-    ClientOptions client,
+    ClientOptions clientOptions,
     NetworkPlatform platform,
     string group,
     RedriveOptions options
@@ -44,14 +44,14 @@ internal sealed class DeadLetterRedrive(
         AutoOffsetReset = AutoOffsetReset.Earliest,
     };
 
-    private readonly Consumer _letterConsumer = new(client, _consumerOptions, platform);
+    private readonly Consumer _letterConsumer = new(clientOptions, _consumerOptions, platform);
 
     /// <summary>
     /// Reads the original records. It skips a batch that cannot be decoded, so that one such record does not block the
     /// later letters.
     /// </summary>
     private readonly Consumer _originalConsumer = new(
-        client,
+        clientOptions,
         _consumerOptions with
         {
             OnUnreadableBatch = static _ => { },
@@ -59,8 +59,8 @@ internal sealed class DeadLetterRedrive(
         platform
     );
     private readonly Producer _producer = new(
-        client,
-        new() { MaxRequestSizeBytes = HostedDeadLetters.UncompressedBytesMax },
+        clientOptions,
+        new ProducerOptions { MaxRequestSizeBytes = HostedDeadLetters.UncompressedBytesMax },
         platform
     );
     private readonly List<string> _skipReasons = [];
@@ -75,18 +75,19 @@ internal sealed class DeadLetterRedrive(
     /// </summary>
     private IReadOnlyList<ConsumedRecord> _cachedOriginals = [];
     private Producer? _compressingProducer;
-    private long _sent;
-    private long _skipped;
+    private long _sentCount;
+    private long _skippedCount;
 
-    private bool HasReachedMaxRecords => _sent + _skipped >= options.MaxRecords;
+    private bool HasReachedMaxRecords => _sentCount + _skippedCount >= options.MaxRecords;
 
     public async Task<RedriveResult> Run(
         string topic,
-        IEnumerable<TopicPartition> consumed,
+        IEnumerable<TopicPartition> consumedPartitions,
         CancellationToken cancellation
     )
     {
-        _consumedEndOffsets = await ListOffsetsOrThrow(consumed, LatestTimestamp, cancellation).ConfigureAwait(false);
+        _consumedEndOffsets = await ListOffsetsOrThrow(consumedPartitions, LatestTimestamp, cancellation)
+            .ConfigureAwait(false);
         var described = (await admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0];
         BrokerException.ThrowIf(
             described.Error,
@@ -112,7 +113,7 @@ internal sealed class DeadLetterRedrive(
                 .ConfigureAwait(false);
         }
 
-        return new(_sent, _skipped, _skipReasons);
+        return new RedriveResult(_sentCount, _skippedCount, _skipReasons);
     }
 
     public async ValueTask DisposeAsync()
@@ -168,15 +169,18 @@ internal sealed class DeadLetterRedrive(
                 // Skip letters that were written after this run began, and those of other groups.
                 if (letter.Offset >= end || DeadLetter.Of(letter, group) is not { } deadLetter)
                     continue;
-                if (await BuildRecordToResend(deadLetter, cancellation).ConfigureAwait(false) is not { } record)
+                var record = await BuildRecordToResend(deadLetter, cancellation).ConfigureAwait(false);
+                if (record is null)
                     continue;
-                _sent++;
+                _sentCount++;
                 if (!options.IsDryRun)
                     await SendBack(letter, record, pendingSends, cancellation).ConfigureAwait(false);
             }
 
             if (options.IsDryRun)
                 continue;
+
+            // Commit only after the deliveries, so that an interrupted run may repeat records but loses none.
             await AwaitDeliveries(pendingSends, cancellation).ConfigureAwait(false);
             await admin
                 .Groups.AlterOffsets(
@@ -204,7 +208,7 @@ internal sealed class DeadLetterRedrive(
         if (fitsUncompressed)
             delivery = await _producer.Enqueue(record, cancellation).ConfigureAwait(false);
 
-        pendingSends.Add(new(letter, record, delivery));
+        pendingSends.Add(new PendingSend(letter, record, delivery));
         if (record.SizeBytes > PipelinedBytesMax)
             await AwaitDeliveries(pendingSends, cancellation).ConfigureAwait(false);
     }
@@ -219,16 +223,16 @@ internal sealed class DeadLetterRedrive(
         {
             if (delivery is not null && await WasDelivered(delivery).ConfigureAwait(false))
                 continue;
-            _compressingProducer ??= new(
-                client,
-                new() { MaxRequestSizeBytes = int.MaxValue, Compression = CompressionType.Zstd },
+            _compressingProducer ??= new Producer(
+                clientOptions,
+                new ProducerOptions { MaxRequestSizeBytes = int.MaxValue, Compression = CompressionType.Zstd },
                 platform
             );
             var compressedDelivery = await _compressingProducer.Enqueue(record, cancellation).ConfigureAwait(false);
             if (await WasDelivered(compressedDelivery).ConfigureAwait(false))
                 continue;
             // It was counted as sent when it was queued.
-            _sent--;
+            _sentCount--;
             Skip(letter, $"the record exceeds the max.message.bytes of {record.Topic}");
         }
 
@@ -257,14 +261,14 @@ internal sealed class DeadLetterRedrive(
         CancellationToken cancellation
     )
     {
-        var deadline = Deadline.In(platform.Time, client.ApiTimeoutMs);
+        var deadline = Deadline.In(platform.Time, clientOptions.ApiTimeoutMs);
         // The position is null until the consumer has resolved it.
         while (consumer.Position(partition) is not { } position || position < end)
         {
             if (deadline.Passed)
                 throw new BrokerException(
                     ErrorCode.RequestTimedOut,
-                    $"Cannot read {partition} within {client.ApiTimeoutMs} ms."
+                    $"Cannot read {partition} within {clientOptions.ApiTimeoutMs} ms."
                 );
             if (await consumer.Poll(PollMs, cancellation).ConfigureAwait(false) is { Count: > 0 } records)
                 return [.. records];
@@ -320,9 +324,9 @@ internal sealed class DeadLetterRedrive(
     /// <summary>Counts a skipped letter and records the reason. Always returns null.</summary>
     private ProducerRecord? Skip(ConsumedRecord letter, string reason)
     {
-        if (_skipped < SkipReasonsMax)
+        if (_skippedCount < SkipReasonsMax)
             _skipReasons.Add($"{letter.Topic}-{letter.Partition} offset {letter.Offset}: {reason}");
-        _skipped++;
+        _skippedCount++;
         return null;
     }
 

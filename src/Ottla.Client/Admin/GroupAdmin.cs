@@ -15,6 +15,9 @@ public sealed class GroupAdmin
     /// </summary>
     private const string ConsumerProtocol = "consumer";
 
+    /// <summary>
+    /// Sends requests. The lambda of each call picks the response's error code that decides on a retry.
+    /// </summary>
     private readonly AdminCalls _calls;
 
     internal GroupAdmin(AdminCalls calls) => _calls = calls;
@@ -140,6 +143,8 @@ public sealed class GroupAdmin
             async token =>
             {
                 await groupOffsets.Commit(withoutEpochs, MemberIdentity.None, token).ConfigureAwait(false);
+
+                // Retry requires a result, which is not used.
                 return true;
             },
             cancellation
@@ -243,7 +248,7 @@ public sealed class GroupAdmin
         foreach (var topic in response.Topics)
         {
             foreach (var partition in topic.Partitions)
-                partitionErrors.Add(new(topic.Name, partition.PartitionIndex), partition.ErrorCode);
+                partitionErrors.Add(new TopicPartition(topic.Name, partition.PartitionIndex), partition.ErrorCode);
         }
 
         return (response.ErrorCode, partitionErrors);
@@ -268,6 +273,8 @@ public sealed class GroupAdmin
         var group =
             response.Groups.Count > 0 ? response.Groups[0] : throw new BrokerException(ErrorCode.UnknownServerError);
         BrokerException.ThrowIf(group.ErrorCode, group.ErrorMessage);
+
+        // Older versions of DescribeGroups report an unknown group as Dead, without an error.
         if (group.GroupState == GroupDescription.Dead)
             throw new BrokerException(ErrorCode.GroupIdNotFound, $"Group {groupId} not found.");
 

@@ -52,7 +52,8 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
     /// <returns>Null if the quorum has a leader, or if its state cannot be determined from this machine.</returns>
     public async Task<QuorumOutage?> FindOutage(IReadOnlyList<NodeAddress> servers, bool trustsLeader = false)
     {
-        if (await FirstSuccessfulListing(servers.Select(ListNodes)).ConfigureAwait(false) is not { } cluster)
+        var cluster = await FirstSuccessfulListing(servers.Select(ListNodes)).ConfigureAwait(false);
+        if (cluster is null)
             return null;
         var quorumAtLeader = await DescribeQuorumAtLeader(cluster.Address).ConfigureAwait(false);
 
@@ -70,7 +71,9 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
         var (respondingNodeId, voters) = await FindVoters(cluster).ConfigureAwait(false);
         var down = await FindDownVoters(voters, respondingNodeId, cluster).ConfigureAwait(false);
         var upCount = voters.Count - down.Count;
-        if (voters.Count == 0 || upCount > voters.Count / 2)
+        var areVotersUnknown = voters.Count == 0;
+        var hasMajority = upCount > voters.Count / 2;
+        if (areVotersUnknown || hasMajority)
             return null;
 
         // Clients often have no route to dedicated controllers. If no voter responds, that proves an outage only if all
@@ -170,7 +173,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
 
         var nodes = response
             .Brokers.OrderBy(node => node.BrokerId)
-            .Select(node => new Node(node.BrokerId, new(node.Host, node.Port)));
+            .Select(node => new Node(node.BrokerId, new NodeAddress(node.Host, node.Port)));
         return new NodeListing(address, [.. nodes]);
     }
 
@@ -208,27 +211,30 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
             ],
         };
         var response = await SendOnNewConnection(cluster.Address, _describeConfigs, request).ConfigureAwait(false);
-        var own = response?.Results.Find(result => result.ErrorCode == ErrorCode.None);
-        if (own is null || !int.TryParse(own.ResourceName, out var respondingNodeId))
+        var respondingNodeResult = response?.Results.Find(result => result.ErrorCode == ErrorCode.None);
+        if (respondingNodeResult is null || !int.TryParse(respondingNodeResult.ResourceName, out var respondingNodeId))
             return (-1, []);
 
-        var staticVoters = ParseNodeList(own.Configs.Find(config => config.Name == StaticVotersConfig)?.Value);
+        var staticVoters = ParseNodeList(
+            respondingNodeResult.Configs.Find(config => config.Name == StaticVotersConfig)?.Value
+        );
         if (staticVoters.Count > 0)
             return (respondingNodeId, staticVoters);
 
-        var controllers = ParseNodeList(own.Configs.Find(config => config.Name == BootstrapServersConfig)?.Value);
+        var controllers = ParseNodeList(
+            respondingNodeResult.Configs.Find(config => config.Name == BootstrapServersConfig)?.Value
+        );
         var registered = await FirstSuccessfulListing(controllers.Select(controller => ListNodes(controller.Address)))
             .ConfigureAwait(false);
         return (respondingNodeId, registered?.Nodes ?? controllers);
     }
 
-    /// <summary>Parses <c>[ID@]HOST:PORT,...</c>.</summary>
+    /// <summary>Parses <c>[ID@]HOST:PORT,...</c>. Returns an empty list if any entry is malformed.</summary>
     private static List<Node> ParseNodeList(string? list)
     {
         var nodes = new List<Node>();
-        foreach (
-            var entry in (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-        )
+        var entries = (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        foreach (var entry in entries)
         {
             var (at, colon) = (entry.IndexOf('@', StringComparison.Ordinal), entry.LastIndexOf(':'));
             if (colon <= at || !int.TryParse(entry.AsSpan(colon + 1), out var port))
@@ -276,15 +282,17 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
         where TRequest : IRequest<TRequest>
         where TResponse : class, IResponse<TResponse>
     {
-        using var connection = (
-            await Connection.Open(address, _linkOptions, platform, cancellation).ConfigureAwait(false)
-        ).Connection;
+        var opened = await Connection.Open(address, _linkOptions, platform, cancellation).ConfigureAwait(false);
+        using var connection = opened.Connection;
         if (connection is null)
             return null;
         using var response = await connection.Send(api, request, cancellation: cancellation).ConfigureAwait(false);
         return response.HasMessage ? response.Message : null;
     }
 
+    /// <param name="Id">
+    /// Null for an entry of <c>controller.quorum.bootstrap.servers</c>, which has only an address.
+    /// </param>
     private sealed record Node(int? Id, NodeAddress Address)
     {
         public string Name => Id is null ? $"{Address}" : $"{Id}";

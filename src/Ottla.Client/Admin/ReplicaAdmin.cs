@@ -44,6 +44,9 @@ public readonly record struct PlacedReplica(TopicPartition Partition, int Broker
 /// <remarks>It is thread-safe, and reports errors like <see cref="AdminClient"/>.</remarks>
 public sealed class ReplicaAdmin
 {
+    /// <summary>
+    /// Sends requests. The lambda of each call picks the response's error code that decides on a retry.
+    /// </summary>
     private readonly AdminCalls _calls;
 
     internal ReplicaAdmin(AdminCalls calls) => _calls = calls;
@@ -200,7 +203,7 @@ public sealed class ReplicaAdmin
                     dir.TotalBytes,
                     dir.UsableBytes,
                     dir.IsCordoned,
-                    Replicas(dir)
+                    ToReplicaSizes(dir)
                 )),
             ];
         }
@@ -270,7 +273,7 @@ public sealed class ReplicaAdmin
                 }),
         ];
 
-    private static ReplicaSize[] Replicas(DescribeLogDirsResponse.DescribeLogDirsResult directory)
+    private static ReplicaSize[] ToReplicaSizes(DescribeLogDirsResponse.DescribeLogDirsResult directory)
     {
         // Allocate the exact size, because there may be 100,000 replicas.
         var replicas = new ReplicaSize[directory.Topics.Sum(topic => topic.Partitions.Count)];

@@ -40,6 +40,9 @@ public sealed class TransactionAdmin
     /// <summary>The transaction timeout that InitProducerId requires. Fencing starts no transaction.</summary>
     private const int FencingTimeoutMs = 60_000;
 
+    /// <summary>
+    /// Sends requests. The lambda of each call picks the response's error code that decides on a retry.
+    /// </summary>
     private readonly AdminCalls _calls;
 
     internal TransactionAdmin(AdminCalls calls) => _calls = calls;
@@ -81,7 +84,7 @@ public sealed class TransactionAdmin
                 .SelectMany(reply =>
                     reply.Value.TransactionStates.Select(t => new TransactionListing(
                         t.TransactionalId,
-                        reply.Key,
+                        Coordinator: reply.Key,
                         t.ProducerId,
                         t.TransactionState
                     ))
@@ -173,7 +176,7 @@ public sealed class TransactionAdmin
                 .Select(p => new PartitionResult<ProducerDescription[]>(
                     partition,
                     p.ErrorCode,
-                    [.. p.ActiveProducers.Select(Describe)],
+                    [.. p.ActiveProducers.Select(ToProducerDescription)],
                     p.ErrorMessage
                 ));
     }
@@ -208,7 +211,7 @@ public sealed class TransactionAdmin
             from result in topic.Partitions
             where result.ErrorCode == ErrorCode.None
             from producer in result.ActiveProducers
-            select (new TopicPartition(topic.Name, result.PartitionIndex), Describe(producer));
+            select (new TopicPartition(topic.Name, result.PartitionIndex), ToProducerDescription(producer));
         return [.. producers];
     }
 
@@ -287,7 +290,7 @@ public sealed class TransactionAdmin
         BrokerException.ThrowIf(response.ErrorCode);
     }
 
-    private static ProducerDescription Describe(DescribeProducersResponse.ProducerState p) =>
+    private static ProducerDescription ToProducerDescription(DescribeProducersResponse.ProducerState p) =>
         new(
             p.ProducerId,
             p.ProducerEpoch,

@@ -47,7 +47,7 @@ internal enum ConnectionPurpose
 internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, string? metricsClientKind = null)
     : IDisposable
 {
-    private const sbyte ControllerEndpoints = 2;
+    private const sbyte ControllerEndpointType = 2;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(int Node, ConnectionPurpose Purpose), NodeLink> _links = [];
@@ -117,6 +117,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
                 failure
             );
         }
+        // There was at least one candidate, and each has failed.
         throw failure!;
     }
 
@@ -139,7 +140,8 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
     ) => await Open(GetOrCreateLink(node.Id, node.Address, purpose), cancellation).ConfigureAwait(false);
 
     /// <summary>
-    /// Fetches the metadata of some topics, or of all with null, and merges it into <see cref="Metadata"/>.
+    /// Fetches the metadata of some topics, or of all with null, and merges it into <see cref="Metadata"/>. A client
+    /// that bootstraps from controllers fetches only the list of controllers.
     /// </summary>
     /// <exception cref="BrokerException">No broker responds.</exception>
     public async Task<ClusterMetadata> Refresh(
@@ -253,7 +255,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         var response = await connection
             .SendRequest(
                 Apis.DescribeCluster,
-                new DescribeClusterRequest { EndpointType = ControllerEndpoints },
+                new DescribeClusterRequest { EndpointType = ControllerEndpointType },
                 cancellation
             )
             .ConfigureAwait(false);
@@ -405,7 +407,7 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
             // Start the monitor that closes connections to a frozen broker. It watches only data and coordinator
             // connections, and needs a second broker to query.
             if (purpose != ConnectionPurpose.Control && _metadata.Brokers.Count > 1)
-                _unresponsiveBrokerMonitor ??= new(this);
+                _unresponsiveBrokerMonitor ??= new UnresponsiveBrokerMonitor(this);
             if (_links.TryGetValue((id, purpose), out var link) && link.Address == address)
                 return link;
             link?.Dispose();
@@ -415,7 +417,8 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
 
     private LinkOptions LinkOptionsOf(int id, ConnectionPurpose purpose)
     {
-        // Kafka's clients use this node ID for the metrics of a coordinator connection.
+        // Like Kafka's clients, report a coordinator connection's metrics under int.MaxValue - id, apart from the
+        // broker's other traffic.
         var traffic = Traffic?.ForNode(purpose == ConnectionPurpose.Coordination ? int.MaxValue - id : id);
         // Given the expected cluster ID and node ID, a broker rejects a connection that was meant for another node
         // (KIP-1242). Brokers do not accept a node ID alone, so neither is sent while the cluster ID is unknown, as it

@@ -34,6 +34,8 @@ public sealed class Consumer : IAsyncDisposable
     private readonly PartitionPositions _positions;
     private readonly OffsetCommitter _committer;
     private readonly CancellationTokenSource _closed = new();
+
+    /// <summary>Null without a group ID.</summary>
     private readonly CoordinatorLocator? _coordinator;
     private readonly HashSet<TopicPartition> _seekedSincePoll = [];
     private readonly HashSet<TopicPartition> _committedSincePoll = [];
@@ -44,6 +46,8 @@ public sealed class Consumer : IAsyncDisposable
     /// again. Closing commits only two, because the third may have failed.
     /// </summary>
     private PolledRecords _lastPoll = new([]);
+
+    /// <summary>Joins the group and sends heartbeats. Null until the consumer subscribes.</summary>
     private IMembership? _membership;
     private IRebalanceListener? _listener;
     private Subscription? _subscription;
@@ -129,7 +133,7 @@ public sealed class Consumer : IAsyncDisposable
     /// <summary>Reads topics as a member of the group.</summary>
     /// <param name="listener">Is notified when partitions are assigned or revoked.</param>
     public void Subscribe(IReadOnlyList<string> topics, IRebalanceListener? listener = null) =>
-        Subscribe(new Subscription(topics, null), listener);
+        Subscribe(new Subscription(topics, predicate: null), listener);
 
     /// <summary>
     /// Subscribes to all topics that a predicate accepts. New topics are found within
@@ -201,12 +205,13 @@ public sealed class Consumer : IAsyncDisposable
         cancellation.ThrowIfCancellationRequested();
         RewindToUnreadRecords(_lastPoll.CountForNextPoll);
         _metrics.RecordPollStart();
+
+        // Only the time between polls counts toward max.poll.interval.ms.
         _membership?.SetPolling(true);
         try
         {
-            _lastPoll = new(
-                await PollUntil(Deadline.In(_platform.Time, timeoutMs), cancellation).ConfigureAwait(false)
-            );
+            var records = await PollUntil(Deadline.In(_platform.Time, timeoutMs), cancellation).ConfigureAwait(false);
+            _lastPoll = new PolledRecords(records);
             _seekedSincePoll.Clear();
             _committedSincePoll.Clear();
             return _lastPoll;
@@ -249,6 +254,8 @@ public sealed class Consumer : IAsyncDisposable
                 async token =>
                 {
                     await CommitOnce(offsets, token).ConfigureAwait(false);
+
+                    // Retry requires a result, which is not used.
                     return true;
                 },
                 cancellation
@@ -406,7 +413,10 @@ public sealed class Consumer : IAsyncDisposable
     {
         if (_coordinator is null)
             throw new InvalidOperationException("Subscribing requires a group: set group.id, or assign partitions.");
-        if (_subscription?.Pattern is not null || (_membership is not null && subscription.Pattern is not null))
+        // The membership receives its pattern only once, when it is created below.
+        var replacesPattern = _subscription?.Pattern is not null;
+        var addsPatternToMember = _membership is not null && subscription.Pattern is not null;
+        if (replacesPattern || addsPatternToMember)
             throw new InvalidOperationException(
                 "A server-side pattern subscription cannot be changed; create a new consumer."
             );
@@ -462,11 +472,11 @@ public sealed class Consumer : IAsyncDisposable
 
     private async Task RefreshMetadata(CancellationToken cancellation)
     {
-        var age = _platform.Time.GetElapsedTime(_metadataRefreshedAt).TotalMilliseconds;
+        var metadataAgeMs = _platform.Time.GetElapsedTime(_metadataRefreshedAt).TotalMilliseconds;
         var hasMissingTopics = _subscription?.Names is not null && SubscribedPartitionCounts().ContainsValue(0);
         var isRefreshDue =
-            (_needsMetadataRefresh && age > MetadataRefreshBackoffMs)
-            || (hasMissingTopics && age > MissingTopicsRefreshIntervalMs);
+            (_needsMetadataRefresh && metadataAgeMs > MetadataRefreshBackoffMs)
+            || (hasMissingTopics && metadataAgeMs > MissingTopicsRefreshIntervalMs);
         if (!isRefreshDue && !_cluster.IsMetadataStale)
             return;
         // A predicate or pattern subscription has no names, and null requests all topics.
@@ -609,7 +619,9 @@ public sealed class Consumer : IAsyncDisposable
                 continue;
             // Do not reset the position while earlier records are still buffered. This was a prefetch, and its error
             // occurs again after those records have been returned.
-            if ((error == ErrorCode.OffsetOutOfRange || outcome.IsTruncated) && state.Fetched is not null)
+            var wouldResetPosition = error == ErrorCode.OffsetOutOfRange || outcome.IsTruncated;
+            var hasBufferedRecords = state.Fetched is not null;
+            if (wouldResetPosition && hasBufferedRecords)
                 continue;
             switch (error)
             {

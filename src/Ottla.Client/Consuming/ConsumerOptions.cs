@@ -85,7 +85,7 @@ public sealed record ConsumerOptions
     /// </summary>
     public bool ShowsAborted { get; init; }
 
-    /// <inheritdoc cref="FetchedRecords.OnUnreadableBatch"/>
+    /// <summary>If set, a batch that cannot be decoded is reported to this callback and skipped.</summary>
     internal Action<UnreadableBatch>? OnUnreadableBatch { get; init; }
 
     /// <summary>Whether reading a missing topic creates it, if the broker allows that.</summary>
@@ -238,7 +238,8 @@ public sealed record ConsumerOptions
             return GroupProtocol.Classic;
         }
 
-        foreach (var name in (string[])["partition.assignment.strategy", "session.timeout.ms", "heartbeat.interval.ms"])
+        string[] classicOnlySettings = ["partition.assignment.strategy", "session.timeout.ms", "heartbeat.interval.ms"];
+        foreach (var name in classicOnlySettings)
         {
             if (settings.Has(name))
                 throw new SettingException($"{name} cannot be set when group.protocol=CONSUMER");

@@ -19,15 +19,15 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
 {
     private const int NoSession = 0;
     private const int NoSessionEpoch = -1;
-    private const int FirstVersionWithEpochs = 12;
-    private const int FirstVersionWithIds = 13;
+    private const int FirstVersionWithLastFetchedEpoch = 12;
+    private const int FirstVersionWithTopicIds = 13;
 
-    private readonly Dictionary<int, Task<List<FetchOutcome>>> _inFlight = [];
+    private readonly Dictionary<int, Task<List<FetchOutcome>>> _inFlightByBroker = [];
 
     /// <summary>
     /// The requests in flight. Each task completes when its request succeeds or fails, and never faults.
     /// </summary>
-    public IReadOnlyCollection<Task> InFlight => _inFlight.Values;
+    public IReadOnlyCollection<Task> InFlight => _inFlightByBroker.Values;
 
     /// <summary>
     /// Sends a fetch to every broker without a request in flight, for the partitions that have buffer space.
@@ -40,6 +40,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         var metadata = cluster.Metadata;
         foreach (var state in assigned)
         {
+            // A partition buffers two responses: the one that is being read, and a prefetched one.
             var isBufferFull = state.Prefetched is not null;
             if (state.Position is null || state.Paused || state.IsFetchInFlight || isBufferFull)
                 continue;
@@ -49,7 +50,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
                 continue;
             }
 
-            if (_inFlight.ContainsKey(broker))
+            if (_inFlightByBroker.ContainsKey(broker))
                 continue;
             if (partitionsByBroker.TryGetValue(broker, out var states))
                 states.Add(state);
@@ -61,7 +62,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         {
             foreach (var state in states)
                 state.IsFetchInFlight = true;
-            _inFlight[broker] = Fetch(broker, states, metadata, closed);
+            _inFlightByBroker[broker] = Fetch(broker, states, metadata, closed);
         }
 
         return hasUnfetchablePartitions;
@@ -93,13 +94,17 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     public List<FetchOutcome> CollectCompleted()
     {
         var outcomes = new List<FetchOutcome>();
-        foreach (var (broker, fetch) in _inFlight.ToList())
+        foreach (var (broker, fetch) in _inFlightByBroker.ToList())
         {
             if (!fetch.IsCompleted)
                 continue;
-            _inFlight.Remove(broker);
+            _inFlightByBroker.Remove(broker);
             // Result neither blocks nor throws: the task has completed and never faults.
-            outcomes.AddRange(fetch.Result.Select(EndFetchAndUpdatePreferredReplica).Select(RetryIfLeaderIsStale));
+            foreach (var received in fetch.Result)
+            {
+                var afterFallback = EndFetchAndUpdatePreferredReplica(received);
+                outcomes.Add(MakeStaleLeaderErrorRetriable(afterFallback));
+            }
         }
 
         foreach (var outcome in outcomes)
@@ -128,7 +133,9 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
             );
 
         var hasSucceeded = outcome is { Error: ErrorCode.None, IsTruncated: false };
-        if (hasSucceeded || outcome.Fault is not null || state.PreferredReplica is null)
+        var hasUnexpectedException = outcome.Fault is not null;
+        var readsFromLeader = state.PreferredReplica is null;
+        if (hasSucceeded || hasUnexpectedException || readsFromLeader)
             return outcome;
         state.PreferredReplica = null;
         return outcome with { Error = ErrorCode.None, Data = null };
@@ -140,9 +147,11 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
     /// Its error must therefore not reset the position. Retries end after <c>metadata.max.age.ms</c>, because the
     /// committed leader epoch may come from another cluster, and then even the current leader looks stale.
     /// </remarks>
-    private FetchOutcome RetryIfLeaderIsStale(FetchOutcome outcome)
+    private FetchOutcome MakeStaleLeaderErrorRetriable(FetchOutcome outcome)
     {
         var state = outcome.State;
+
+        // Only an outcome that was read from a response carries the metadata.
         if (outcome.MetadataAtRequest is not { } metadataAtRequest)
             return outcome;
         var leaderEpochAtRequest = metadataAtRequest.Partition(state.Partition)!.LeaderEpoch;
@@ -244,7 +253,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         var outcomes = new List<FetchOutcome>();
         foreach (var topic in response.Responses)
         {
-            var name = version < FirstVersionWithIds ? topic.Topic : metadata.Topic(topic.TopicId)?.Name;
+            var name = version < FirstVersionWithTopicIds ? topic.Topic : metadata.Topic(topic.TopicId)?.Name;
             var bytes = topic.Partitions.Sum(p => p.Records.Length);
             if (bytes > 0 && name is not null)
                 metrics.RecordBytesFetched(name, bytes);
@@ -326,7 +335,7 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
                             FetchOffset = state.NextFetchOffset!.Value.Value,
                             CurrentLeaderEpoch = metadata.Partition(state.Partition)!.LeaderEpoch.Value,
                             LastFetchedEpoch = (
-                                version < FirstVersionWithEpochs ? LeaderEpoch.None : state.LastFetchedEpoch
+                                version < FirstVersionWithLastFetchedEpoch ? LeaderEpoch.None : state.LastFetchedEpoch
                             ).Value,
                             PartitionMaxBytes = options.MaxPartitionFetchBytes,
                         }),

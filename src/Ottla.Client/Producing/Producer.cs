@@ -27,7 +27,7 @@ public sealed class Producer : IAsyncDisposable
     /// The sends that still wait for metadata or buffer space. Later sends to the same topic wait behind them, to keep
     /// the order.
     /// </summary>
-    private readonly PendingSendQueue _pendingSends = new();
+    private readonly PendingSendQueue _blockedSends = new();
     private readonly ProducerTransactions? _transactions;
     private readonly Sender _sender;
     private readonly Task _senderTask;
@@ -44,8 +44,8 @@ public sealed class Producer : IAsyncDisposable
         _options = options;
         _platform = platform;
         _topics = new ProducerTopics(_cluster, options, _closed.Token);
-        _accumulator = new RecordAccumulator(options, platform, id =>
-            _cluster.Metadata.Brokers.GetValueOrDefault(id)?.Rack
+        _accumulator = new RecordAccumulator(options, platform, brokerId =>
+            _cluster.Metadata.Brokers.GetValueOrDefault(brokerId)?.Rack
         );
         _transactions = options.TransactionalId is { } id ? new ProducerTransactions(_cluster, options, id) : null;
         _metrics = new ProducerMetrics(platform.Time);
@@ -109,9 +109,9 @@ public sealed class Producer : IAsyncDisposable
     )
     {
         record.Validate();
-        var previousSend = _pendingSends.LastPendingSend(record.Topic);
+        var previousSend = _blockedSends.LastPendingSend(record.Topic);
         var appending = Append(record, observer, previousSend, cancellation);
-        return appending.IsCompleted ? appending : _pendingSends.Track(record.Topic, appending);
+        return appending.IsCompleted ? appending : _blockedSends.Track(record.Topic, appending);
     }
 
     /// <summary>
@@ -123,11 +123,13 @@ public sealed class Producer : IAsyncDisposable
         if (
             _transactions is not null
             || _sender.FatalError is not null
-            || _pendingSends.LastPendingSend(record.Topic) is not null
+            || _blockedSends.LastPendingSend(record.Topic) is not null
         )
             return false;
         var size = record.SizeBytes;
-        if (size > _options.MaxRequestSizeBytes || _topics.GetCachedMetadata(record.Topic) is not { } topic)
+        if (size > _options.MaxRequestSizeBytes)
+            return false;
+        if (_topics.GetCachedMetadata(record.Topic) is not { } topic)
             return false;
         if (record.Partition is { } partition && topic.Partition(partition) is null)
             return false;
@@ -184,7 +186,7 @@ public sealed class Producer : IAsyncDisposable
     public async Task Flush(CancellationToken cancellation = default)
     {
         cancellation.ThrowIfCancellationRequested();
-        await _pendingSends.AllAppended.WaitAsync(cancellation).ConfigureAwait(false);
+        await _blockedSends.AllAppended.WaitAsync(cancellation).ConfigureAwait(false);
         await _accumulator.Flush().WaitAsync(cancellation).ConfigureAwait(false);
     }
 

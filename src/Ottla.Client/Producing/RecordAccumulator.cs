@@ -54,12 +54,10 @@ internal sealed class RecordAccumulator
     public RecordAccumulator(ProducerOptions options, NetworkPlatform platform, Func<int, string?> rackOf)
     {
         (_options, _platform, _availableBytes) = (options, platform, options.BufferBytes);
-        _partitioner = new(options, platform.Random, GetPartitionLoads, rackOf);
-        (_lingerTicks, _deliveryTimeoutTicks, _availabilityTimeoutTicks) = (
-            ToTimestampTicks(options.LingerMs),
-            ToTimestampTicks(options.DeliveryTimeoutMs),
-            ToTimestampTicks(options.AvailabilityTimeoutMs)
-        );
+        _partitioner = new Partitioner(options, platform.Random, GetPartitionLoads, rackOf);
+        _lingerTicks = ToTimestampTicks(options.LingerMs);
+        _deliveryTimeoutTicks = ToTimestampTicks(options.DeliveryTimeoutMs);
+        _availabilityTimeoutTicks = ToTimestampTicks(options.AvailabilityTimeoutMs);
     }
 
     /// <summary>Completes when the sender should check the queues again. <see cref="Drain"/> resets it.</summary>
@@ -237,6 +235,7 @@ internal sealed class RecordAccumulator
     }
 
     /// <summary>Queues a batch again for a retry.</summary>
+    /// <param name="split">Whether to divide the batch, because the broker rejected it as too large.</param>
     public void Requeue(ProducerBatch batch, TimeSpan backoff, bool split)
     {
         lock (_lock)
@@ -283,6 +282,10 @@ internal sealed class RecordAccumulator
         }
     }
 
+    /// <summary>
+    /// Returns each partition's backlog, so that the partitioner can avoid slow brokers (KIP-794). A partition is stuck
+    /// if its oldest batch has been ready for longer than the availability timeout.
+    /// </summary>
     private PartitionLoad[] GetPartitionLoads(string topic, IReadOnlyList<PartitionMetadata> partitions)
     {
         var loads = new PartitionLoad[partitions.Count];
@@ -297,7 +300,7 @@ internal sealed class RecordAccumulator
                     _availabilityTimeoutTicks > 0
                     && queue.OldestBatch is { } oldest
                     && now - oldest.CreatedAt > _lingerTicks + _availabilityTimeoutTicks;
-                loads[i] = new(queue.IncompleteBatchCount, isStuck);
+                loads[i] = new PartitionLoad(queue.IncompleteBatchCount, isStuck);
             }
         }
 
@@ -332,6 +335,9 @@ internal sealed class RecordAccumulator
                 _platform.Time.GetTimestamp()
             );
             _incompleteRecords++;
+
+            // A first record starts the linger time, and a full batch is ready. Other records change nothing for the
+            // sender.
             if (wasEmpty || filledBatch)
                 _senderWakeUp.TrySetResult();
         }
@@ -345,7 +351,7 @@ internal sealed class RecordAccumulator
         if (queues[partition] is { } existing)
             return existing;
 
-        var created = new PartitionQueue(new(topic, partition));
+        var created = new PartitionQueue(new TopicPartition(topic, partition));
         _queues[created.Partition] = created;
         queues[partition] = created;
         return created;

@@ -55,7 +55,7 @@ internal sealed class Sender(
     private readonly RetriedErrors _retriedErrors = new(cluster.Options.Waiting, cluster.Platform.Time);
 
     /// <summary>The producer ID and epoch of an idempotent producer without transactions.</summary>
-    private ProducerIdAndEpoch _identity = ProducerIdAndEpoch.None;
+    private ProducerIdAndEpoch _producerIdAndEpoch = ProducerIdAndEpoch.None;
     private BrokerException? _initProducerIdError;
     private volatile BrokerException? _fatalError;
 
@@ -146,7 +146,7 @@ internal sealed class Sender(
         var topicsWithoutLeader = new HashSet<string>();
         var expired = new List<ProducerBatch>();
         var batches = accumulator.Drain(
-            () => transactions?.Identity ?? _identity,
+            () => transactions?.Identity ?? _producerIdAndEpoch,
             TryReserveRequestSpace,
             expired,
             out var delay
@@ -167,7 +167,7 @@ internal sealed class Sender(
         if (transactions is { HasPendingPartitions: true } && _addPartitionsTask.IsCompleted)
             _addPartitionsTask = AddPartitionsToTransaction(transactions, closed);
         foreach (var group in batches.GroupBy(batch => metadata.Partition(batch.Partition)!.Leader))
-            StartRequest(group.Key, [.. group], closed);
+            StartRequest(leader: group.Key, batches: [.. group], closed);
         return delay;
 
         // Returns whether the batch can go into its leader's next request, and if so counts its bytes. It also collects
@@ -286,6 +286,8 @@ internal sealed class Sender(
             if (options.Compression != CompressionType.None)
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var connection = await cluster.ConnectToNode(leader, ConnectionPurpose.Data, closed).ConfigureAwait(false);
+
+            // Newer Produce versions imply transaction version 2 (KIP-890), so version 1 must use an older one.
             var api = transactions is { IsTransactionV2: false } ? Apis.ProduceTransactionV1 : Apis.Produce;
             var version = connection.VersionOf(api);
 
@@ -342,14 +344,9 @@ internal sealed class Sender(
     {
         foreach (var batch in batches)
         {
-            var isInResponse = outcomes.TryGetValue(batch.Partition, out var outcome);
-            // A pipelined batch gets OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch in flight has failed. Only first
-            // attempts are pipelined, so this batch was never written, and can simply be retried.
-            batch.IsKnownUnwritten =
-                isInResponse && batch.IsPipelined && outcome.Error == ErrorCode.OutOfOrderSequenceNumber;
-            if (batch.IsKnownUnwritten)
-                Retry(batch, TimeSpan.Zero);
-            else if (!isInResponse)
+            if (!outcomes.TryGetValue(batch.Partition, out var outcome))
+            {
+                batch.IsKnownUnwritten = false;
                 RetryOrFail(
                     batch,
                     new BrokerException(
@@ -357,6 +354,14 @@ internal sealed class Sender(
                         "The broker's response does not include the partition"
                     )
                 );
+                continue;
+            }
+
+            // A pipelined batch gets OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch in flight has failed. Only first
+            // attempts are pipelined, so this batch was never written, and can simply be retried.
+            batch.IsKnownUnwritten = batch.IsPipelined && outcome.Error == ErrorCode.OutOfOrderSequenceNumber;
+            if (batch.IsKnownUnwritten)
+                Retry(batch, TimeSpan.Zero);
             else
                 HandleOutcome(batch, outcome, metadataAtSend);
         }
@@ -497,7 +502,7 @@ internal sealed class Sender(
             _needsProducerId = true;
         metrics.RecordError(batch);
         foreach (var record in batch.Records)
-            NotifyObserver(record, default, error);
+            NotifyObserver(record, delivery: default, error);
         accumulator.CompleteBatch(batch, isWritten: false);
     }
 
@@ -534,7 +539,7 @@ internal sealed class Sender(
                 )
                 .ConfigureAwait(false);
             BrokerException.ThrowIf(response.ErrorCode);
-            _identity = new ProducerIdAndEpoch(new ProducerId(response.ProducerId), response.ProducerEpoch);
+            _producerIdAndEpoch = new ProducerIdAndEpoch(new ProducerId(response.ProducerId), response.ProducerEpoch);
             _needsProducerId = false;
             _initProducerIdError = null;
         }

@@ -26,8 +26,10 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private readonly string _groupId = options.GroupId!;
     private readonly bool _isCooperative = options.Assignors.All(name => name == Assignors.Cooperative);
     private readonly CancellationTokenSource _closed = new();
+
+    /// <summary>Expires when the application has not polled for <c>max.poll.interval.ms</c>.</summary>
     private readonly PollTimer _pollTimer = new(options, cluster.Platform.Time, cluster.Options.Waiting);
-    private Task _heartbeats = Task.CompletedTask;
+    private Task _heartbeatLoop = Task.CompletedTask;
     private string _memberId = "";
 
     /// <summary>The current generation, or -1 before the first join and after the membership was lost.</summary>
@@ -55,6 +57,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
 
     public bool HasLostPartitions => _generation < 0;
 
+    /// <summary>Completes when this member must join again, to wake a waiting poll.</summary>
     public Task Changed => _rejoinRequested.Task;
 
     /// <summary>
@@ -112,9 +115,12 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
             ThrowOnGroupError(synced.ErrorCode);
             _assignmentMemberId = joined.MemberId;
             _generation = _assignmentGeneration = joined.GenerationId;
-            if (_heartbeats.IsCompleted)
-                _heartbeats = SendHeartbeats(_closed.Token);
-            return _lastAssignment = EmbeddedProtocol.DecodeAssignment(synced.Assignment);
+
+            // The first successful join starts the heartbeat loop, which keeps running across rebalances.
+            if (_heartbeatLoop.IsCompleted)
+                _heartbeatLoop = SendHeartbeats(_closed.Token);
+            _lastAssignment = EmbeddedProtocol.DecodeAssignment(synced.Assignment);
+            return _lastAssignment;
         }
         catch (BrokerException failed)
         {
@@ -136,7 +142,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     public async Task Leave(CancellationToken cancellation)
     {
         await _closed.CancelAsync().ConfigureAwait(false);
-        await _heartbeats.ConfigureAwait(false);
+        await _heartbeatLoop.ConfigureAwait(false);
         // A static member does not leave, so that it keeps its partitions across a restart (KIP-345).
         if (_memberId.Length == 0 || options.GroupInstanceId is not null)
             return;
@@ -322,7 +328,7 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
             return;
         // This error is fatal: if this consumer rejoined, the two instances would fence each other forever.
         if (error == ErrorCode.FencedInstanceId)
-            _fencedError = new(
+            _fencedError = new BrokerException(
                 error,
                 $"Group {_groupId}: another consumer has joined with group.instance.id {options.GroupInstanceId}. Give each its own."
             );

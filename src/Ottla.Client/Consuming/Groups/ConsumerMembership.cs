@@ -50,21 +50,23 @@ internal sealed class ConsumerMembership : IMembership
     private bool _mustRequestAssignment = true;
 
     /// <summary>
-    /// The epoch at which the membership was lost, which commits use until the consumer has dropped its partitions.
-    /// Null at all other times.
+    /// The member epoch at which this member was fenced or left the group. Commits use it until the consumer has
+    /// dropped its partitions. Null at all other times.
     /// </summary>
-    private int? _lostEpoch;
+    private int? _epochOfLostMembership;
     private bool _needsFullHeartbeat;
     private bool _isSubscriptionSent;
     private bool _areOwnedPartitionsSent;
-    private HashSet<string> _topics = [];
-    private IReadOnlyCollection<TopicPartition> _owned = [];
+    private HashSet<string> _subscribedTopics = [];
+    private IReadOnlyCollection<TopicPartition> _ownedPartitions = [];
     private Dictionary<Uuid, List<int>> _targetAssignment = [];
     private BrokerException? _fatalError;
 
     public ConsumerMembership(Cluster cluster, ConsumerOptions options, CoordinatorLocator coordinator)
     {
         (_cluster, _options, _coordinator, _groupId) = (cluster, options, coordinator, options.GroupId!);
+
+        // The member generates its own ID (KIP-1082). The platform's Random is shared and not thread-safe.
         lock (cluster.Platform.Random)
             _memberId = Uuid.Random(cluster.Platform.Random).ToString();
         _pollTimer = new PollTimer(options, cluster.Platform.Time, cluster.Options.Waiting);
@@ -81,7 +83,7 @@ internal sealed class ConsumerMembership : IMembership
         get
         {
             lock (_lock)
-                return new MemberIdentity(_memberId, _lostEpoch ?? _memberEpoch, _options.GroupInstanceId);
+                return new MemberIdentity(_memberId, _epochOfLostMembership ?? _memberEpoch, _options.GroupInstanceId);
         }
     }
 
@@ -90,7 +92,7 @@ internal sealed class ConsumerMembership : IMembership
         get
         {
             lock (_lock)
-                return _mustRequestAssignment || _lostEpoch is not null;
+                return _mustRequestAssignment || _epochOfLostMembership is not null;
         }
     }
 
@@ -101,7 +103,7 @@ internal sealed class ConsumerMembership : IMembership
         get
         {
             lock (_lock)
-                return _lostEpoch is not null;
+                return _epochOfLostMembership is not null;
         }
     }
 
@@ -120,7 +122,7 @@ internal sealed class ConsumerMembership : IMembership
     public bool HasSubscriptionChanged(IReadOnlyDictionary<string, int> topics)
     {
         lock (_lock)
-            return !_topics.SetEquals(topics.Keys);
+            return !_subscribedTopics.SetEquals(topics.Keys);
     }
 
     /// <summary>
@@ -136,13 +138,13 @@ internal sealed class ConsumerMembership : IMembership
         Task joined;
         lock (_lock)
         {
-            if (!_topics.SetEquals(topics.Keys))
-                (_topics, _isSubscriptionSent) = ([.. topics.Keys], false);
+            if (!_subscribedTopics.SetEquals(topics.Keys))
+                (_subscribedTopics, _isSubscriptionSent) = ([.. topics.Keys], false);
             if (!_isSubscriptionSent)
                 _heartbeats.RequestHeartbeat();
             // The consumer has dropped the partitions of a lost membership.
             if (owned.Count == 0)
-                _lostEpoch = null;
+                _epochOfLostMembership = null;
             joined = _joined.Task;
         }
 
@@ -169,7 +171,7 @@ internal sealed class ConsumerMembership : IMembership
     {
         lock (_lock)
         {
-            (_owned, _areOwnedPartitionsSent) = ([.. owned], false);
+            (_ownedPartitions, _areOwnedPartitionsSent) = ([.. owned], false);
             _heartbeats.RequestHeartbeat();
         }
     }
@@ -197,7 +199,7 @@ internal sealed class ConsumerMembership : IMembership
             {
                 // A pattern subscription has no topic names, so it requests all topics (null).
                 metadata = await _cluster
-                    .Refresh(Pattern is null ? _topics : null, _options.AllowAutoCreateTopics, cancellation)
+                    .Refresh(Pattern is null ? _subscribedTopics : null, _options.AllowAutoCreateTopics, cancellation)
                     .ConfigureAwait(false);
             }
             catch (BrokerException)
@@ -244,7 +246,7 @@ internal sealed class ConsumerMembership : IMembership
         IReadOnlyCollection<TopicPartition> owned;
         lock (_lock)
         {
-            (topics, owned) = (_topics, _owned);
+            (topics, owned) = (_subscribedTopics, _ownedPartitions);
             request = BuildHeartbeat();
             // Stays set until the response arrives. A lost response may have carried an assignment, which the
             // coordinator resends only after a full heartbeat.
@@ -261,9 +263,9 @@ internal sealed class ConsumerMembership : IMembership
         {
             (_memberEpoch, _needsFullHeartbeat) = (response.MemberEpoch, false);
             // A collection that was replaced while the request was in flight still has to be sent.
-            if (ReferenceEquals(topics, _topics))
+            if (ReferenceEquals(topics, _subscribedTopics))
                 _isSubscriptionSent = true;
-            if (ReferenceEquals(owned, _owned))
+            if (ReferenceEquals(owned, _ownedPartitions))
                 _areOwnedPartitionsSent = true;
             if (response.Assignment is { } assignment)
             {
@@ -296,7 +298,7 @@ internal sealed class ConsumerMembership : IMembership
             ServerAssignor = isFull ? _options.RemoteAssignor : null,
         };
         if (isFull || !_isSubscriptionSent)
-            (request.SubscribedTopicNames, request.SubscribedTopicRegex) = ([.. _topics], Pattern);
+            (request.SubscribedTopicNames, request.SubscribedTopicRegex) = ([.. _subscribedTopics], Pattern);
         if (isJoining)
             request.TopicPartitions = [];
         else if (isFull || !_areOwnedPartitionsSent)
@@ -306,7 +308,7 @@ internal sealed class ConsumerMembership : IMembership
 
     private List<ConsumerGroupHeartbeatRequest.TopicPartitionsData> OwnedPartitionsByTopicId() =>
         [
-            .. _owned
+            .. _ownedPartitions
                 .GroupBy(p => p.Topic)
                 .Where(t => _cluster.Metadata.Topic(t.Key) is not null)
                 .Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
@@ -346,10 +348,10 @@ internal sealed class ConsumerMembership : IMembership
     {
         lock (_lock)
         {
-            _lostEpoch ??= _memberEpoch;
+            _epochOfLostMembership ??= _memberEpoch;
             _memberEpoch = JoinEpoch;
             _targetAssignment = [];
-            _owned = [];
+            _ownedPartitions = [];
             _mustRequestAssignment = true;
             if (_joined.Task.IsCompleted)
                 _joined = NewSignal();
@@ -361,6 +363,7 @@ internal sealed class ConsumerMembership : IMembership
     {
         lock (_lock)
         {
+            // The member has not joined, or has already left.
             if (_memberEpoch == JoinEpoch)
                 return;
         }

@@ -7,6 +7,7 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Consuming.Shares;
 
 /// <summary>The acquired records of one partition in a ShareFetch response.</summary>
+/// <param name="Lock">The client's estimate of how long the broker keeps these records locked for this member.</param>
 internal sealed record ShareFetchedRecords(
     ShareSession Session,
     Uuid TopicId,
@@ -126,6 +127,8 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         var connection = await cluster
             .ConnectToNode(brokerId, ConnectionPurpose.Data, cancellation)
             .ConfigureAwait(false);
+
+        // ShareRenew is not a separate API key: it is ShareAcknowledge in a version that supports renewal.
         if (connection.VersionOf(Apis.ShareRenew) < FirstVersionWithRenewal)
             return ErrorCode.UnsupportedVersion;
         foreach (var offset in offsets)
@@ -148,7 +151,10 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     {
         var results = new Dictionary<TopicPartition, ErrorCode>();
         // At the initial epoch, the broker has no session to acknowledge in or to close.
-        if (_sessionEpoch == InitialEpoch || (!closesSession && !HasPendingAcknowledgements))
+        if (_sessionEpoch == InitialEpoch)
+            return results;
+
+        if (!closesSession && !HasPendingAcknowledgements)
             return results;
         var request = new ShareAcknowledgeRequest
         {
@@ -357,10 +363,8 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
 
         var records = new List<ConsumedRecord>();
         var acquired = new ShareFetchedRecords(this, topic, partition, records, acquisitionLock);
-        if (partitionData.ErrorCode != ErrorCode.None || partitionData.AcquiredRecords.Count == 0)
-            return acquired;
-
-        DecodeAcquiredRanges(topic, partition, partitionData, records);
+        if (partitionData.ErrorCode == ErrorCode.None && partitionData.AcquiredRecords.Count > 0)
+            DecodeAcquiredRanges(topic, partition, partitionData, records);
         return acquired;
     }
 
@@ -377,7 +381,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     )
     {
         var firstAcquiredOffset = new Offset(partitionData.AcquiredRecords[0].FirstOffset);
-        List<UnreadableBatch> unreadable = [];
+        List<UnreadableBatch> unreadableBatches = [];
         var fetched = new FetchedRecords(
             partition,
             firstAcquiredOffset,
@@ -387,7 +391,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
             _memory
         )
         {
-            OnUnreadableBatch = unreadable.Add,
+            OnUnreadableBatch = unreadableBatches.Add,
         };
         // Walk the records and the acquired ranges together. The response has whole batches, so records outside the
         // ranges are skipped.
@@ -406,7 +410,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                         partition.Partition,
                         firstUnhandledOffset,
                         nextRecord.Offset.Value - 1,
-                        unreadable
+                        unreadableBatches
                     );
                     firstUnhandledOffset = nextRecord.Offset.Value + 1;
                     records.Add(nextRecord with { DeliveryCount = range.DeliveryCount });
@@ -420,11 +424,11 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                 partition.Partition,
                 firstUnhandledOffset,
                 range.LastOffset,
-                unreadable
+                unreadableBatches
             );
         }
 
-        if (unreadable is [var batch, ..])
+        if (unreadableBatches is [var batch, ..])
             cluster.Options.Waiting?.Invoke($"Group {options.GroupId}: {batch.Message}");
     }
 
@@ -437,10 +441,10 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         int partition,
         long first,
         long last,
-        List<UnreadableBatch> unreadable
+        List<UnreadableBatch> unreadableBatches
     )
     {
-        foreach (var batch in unreadable)
+        foreach (var batch in unreadableBatches)
         {
             var releasedFirst = Math.Max(first, batch.FirstOffset);
             var releasedLast = Math.Min(last, batch.LastOffset);

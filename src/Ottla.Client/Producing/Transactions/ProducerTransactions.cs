@@ -13,13 +13,17 @@ namespace Ottla.Client.Producing.Transactions;
 /// TransactionManager.
 /// </summary>
 /// <remarks>
-/// It is thread-safe: one lock guards the state, and no request is sent under it. The sender calls
-/// <see cref="TryAddPartition"/> before each batch.
+/// <para>It is thread-safe: one lock guards the state, and no request is sent under it. The sender calls
+/// <see cref="TryAddPartition"/> before each batch.</para>
+/// <para>
 /// With <c>transaction.version</c> 2 or higher, Produce adds a partition implicitly, and each EndTxn bumps the epoch so
 /// that a late write cannot enter the next transaction (KIP-890). With lower versions,
 /// <see cref="AddPendingPartitions"/> adds partitions first.
+/// </para>
+/// <para>
 /// After a record or offset has failed, the transaction can only be aborted. Fencing and authorization errors are fatal
 /// to the producer (<see cref="TransactionErrors.IsFatalToProducer"/>, KIP-1050).
+/// </para>
 /// </remarks>
 internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions options, string transactionalId)
 {
@@ -329,6 +333,7 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
         }
         catch (BrokerException error) when (!error.Code.IsRetriable())
         {
+            // A timeout does not get here: the outcome is unknown then, and the application may repeat the call.
             MarkFailed(error);
             throw;
         }
@@ -397,6 +402,6 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
         var message = failure.Code.IsFatalToProducer()
             ? $"This producer had a fatal error; create a new one: {failure.Message}"
             : $"The transaction has failed and can only be aborted: {failure.Message}";
-        return new(failure.Code, message, failure) { InTransaction = ClassifyFailure(failure) };
+        return new BrokerException(failure.Code, message, failure) { InTransaction = ClassifyFailure(failure) };
     }
 }

@@ -41,7 +41,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
         {
             while (true)
             {
-                var record = NextWithoutPoll(stop) ?? await WaitForRecord(stop.Token).ConfigureAwait(false);
+                var record = BeginNextRecordWithoutPoll(stop) ?? await WaitForRecord(stop.Token).ConfigureAwait(false);
                 if (record is null)
                     break;
 
@@ -49,6 +49,8 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                 var decoded = decoder.HasCustomDeserializer
                     ? await DecodeWhileKeepingAlive(record, stop.Token).ConfigureAwait(false)
                     : decoder.Decode(record);
+
+                // Null means that the loop was stopped during decoding. The next iteration ends it.
                 if (decoded is null)
                     continue;
 
@@ -135,7 +137,11 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                     endOffsets = await assignAndListEndOffsets(cancellationToken).ConfigureAwait(false);
                 }
 
-                for (var record = state.BeginNextRecord(); record is not null; record = NextWithoutPoll(stop))
+                for (
+                    var record = state.BeginNextRecord();
+                    record is not null;
+                    record = BeginNextRecordWithoutPoll(stop)
+                )
                 {
                     var partition = new TopicPartition(record.Topic, record.Partition);
                     if (record.Offset < endOffsets.GetValueOrDefault(partition))
@@ -220,16 +226,17 @@ internal sealed class ConsumeLoops<TKey, TValue>(
             var record = state.BeginNextRecord();
             while (record is not null && handlers.Failure is null)
             {
-                if (await DecodeWhileKeepingAlive(record, stop.Token).ConfigureAwait(false) is not { } decoded)
+                var decoded = await DecodeWhileKeepingAlive(record, stop.Token).ConfigureAwait(false);
+                if (decoded is null)
                     break;
 
-                state.Dispatch(record, () => Handle(handler, decoded, handlerCancellation.Token));
-                record = NextWithoutPoll(stop);
+                state.Dispatch(record, () => RunHandlerWithTelemetry(handler, decoded, handlerCancellation.Token));
+                record = BeginNextRecordWithoutPoll(stop);
             }
         }
     }
 
-    private async Task Handle(
+    private async Task RunHandlerWithTelemetry(
         Func<KafkaRecord<TKey, TValue>, CancellationToken, Task> handler,
         KafkaRecord<TKey, TValue> record,
         CancellationToken handlerCancellation
@@ -287,9 +294,10 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     /// <summary>
     /// Makes the next queued record current. Returns null if there is none, a poll is due first, or the loop must end.
     /// </summary>
-    private ConsumedRecord? NextWithoutPoll(CancellationTokenSource stop) =>
+    private ConsumedRecord? BeginNextRecordWithoutPoll(CancellationTokenSource stop) =>
         stop.IsCancellationRequested || poller.IsPollDue ? null : state.BeginNextRecord();
 
+    /// <summary>Polls once, which may add no record to the queue. Returns false if the loop must end.</summary>
     private Task<bool> TryPollForRecord(CancellationToken stop) =>
         poller.TryPoll(minBufferedRecords: 1, PollTimeoutMs, stop);
 

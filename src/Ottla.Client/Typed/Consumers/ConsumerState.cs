@@ -22,15 +22,18 @@ namespace Ottla.Client;
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class ConsumerState(Func<Consumer> createConsumer)
 {
+    /// <summary>
+    /// Guards the queue and the other fields. Exclusive access spans awaits, so it uses the semaphore below instead.
+    /// </summary>
     private readonly Lock _lock = new();
-    private readonly SemaphoreSlim _consumerGate = new(1, 1);
-    private readonly Queue<ConsumedRecord> _unfinished = new();
+    private readonly SemaphoreSlim _exclusiveAccess = new(1, 1);
+    private readonly Queue<ConsumedRecord> _unfinishedRecords = new();
     private readonly HashSet<TopicPartition> _paused = [];
     private readonly List<Action> _deferredChanges = [];
 
     /// <summary>Tests whether a topic is subscribed. Null if there is no subscription.</summary>
     private Func<string, bool>? _subscribedTopicFilter;
-    private ConsumedRecord? _current;
+    private ConsumedRecord? _currentRecord;
     private ConsumedRecord[] _currentBatch = [];
     private bool _isHeldExclusively;
 
@@ -60,13 +63,13 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         get
         {
             lock (_lock)
-                return _unfinished.Count;
+                return _unfinishedRecords.Count;
         }
     }
 
     public async Task EnterExclusive(CancellationToken cancellationToken)
     {
-        await _consumerGate.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _exclusiveAccess.WaitAsync(cancellationToken).ConfigureAwait(false);
         lock (_lock)
             _isHeldExclusively = true;
     }
@@ -82,7 +85,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
             ApplyReadySeeks();
         }
 
-        _consumerGate.Release();
+        _exclusiveAccess.Release();
     }
 
     /// <summary>
@@ -93,8 +96,9 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     {
         lock (_lock)
         {
-            _current = _deferredChanges.Count == 0 && _unfinished.TryPeek(out var record) ? record : null;
-            return _current;
+            var mayBegin = _deferredChanges.Count == 0 && _unfinishedRecords.Count > 0;
+            _currentRecord = mayBegin ? _unfinishedRecords.Peek() : null;
+            return _currentRecord;
         }
     }
 
@@ -104,7 +108,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             // A deferred change may still drop any of the records.
-            _currentBatch = _deferredChanges.Count == 0 ? [.. _unfinished.Take(countMax)] : [];
+            _currentBatch = _deferredChanges.Count == 0 ? [.. _unfinishedRecords.Take(countMax)] : [];
             return _currentBatch;
         }
     }
@@ -116,7 +120,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     {
         lock (_lock)
         {
-            var queued = _unfinished.GetEnumerator();
+            var queued = _unfinishedRecords.GetEnumerator();
             foreach (var record in records)
             {
                 var isNextInQueue = queued.MoveNext() && ReferenceEquals(queued.Current, record);
@@ -131,7 +135,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     public bool IsUnfinished(ConsumedRecord record)
     {
         lock (_lock)
-            return _unfinished.Contains(record, ReferenceEqualityComparer.Instance);
+            return _unfinishedRecords.Contains(record, ReferenceEqualityComparer.Instance);
     }
 
     public void BeginParallel(ParallelHandlers handlers)
@@ -151,7 +155,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             if (IsOldestUnfinished(record))
-                ParallelHandlers!.Add(_unfinished.Dequeue(), run);
+                ParallelHandlers!.Add(_unfinishedRecords.Dequeue(), run);
         }
     }
 
@@ -189,7 +193,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             if (IsOldestUnfinished(record))
-                _unfinished.Dequeue();
+                _unfinishedRecords.Dequeue();
         }
     }
 
@@ -217,7 +221,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     public void ClearCurrent() =>
         RunOrDefer(() =>
         {
-            (_current, _currentBatch) = (null, []);
+            (_currentRecord, _currentBatch) = (null, []);
             ApplyPauses();
         });
 
@@ -226,7 +230,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             foreach (var record in records)
-                _unfinished.Enqueue(record);
+                _unfinishedRecords.Enqueue(record);
         }
     }
 
@@ -239,7 +243,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         lock (_lock)
         {
             positions = ParallelHandlers?.FirstUnfinishedOffsets() ?? [];
-            foreach (var record in _unfinished)
+            foreach (var record in _unfinishedRecords)
                 positions.TryAdd(PartitionOf(record), record.Offset);
         }
 
@@ -373,7 +377,7 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     private static TopicPartition PartitionOf(ConsumedRecord record) => new(record.Topic, record.Partition);
 
     private bool IsOldestUnfinished(ConsumedRecord record) =>
-        _unfinished.TryPeek(out var oldest) && ReferenceEquals(oldest, record);
+        _unfinishedRecords.TryPeek(out var oldest) && ReferenceEquals(oldest, record);
 
     private bool IsUnsubscribed(string topic) => _subscribedTopicFilter is { } isSubscribed && !isSubscribed(topic);
 
@@ -418,7 +422,10 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
             return;
         // Drop the queued records of paused partitions, except those that the application holds, and seek back to
         // refetch them on resume.
-        var current = new HashSet<ConsumedRecord?>(_currentBatch, ReferenceEqualityComparer.Instance) { _current };
+        var current = new HashSet<ConsumedRecord?>(_currentBatch, ReferenceEqualityComparer.Instance)
+        {
+            _currentRecord,
+        };
         var dropped = RemoveUnfinishedWhere(record =>
             !current.Contains(record) && paused.Contains(PartitionOf(record))
         );
@@ -434,20 +441,22 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
 
     private void DropAll()
     {
-        _unfinished.Clear();
+        _unfinishedRecords.Clear();
         ParallelHandlers?.Drop(ParallelHandlers.Partitions());
     }
 
     private List<ConsumedRecord> RemoveUnfinishedWhere(Func<ConsumedRecord, bool> isRemoved)
     {
         var removed = new List<ConsumedRecord>();
-        for (var left = _unfinished.Count; left > 0; left--)
+
+        // Rotate through the queue once, so that the remaining records keep their order.
+        for (var left = _unfinishedRecords.Count; left > 0; left--)
         {
-            var record = _unfinished.Dequeue();
+            var record = _unfinishedRecords.Dequeue();
             if (isRemoved(record))
                 removed.Add(record);
             else
-                _unfinished.Enqueue(record);
+                _unfinishedRecords.Enqueue(record);
         }
 
         return removed;

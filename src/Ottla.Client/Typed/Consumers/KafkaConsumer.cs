@@ -11,11 +11,12 @@ namespace Ottla.Client;
 /// are those that the application has processed.
 /// </summary>
 /// <remarks>
-/// Between records it regularly lets the underlying consumer take part in its group. A slow application therefore
+/// <para>Between records it regularly lets the underlying consumer take part in its group. A slow application therefore
 /// delays a rebalance by one record, not by a whole poll, and <c>max.poll.interval.ms</c> applies to a single record.
-/// The underlying consumer is not thread-safe, so each operation on it takes exclusive access
+/// </para>
+/// <para>The underlying consumer is not thread-safe, so each operation on it takes exclusive access
 /// (<see cref="ConsumerState.EnterExclusive"/>). The rebalance listener methods run inside a poll or close, which holds
-/// that access.
+/// that access.</para>
 /// </remarks>
 internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>, IRebalanceListener, IConsumerPoller
 {
@@ -117,7 +118,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             // commit would cover the records of a chunk that is still filling.
             ReadInBatches =
                 _options.AutoCommit && _groupId is not null
-                    ? size => _loops.ReadBatches(size, int.MaxValue, cancellationToken)
+                    ? size => _loops.ReadBatches(size, maxWaitMs: int.MaxValue, cancellationToken)
                     : null,
         };
     }
@@ -294,6 +295,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         );
         // During an unsubscribe or close, the token is that call's timeout, which applies directly.
         var commitToken = _isClosingUnderlyingConsumer ? cancellation : gracePeriod.Token;
+        // Lost partitions go to OnPartitionsRevoked too, unless the application has set OnPartitionsLost.
         var callback = _callbacks.OnPartitionsRevoked;
         if (isLost && _callbacks.OnPartitionsLost is { } onLost)
             callback = onLost;
@@ -315,7 +317,11 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
 
     private TracedRecordStream<TKey, TValue> ReadToEnd(string? topic, CancellationToken cancellationToken)
     {
-        return new(_loops.ReadToEnd(AssignAndListEnds, cancellationToken), _context.Options.ClientId, _groupId);
+        return new TracedRecordStream<TKey, TValue>(
+            _loops.ReadToEnd(AssignAndListEnds, cancellationToken),
+            _context.Options.ClientId,
+            _groupId
+        );
 
         async Task<Dictionary<TopicPartition, Offset>> AssignAndListEnds(CancellationToken token)
         {
@@ -437,12 +443,19 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         }
     }
 
+    /// <summary>
+    /// Closes the consumer, and returns the error of the final commit or null. CloseAsync throws that error, and
+    /// DisposeAsync does not.
+    /// </summary>
     private async Task<BrokerException?> Close(TimeSpan timeout, CancellationToken cancellationToken)
     {
         using var cancellation = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
-        if (!await _lifetime.BeginClose().ConfigureAwait(false))
+        var isFirstClose = await _lifetime.BeginClose().ConfigureAwait(false);
+        if (!isFirstClose)
             return null;
         _context.Unregister(this);
+
+        // The waits of all the client's producers and consumers share one close timeout during shutdown.
         using var shutdownTimer = _context.Shutdown.CountWaitTime();
         await _state.EnterExclusive(CancellationToken.None).ConfigureAwait(false);
         return await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false);
@@ -492,8 +505,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             return;
         // The group removes a member that delays a rebalance for its whole poll interval.
         var timeoutMax = TimeSpan.FromMilliseconds(_options.MaxPollIntervalMs / 2);
-        // If offset 7 has overtaken 6, then 6 must still run before 7 can be committed. That is pointless for lost
-        // partitions, which cannot be committed anyway.
+        // If the handler of offset 7 has finished and that of 6 has not started, 6 was overtaken. It must still run
+        // before 7 can be committed. That is pointless for lost partitions, which cannot be committed anyway.
         var draining = handlers
             .Drain([.. partitions], runsOvertaken: !isLost, timeoutMax)
             .WaitAsync(_isClosingUnderlyingConsumer ? _exclusiveOperationToken : CancellationToken.None);

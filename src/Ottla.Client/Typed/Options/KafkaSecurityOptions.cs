@@ -191,7 +191,8 @@ public sealed class KafkaSecurityOptions
         var hasOtherSaslProperties = overrides.Any(p =>
             p.Key.StartsWith("sasl.", StringComparison.Ordinal) && p.Value != "OAUTHBEARER"
         );
-        if (hasOtherMechanism || hasOtherSaslProperties || (Username ?? Password) is not null)
+        var hasCredentials = Username is not null || Password is not null;
+        if (hasOtherMechanism || hasOtherSaslProperties || hasCredentials)
             throw new SettingException(
                 "OAuthTokenProvider cannot be combined with a password, another mechanism or sasl.* properties."
             );
@@ -255,6 +256,9 @@ public sealed class KafkaSecurityOptions
         // As in Kafka, an empty algorithm disables host name verification.
         properties["ssl.endpoint.identification.algorithm"] = VerifyHostName ? null : "";
         properties["ssl.key.password"] = KeyPassword;
+
+        // A separate key is passed as PEM text, with its certificate. Otherwise CertificatePath is a key store with
+        // both.
         var key = KeyPem ?? ReadPem(KeyPath);
         if (key is not null)
         {

@@ -45,6 +45,10 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
     /// behind them, which keeps the records in order.
     /// </summary>
     private readonly PendingSendQueue _sendsInPreparation = new();
+
+    /// <summary>
+    /// Whether a service container owns the producer, so that closing it is part of the application's shutdown.
+    /// </summary>
     private readonly bool _closesAtShutdown;
     private KafkaTransaction? _transaction;
     private bool _areTransactionsInitialized;
@@ -106,9 +110,10 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         if (_transaction is { HasStartedCommitOrAbort: true })
             await _transaction.AwaitCommitOrAbort(cancellationToken).ConfigureAwait(false);
         _producer.BeginTransaction();
-        return _transaction = new KafkaTransaction(_producer, _sendsInPreparation, _unawaitedFailures, _context, () =>
+        _transaction = new KafkaTransaction(_producer, _sendsInPreparation, _unawaitedFailures, _context, () =>
             IsClosed
         );
+        return _transaction;
     }
 
     public Task CloseAsync(CancellationToken cancellationToken = default) =>
@@ -119,6 +124,8 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         using var timeoutSource = ClientContext.CreateTimeoutSource(timeout, cancellationToken);
         if (Interlocked.Exchange(ref _isClosed, 1) != 0)
             return;
+
+        // The producers and consumers that close during one shutdown share one timeout, which this wait uses up.
         using var shutdownTimer = _context.Shutdown.CountWaitTime(_closesAtShutdown);
         await _sendsInPreparation
             .AllAppended.WaitAsync(timeoutSource.Token)
@@ -248,16 +255,18 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
         var record = new ProducerRecord(message.Topic)
         {
             Partition = partition,
+            // A plain null would convert to empty memory here, which Kafka treats differently from a null key or value.
             Key = hasKey ? keyAndValue[..keyLength] : default(ReadOnlyMemory<byte>?),
             Value = hasValue ? keyAndValue[keyLength..] : default(ReadOnlyMemory<byte>?),
             Headers = headers?.ToProtocol() ?? [],
             TimestampMs = message.Timestamp?.ToUnixTimeMilliseconds(),
         };
-        // Without a result or telemetry to report, the buffer chunk itself is the observer, which saves an allocation.
+        // The observer releases the record's buffer space after delivery. Without a result or telemetry to report, the
+        // buffer chunk itself is the observer, which saves an allocation.
         IDeliveryObserver observer =
             result is null && telemetry is null ? chunk : new PendingSend(chunk, result, telemetry);
         if (!cancellationToken.IsCancellationRequested && _producer.TryEnqueue(record, observer))
-            return default;
+            return ValueTask.CompletedTask;
         var queuing = _producer.Enqueue(record, observer, cancellationToken);
         return queuing.IsCompletedSuccessfully ? queuing : ReleaseIfRejected(queuing, chunk);
     }
