@@ -33,12 +33,15 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     /// </summary>
     private const int ClosedProbesMax = 2;
 
+    /// <summary>
+    /// The connections and metadata. Its Retry method requires a result, so attempts that have none return true.
+    /// </summary>
     private Cluster Cluster => admin.Calls.Cluster;
 
     /// <summary>Fails unless every live broker can import. It writes nothing.</summary>
     public Task CheckBrokers(CancellationToken cancellation)
     {
-        Dictionary<int, int> closedProbes = [];
+        Dictionary<int, int> closedProbesByBroker = [];
         return Cluster.Retry("checkBrokers", Cluster.Options.ApiTimeoutMs, Attempt, cancellation);
 
         async Task<bool> Attempt(CancellationToken token)
@@ -54,8 +57,8 @@ internal sealed class ImportClient(AdminClient admin, string owner)
                 }
                 catch (BrokerException failure) when (ServiceEnvelope.WasClosed(failure))
                 {
-                    closedProbes[id] = closedProbes.GetValueOrDefault(id) + 1;
-                    if (closedProbes[id] < ClosedProbesMax)
+                    closedProbesByBroker[id] = closedProbesByBroker.GetValueOrDefault(id) + 1;
+                    if (closedProbesByBroker[id] < ClosedProbesMax)
                         throw;
                     throw new BrokerException(
                         ErrorCode.UnsupportedVersion,
@@ -152,8 +155,8 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         // that.
         ConfigChange[] removal =
         [
-            new(ImportState.OwnerName, ConfigOperation.Delete, null),
-            new(ImportState.SealedName, ConfigOperation.Delete, null),
+            new ConfigChange(ImportState.OwnerName, ConfigOperation.Delete, null),
+            new ConfigChange(ImportState.SealedName, ConfigOperation.Delete, null),
         ];
         await AlterTopicConfigs(positions.Keys.Select(partition => partition.Topic).Distinct(), removal, cancellation)
             .ConfigureAwait(false);
@@ -190,7 +193,11 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         }
 
         string[] importing = [.. topics.Where(topic => states[topic].IsImporting)];
-        await AlterTopicConfigs(importing, [new(ImportState.SealedName, ConfigOperation.Set, "true")], cancellation)
+        await AlterTopicConfigs(
+                importing,
+                [new ConfigChange(ImportState.SealedName, ConfigOperation.Set, "true")],
+                cancellation
+            )
             .ConfigureAwait(false);
         var metadata = await Cluster
             .Retry("import", Cluster.Options.ApiTimeoutMs, token => RefreshTopics(importing, token), cancellation)
@@ -247,7 +254,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         CancellationToken cancellation
     )
     {
-        foreach (var topicChunk in topics.Chunk(TopicsPerChange))
+        foreach (var topicsOfRequest in topics.Chunk(TopicsPerChange))
         {
             await Cluster
                 .Retry(
@@ -256,7 +263,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
                     async token =>
                     {
                         var results = await admin
-                            .AlterConfigs(topicChunk.ToDictionary(ResourceOf, _ => changes), cancellation: token)
+                            .AlterConfigs(topicsOfRequest.ToDictionary(ResourceOf, _ => changes), cancellation: token)
                             .ConfigureAwait(false);
                         foreach (var (topic, error, message) in results)
                             BrokerException.ThrowIf(error, $"Topic {topic}: {message ?? error.ProtocolName()}");
@@ -329,6 +336,10 @@ internal sealed class ImportClient(AdminClient admin, string owner)
 
     private static bool IsRetried(ErrorCode error) => error.IsRetriable() || error == ErrorCode.BrokerNotAvailable;
 
+    /// <summary>
+    /// Sends one import request, which is Ottla's own, to a broker. The step selects the operation, and the results are
+    /// in the order of the chunks.
+    /// </summary>
     private async Task<List<ImportResult>> Send(
         Connection broker,
         ImportStep step,

@@ -19,7 +19,10 @@ internal sealed record GroupOffsetsResult(string Group, ErrorCode Error, IReadOn
 /// <summary>Reads the committed offsets of one cluster, and commits them in another.</summary>
 internal static class GroupOffsetCopy
 {
-    /// <summary>Each response lists every requested partition, so this bounds the memory.</summary>
+    /// <summary>
+    /// The number of groups that are read concurrently. It bounds the memory, because each response lists every
+    /// requested partition.
+    /// </summary>
     private const int GroupsAtOnce = 8;
 
     /// <summary>One commit is one batch in the offsets topic, and each offset can have 4 KiB of metadata.</summary>
@@ -36,8 +39,8 @@ internal static class GroupOffsetCopy
     /// out.
     /// </summary>
     /// <remarks>
-    /// The partitions are named, because a request for all offsets does not report a first commit that is still
-    /// pending.
+    /// An offset is stable if no open transaction is about to replace it. The request lists the partitions, because a
+    /// request for all offsets would omit a partition whose very first commit is still in an open transaction.
     /// </remarks>
     public static async Task<List<GroupOffsetsResult>> Read(
         AdminClient source,
@@ -52,7 +55,8 @@ internal static class GroupOffsetCopy
             return results;
         // Empty filters list the groups of all states and types.
         var listed = await source.Groups.List([], [], cancellation).ConfigureAwait(false);
-        foreach (var groups in listed.Where(group => !IsShareGroup(group) && includes(group.Id)).Chunk(GroupsAtOnce))
+        var included = listed.Where(group => !IsShareGroup(group) && includes(group.Id));
+        foreach (var groups in included.Chunk(GroupsAtOnce))
         {
             var reads = groups.Select(group => ReadGroup(source, group.Id, partitions, timeoutMs, cancellation));
             var chunkResults = await Task.WhenAll(reads).ConfigureAwait(false);
@@ -97,10 +101,10 @@ internal static class GroupOffsetCopy
             foreach (var chunk in offsets.Chunk(OffsetsPerCommit))
             {
                 var committed = chunk.ToDictionary(
-                    one => one.Partition,
-                    one => new CommittedOffset(new(one.Offset), LeaderEpoch.None)
+                    entry => entry.Partition,
+                    entry => new CommittedOffset(new(entry.Offset), LeaderEpoch.None)
                 );
-                var metadata = chunk.ToDictionary(one => one.Partition, one => one.Metadata);
+                var metadata = chunk.ToDictionary(entry => entry.Partition, entry => entry.Metadata);
                 await cluster
                     .Retry(
                         "alterConsumerGroupOffsets",
@@ -110,6 +114,8 @@ internal static class GroupOffsetCopy
                             await offsetClient
                                 .Commit(committed, MemberIdentity.None, token, metadata: metadata)
                                 .ConfigureAwait(false);
+
+                            // Retry requires a result, which is not used.
                             return true;
                         },
                         cancellation
@@ -151,7 +157,11 @@ internal static class GroupOffsetCopy
         catch (BrokerException failure)
         {
             var timedOutWhileUnstable = isUnstable && failure.Code == ErrorCode.RequestTimedOut;
-            return new(group, timedOutWhileUnstable ? ErrorCode.UnstableOffsetCommit : failure.Code, []);
+            return new GroupOffsetsResult(
+                group,
+                timedOutWhileUnstable ? ErrorCode.UnstableOffsetCommit : failure.Code,
+                []
+            );
         }
 
         // Keep the stable offsets and request only the others again. With many members, the offsets of all partitions
@@ -160,15 +170,20 @@ internal static class GroupOffsetCopy
         {
             while (true)
             {
+                // The fetch fills this object with the offsets' metadata and the unstable partitions.
                 var details = new OffsetDetails();
                 var stable = await offsetClient.FetchCommitted(pendingPartitions, token, details).ConfigureAwait(false);
                 offsets.AddRange(
-                    stable.Select(one => new GroupOffset(one.Key, one.Value.Offset.Value, details.Metadata[one.Key]))
+                    stable.Select(entry => new GroupOffset(
+                        entry.Key,
+                        entry.Value.Offset.Value,
+                        details.Metadata[entry.Key]
+                    ))
                 );
                 pendingPartitions = details.UnstablePartitions;
                 isUnstable = pendingPartitions.Count > 0;
                 if (!isUnstable)
-                    return new(group, ErrorCode.None, offsets);
+                    return new GroupOffsetsResult(group, ErrorCode.None, offsets);
                 await Task.Delay(_unstablePause, cluster.Platform.Time, token).ConfigureAwait(false);
             }
         }

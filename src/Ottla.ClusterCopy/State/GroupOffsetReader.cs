@@ -81,8 +81,10 @@ internal sealed class GroupOffsetReader
         List<(string Group, BrokerNode Node)> found = [];
         foreach (var groups in PendingGroups().Chunk(GroupsPerRequest))
             found.AddRange(await FindCoordinators(groups, cancellation).ConfigureAwait(false));
-        var byCoordinator = found.GroupBy(one => one.Node, one => one.Group);
-        await Task.WhenAll(byCoordinator.Select(groups => Fetch(groups.Key, groups, cancellation)))
+        var byCoordinator = found.GroupBy(entry => entry.Node, entry => entry.Group);
+        await Task.WhenAll(
+                byCoordinator.Select(groups => FetchOffsetsFromCoordinator(groups.Key, groups, cancellation))
+            )
             .ConfigureAwait(false);
 
         // The retriable error makes the caller repeat the attempt.
@@ -102,19 +104,26 @@ internal sealed class GroupOffsetReader
         if (supportsBatching)
         {
             var response = await broker
-                .SendRequest(_batchedFindCoordinator, new() { CoordinatorKeys = [.. groups] }, cancellation)
+                .SendRequest(
+                    _batchedFindCoordinator,
+                    new FindCoordinatorRequest { CoordinatorKeys = [.. groups] },
+                    cancellation
+                )
                 .ConfigureAwait(false);
-            foreach (var one in response.Coordinators)
-                Add(one.Key, one.ErrorCode, new(one.NodeId, one.Host, one.Port, null));
+            foreach (var result in response.Coordinators)
+                Add(result.Key, result.ErrorCode, new BrokerNode(result.NodeId, result.Host, result.Port, null));
             return found;
         }
 
         // This broker cannot look up several coordinators in one request (KIP-699).
         var requests = groups.Select(async group =>
-            await broker.SendRequest(Apis.FindCoordinator, new() { Key = group }, cancellation).ConfigureAwait(false)
+            await broker
+                .SendRequest(Apis.FindCoordinator, new FindCoordinatorRequest { Key = group }, cancellation)
+                .ConfigureAwait(false)
         );
-        foreach (var (group, one) in groups.Zip(await Task.WhenAll(requests).ConfigureAwait(false)))
-            Add(group, one.ErrorCode, new(one.NodeId, one.Host, one.Port, null));
+        var responses = await Task.WhenAll(requests).ConfigureAwait(false);
+        foreach (var (group, result) in groups.Zip(responses))
+            Add(group, result.ErrorCode, new BrokerNode(result.NodeId, result.Host, result.Port, null));
         return found;
 
         void Add(string group, ErrorCode error, BrokerNode node)
@@ -126,7 +135,11 @@ internal sealed class GroupOffsetReader
         }
     }
 
-    private async Task Fetch(BrokerNode node, IEnumerable<string> groups, CancellationToken cancellation)
+    private async Task FetchOffsetsFromCoordinator(
+        BrokerNode node,
+        IEnumerable<string> groups,
+        CancellationToken cancellation
+    )
     {
         var coordinator = await _cluster
             .ConnectToNode(node, ConnectionPurpose.Coordination, cancellation)
@@ -185,6 +198,6 @@ internal sealed class GroupOffsetReader
     private void SetResult(string group, ErrorCode error, IEnumerable<GroupOffset> offsets)
     {
         lock (_gate)
-            _results[group] = new(group, error, [.. offsets.Where(offset => offset.Offset >= 0)]);
+            _results[group] = new GroupOffsetsResult(group, error, [.. offsets.Where(offset => offset.Offset >= 0)]);
     }
 }

@@ -4,7 +4,9 @@ using Ottla.Schemas.Remote;
 namespace Ottla.ClusterCopy.State;
 
 /// <summary>The contents of a schema registry, as far as the client may read them.</summary>
-/// <param name="Versions">The versions of all contexts, including soft-deleted ones.</param>
+/// <param name="Versions">
+/// The schema versions of all contexts (the registry's namespaces for subjects), including soft-deleted ones.
+/// </param>
 /// <param name="Configs">By subject or context. The registry's own config has an empty key.</param>
 internal sealed record SchemaExport(
     IReadOnlyList<ExportedSchema> Versions,
@@ -27,7 +29,7 @@ internal sealed record SchemaExport(
                 configs[scope] = config;
         }
 
-        return new(versions, configs);
+        return new SchemaExport(versions, configs);
     }
 
     public static async Task<List<ExportedSchema>> ReadVersions(RegistryClient registry, CancellationToken cancellation)
@@ -98,8 +100,8 @@ internal sealed record SchemaExport(
         {
             var tail = await ReadPage(registry, filter, Math.Max(known.Count - 1, 0), limit: 2, cancellation)
                 .ConfigureAwait(false);
-            return tail.Select(one => (one.Key, one.Id))
-                .SequenceEqual(known.TakeLast(1).Select(one => (one.Key, one.Id)));
+            return tail.Select(entry => (entry.Key, entry.Id))
+                .SequenceEqual(known.TakeLast(1).Select(entry => (entry.Key, entry.Id)));
         }
     }
 
@@ -162,9 +164,13 @@ internal sealed record SchemaExport(
             var page = await ReadPage(registry, filter, offset, PageSize, cancellation).ConfigureAwait(false);
             // Count the entries at the start of this page that are already listed: normally 1, more after a concurrent
             // insertion, and 0 if the previous page's last entry is missing.
-            var overlapCount = offset == 0 ? 0 : page.FindIndex(version => version.Key == versions[^1].Key) + 1;
-            if (offset > 0 && overlapCount == 0)
-                return null;
+            var overlapCount = 0;
+            if (offset > 0)
+            {
+                overlapCount = page.FindIndex(version => version.Key == versions[^1].Key) + 1;
+                if (overlapCount == 0)
+                    return null;
+            }
             versions.AddRange(page.Skip(overlapCount));
 
             // A short page is the last one. A registry without paging returns everything each time, so its page is
