@@ -59,7 +59,7 @@ public static class BrokerChanges
         bool isElrEnabled
     )
     {
-        var refusal = brokerConfig is null ? null : ValidateReferences(changes, brokerConfig);
+        var refusal = brokerConfig is null ? null : ValidateProviderReferences(changes, brokerConfig);
         refusal ??= ValidateUpdateModes(merged.Keys, isClusterDefault);
         refusal ??= ValidateValues(merged);
         refusal ??= ValidateOttlaConfigs(changes, isClusterDefault);
@@ -105,7 +105,9 @@ public static class BrokerChanges
 
         // The new default must also be valid for brokers that have no override.
         if (isClusterDefault)
-            refusal ??= ValidateCrossConfigRules(before.WithResolvedReferences(merged, EffectiveConfig.None));
+            refusal ??= ValidateCrossConfigRules(
+                before.WithResolvedReferences(cluster: merged, broker: EffectiveConfig.None)
+            );
 
         if (refusal is null)
             return null;
@@ -115,12 +117,15 @@ public static class BrokerChanges
         return RedactResolvedValues(refusal, after);
     }
 
-    private static ConfigRefusal? ValidateReferences(IReadOnlyList<ConfigChange> changes, EffectiveConfig config)
+    private static ConfigRefusal? ValidateProviderReferences(
+        IReadOnlyList<ConfigChange> changes,
+        EffectiveConfig config
+    )
     {
-        foreach (
-            var change in changes.Where(change => change.Operation is ConfigOperation.Set or ConfigOperation.Append)
-        )
+        foreach (var change in changes)
         {
+            if (change.Operation is not (ConfigOperation.Set or ConfigOperation.Append))
+                continue;
             if (ConfigProviderReferences.FindResolutionError(change.Name, change.Value!, config.Static) is { } problem)
                 return ConfigRefusal.InvalidRequest(
                     $"Invalid value for configuration {Quote.Of(change.Name)}: {problem}"
@@ -201,7 +206,7 @@ public static class BrokerChanges
             if (!BrokerConfigs.Catalog.TryGet(ListenerConfigs.BaseNameOf(name), out var definition))
                 continue;
 
-            // Only the broker can resolve a config provider reference, and it does so in ValidateReferences.
+            // Only the broker can resolve a config provider reference, and it does so in ValidateProviderReferences.
             if (ConfigProviderReferences.IsReference(text) && ConfigProviderReferences.AreAllowedIn(name))
                 continue;
             if (definition.HasDuplicateItems(text))
@@ -277,10 +282,10 @@ public static class BrokerChanges
     {
         foreach (var change in changes)
         {
-            if (
-                change.Operation == ConfigOperation.Set
-                && JavaClasses.WhyRefused(ListenerConfigs.BaseNameOf(change.Name), change.Value ?? "") is { } reason
-            )
+            if (change.Operation != ConfigOperation.Set)
+                continue;
+
+            if (JavaClasses.WhyRefused(ListenerConfigs.BaseNameOf(change.Name), change.Value ?? "") is { } reason)
                 return ConfigRefusal.InvalidConfig($"Cannot set {Quote.Of(change.Name)}: {reason}.");
         }
 

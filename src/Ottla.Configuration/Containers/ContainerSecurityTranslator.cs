@@ -46,12 +46,12 @@ internal sealed class ContainerSecurityTranslator(
         // Report security variables that no listener's protocol uses.
         new UnusedSecurityVariableCheck(variables, errors, warnings).Check(listeners);
         DropUnusedHostNameExemptions(listeners.Select(listener => listener.Name));
-        var withTls = listeners.FindAll(listener =>
+        var tlsListeners = listeners.FindAll(listener =>
             listener.Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl
         );
-        if (withTls.Count > 0)
+        if (tlsListeners.Count > 0)
             ConfigureBitnamiStores();
-        foreach (var (name, _) in withTls)
+        foreach (var (name, _) in tlsListeners)
             ConfigureClientAuth(name);
         var userCount = VariableItems(variables, "KAFKA_CLIENT_USERS").Length;
         if (userCount > 0 && userCount != VariableItems(variables, "KAFKA_CLIENT_PASSWORDS").Length)
@@ -179,7 +179,7 @@ internal sealed class ContainerSecurityTranslator(
         var prefix = $"listener.name.{listener.ToLowerInvariant()}.";
         SetDefault("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", originVariable);
         if (isInterBrokerListener)
-            nodeAccount = ConfigureInterBrokerLogin(prefix, nodeAccount, users[0]);
+            nodeAccount = ConfigureInterBrokerLogin(prefix, nodeAccount, fallbackAccount: users[0]);
         SetDefaultJaasConfigs(prefix, nodeAccount, users, originVariable);
     }
 
@@ -222,11 +222,8 @@ internal sealed class ContainerSecurityTranslator(
             SetDefault(name, enabled[0], "KAFKA_CLIENT_USERS");
         var mechanism = ConfigValueOf(name)?.ToLowerInvariant();
         var needsPassword = mechanism is "plain" or "scram-sha-256" or "scram-sha-512";
-        if (
-            configuredAccount.Length > 0
-            || !needsPassword
-            || values.ContainsKey($"{prefix}{mechanism}.sasl.jaas.config")
-        )
+        var hasOwnLogin = configuredAccount.Length > 0 || values.ContainsKey($"{prefix}{mechanism}.sasl.jaas.config");
+        if (hasOwnLogin || !needsPassword)
             return configuredAccount;
         warnings.Add(
             $"KAFKA_INTER_BROKER_PASSWORD is not set, so this broker logs in to others as {fallbackAccount.Name}."
@@ -285,7 +282,7 @@ internal sealed class ContainerSecurityTranslator(
     private void SetDefault(string name, string? text, string variable)
     {
         if (text is not null)
-            values.TryAdd(name, new(text, ConfigOrigin.InEnvironment(variable)));
+            values.TryAdd(name, new StaticValue(text, ConfigOrigin.InEnvironment(variable)));
     }
 
     private void SetDefaultFromFile(string name, string path, string variable)
@@ -315,7 +312,10 @@ internal sealed class ContainerSecurityTranslator(
         return users.Zip(VariableItems(variables, "KAFKA_CLIENT_PASSWORDS"));
     }
 
-    /// <summary>Returns the role's one account, or an empty array if its password variable is not set.</summary>
+    /// <summary>
+    /// Returns the account in KAFKA_{role}_USER and KAFKA_{role}_PASSWORD, where the role is INTER_BROKER or
+    /// CONTROLLER, or an empty array if its password variable is not set.
+    /// </summary>
     private static (string Name, string Password)[] RoleAccount(
         IReadOnlyDictionary<string, string> variables,
         string role,

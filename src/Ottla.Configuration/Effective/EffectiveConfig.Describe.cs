@@ -69,7 +69,7 @@ public sealed partial class EffectiveConfig
         var synonyms = new List<ConfigSynonym>();
         var value = TopicValueOf(name, overrides).ToText();
         if (overrides.ContainsKey(name))
-            synonyms.Add(new(name, value, ConfigSource.DynamicTopic));
+            synonyms.Add(new ConfigSynonym(name, value, ConfigSource.DynamicTopic));
         if (TopicConfigs.BrokerSynonymOf(name) is { } synonym)
             AddBrokerSynonyms(synonym, synonyms, isSensitive: false, includesAllSources: true);
         // Ottla keeps some internal state in topic configs, such as which mirror fills the topic.
@@ -94,11 +94,11 @@ public sealed partial class EffectiveConfig
             var synonyms = new List<ConfigSynonym>();
             var value = GroupValueOf(name, ofGroup).ToText();
             if (ofGroup.ContainsKey(name))
-                synonyms.Add(new(name, value, ConfigSource.DynamicGroup));
+                synonyms.Add(new ConfigSynonym(name, value, ConfigSource.DynamicGroup));
             if (GroupConfigs.BrokerSynonymOf(name) is { } synonym)
                 AddBrokerSynonyms(synonym, synonyms, isSensitive: false, includesAllSources: true);
             else if (definition.DefaultText is { } text)
-                synonyms.Add(new(name, text, ConfigSource.Default));
+                synonyms.Add(new ConfigSynonym(name, text, ConfigSource.Default));
             return new ConfigEntry(
                 name,
                 value,
@@ -121,7 +121,7 @@ public sealed partial class EffectiveConfig
             if (!isSet)
                 value = definition.Default;
             IReadOnlyList<ConfigSynonym> synonyms = isSet
-                ? [new(name, value.ToText(), ConfigSource.DynamicClientMetrics)]
+                ? [new ConfigSynonym(name, value.ToText(), ConfigSource.DynamicClientMetrics)]
                 : [];
             return new ConfigEntry(
                 name,
@@ -198,14 +198,14 @@ public sealed partial class EffectiveConfig
         var isAuthorizerConfig = name is "super.users" or "allow.everyone.if.no.acl.found";
         if (!isAuthorizerConfig || _static[name] is not { } value)
             return null;
-        return new(
+        return new ConfigEntry(
             name,
             value,
             ConfigSource.StaticBroker,
             IsReadOnly: true,
             IsSensitive: false,
             ConfigType.String,
-            [new(name, value, ConfigSource.StaticBroker)]
+            [new ConfigSynonym(name, value, ConfigSource.StaticBroker)]
         );
     }
 
@@ -237,7 +237,7 @@ public sealed partial class EffectiveConfig
                 IsReadOnly: false,
                 IsSensitive: false,
                 ConfigType.String,
-                [new(name, text, source)]
+                [new ConfigSynonym(name, text, source)]
             );
         }
 
@@ -249,7 +249,7 @@ public sealed partial class EffectiveConfig
                 IsReadOnly: true,
                 IsSensitive: false,
                 ConfigType.String,
-                [new(name, _static[name], ConfigSource.StaticBroker)]
+                [new ConfigSynonym(name, _static[name], ConfigSource.StaticBroker)]
             );
         return StandardBrokerEntry(name, includesAllSources);
     }
@@ -288,11 +288,14 @@ public sealed partial class EffectiveConfig
             if (DynamicTextOf(name) is { } written && ConfigProviderReferences.IsReference(written))
                 return written;
 
-            // The With method returns a copy of this config in which no references are resolved, so the value read from
-            // the copy cannot reveal a secret.
             var hasListenerPrefix = definition.Name != name;
             if (!hasListenerPrefix)
-                return With(_clusterDefaults, _brokerOverrides).ValueOf(name).ToText();
+            {
+                // Read from a copy of this config in which no references are resolved, so the value cannot reveal a
+                // secret.
+                var unresolved = With(_clusterDefaults, _brokerOverrides);
+                return unresolved.ValueOf(name).ToText();
+            }
             text = DynamicTextOf(name) ?? _static[name];
         }
         else
@@ -300,6 +303,7 @@ public sealed partial class EffectiveConfig
             text = _clusterDefaults.GetValueOrDefault(name);
         }
 
+        // Show a valid value in its normalized form, and any other as it was written.
         return text is not null && definition.TryParse(text, out var value, out _) ? value.ToText() : text;
     }
 
@@ -322,7 +326,7 @@ public sealed partial class EffectiveConfig
                     continue;
                 hasReachedRequestedName |= synonym == name;
                 if (hasReachedRequestedName)
-                    into.Add(new(synonym, isSensitive ? null : text, source));
+                    into.Add(new ConfigSynonym(synonym, isSensitive ? null : text, source));
             }
         }
     }

@@ -67,7 +67,10 @@ internal sealed class JavaPatternTranslator(string text)
     private readonly HashSet<int> _namedGroupDepths = [];
     private int _position;
 
-    /// <summary>The output position of the atom to which a quantifier would apply, or -1 if there is none.</summary>
+    /// <summary>
+    /// The output position of the last atom: the character, class or group that a following quantifier would repeat. It
+    /// is -1 if there is none, as after `(` or `|`.
+    /// </summary>
     private int _atomStart = -1;
 
     public string Translate()
@@ -81,7 +84,7 @@ internal sealed class JavaPatternTranslator(string text)
                     TranslateEscape();
                     break;
                 case '[':
-                    AppendAtom(ReadCharacterClass(0));
+                    AppendAtom(ReadCharacterClass(depth: 0));
                     break;
                 case '(':
                     OpenGroup();
@@ -117,6 +120,8 @@ internal sealed class JavaPatternTranslator(string text)
         return length == 2 ? $"(?:{taken})" : taken;
     }
 
+    private bool IsAt(char expected) => _position < text.Length && expected == text[_position];
+
     private void AppendAtom(string translated)
     {
         _atomStart = _output.Length;
@@ -136,8 +141,8 @@ internal sealed class JavaPatternTranslator(string text)
         if (_atomStart < 0)
             throw new ArgumentException($"Dangling meta character '{quantifier[0]}'");
         _position += quantifier.Length;
-        var isLazy = _position < text.Length && text[_position] == '?';
-        var isPossessive = _position < text.Length && text[_position] == '+';
+        var isLazy = IsAt('?');
+        var isPossessive = IsAt('+');
         if (isLazy || isPossessive)
             _position++;
         _output.Append(quantifier);
@@ -182,7 +187,7 @@ internal sealed class JavaPatternTranslator(string text)
             _position += known.Length;
             return;
         }
-        if (_position < text.Length && text[_position] == '<')
+        if (IsAt('<'))
             OpenNamedGroup();
         else
             OpenWithFlags();
@@ -220,7 +225,9 @@ internal sealed class JavaPatternTranslator(string text)
         if (_position >= text.Length)
             throw new ArgumentException("Unknown inline modifier");
         var translatedFlags = flags.ToString().TrimEnd('-');
-        if (text[_position++] == ':')
+        var opensGroup = text[_position] == ':';
+        _position++;
+        if (opensGroup)
         {
             _output.Append("(?").Append(translatedFlags).Append(':');
             return;
@@ -361,11 +368,13 @@ internal sealed class JavaPatternTranslator(string text)
                 return ((char)(text[_position++] ^ 64)).ToString();
             case 'u':
                 return ReadCodePoint(maxDigits: 4, radix: 16, "Illegal Unicode escape sequence", minDigits: 4);
-            case 'x' when _position < text.Length && text[_position] == '{':
+            case 'x' when IsAt('{'):
                 _position++;
                 var braced = ReadCodePoint(maxDigits: 6, radix: 16, "Illegal hexadecimal escape sequence");
-                if (_position >= text.Length || text[_position++] != '}')
+                if (!IsAt('}'))
                     throw new ArgumentException("Unclosed hexadecimal escape sequence");
+
+                _position++;
                 return braced;
             case 'x':
                 return ReadCodePoint(maxDigits: 2, radix: 16, "Illegal hexadecimal escape sequence", minDigits: 2);
@@ -405,7 +414,7 @@ internal sealed class JavaPatternTranslator(string text)
         if (depth > DepthMax)
             throw new ArgumentException("Character classes are nested too deeply");
         _position++;
-        var isNegated = _position < text.Length && text[_position] == '^';
+        var isNegated = IsAt('^');
         if (isNegated)
             _position++;
         List<string> intersectionOperands = [];

@@ -11,10 +11,12 @@ namespace Ottla.Configuration.Settings;
 /// </remarks>
 internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostics diagnostics)
 {
+    private const int DefaultChunkBytes = 4 << 20;
+    private const int DefaultMetadataPartitions = 50;
     private const string AivenPackage = "io.aiven.kafka.tieredstorage.";
     private const string AivenPluginClass = AivenPackage + "RemoteStorageManager";
-    private const string S3Backend = AivenPackage + "storage.s3.S3Storage";
-    private const string DirectoryBackend = AivenPackage + "storage.filesystem.FileSystemStorage";
+    private const string S3BackendClass = AivenPackage + "storage.s3.S3Storage";
+    private const string FileSystemBackendClass = AivenPackage + "storage.filesystem.FileSystemStorage";
     private const string AwsCredentialsPackage = "software.amazon.awssdk.auth.credentials.";
     private const string DefaultChainAdvice = "Remove it to use the AWS SDK's default credential chain";
     private const string KeepKafkaAdvice =
@@ -36,6 +38,9 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
             StringComparison.Ordinal
         );
 
+    /// <summary>
+    /// Adds all problems to the diagnostics instead of throwing. Returns null if an unsupported plugin is configured.
+    /// </summary>
     public RemoteStoreSettings? Load()
     {
         if (!UsesSupportedPlugins())
@@ -51,9 +56,13 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
                     ? ReadRequiredText(_storePrefix + "storage.root", "it is the directory for remote segments")
                     : null,
             KeyPrefix = ReadText(_storePrefix + "key.prefix") ?? "",
-            ChunkBytes = (int)(ReadNumber(_storePrefix + "chunk.size", min: 1, max: int.MaxValue / 2) ?? (4 << 20)),
+            ChunkBytes = (int)(
+                ReadNumber(_storePrefix + "chunk.size", min: 1, max: int.MaxValue / 2) ?? DefaultChunkBytes
+            ),
             CacheBytes = LoadCacheBytes(),
-            MetadataPartitions = (int)(ReadNumber(topicPrefix + "num.partitions", 1, 10_000) ?? 50),
+            MetadataPartitions = (int)(
+                ReadNumber(topicPrefix + "num.partitions", min: 1, max: 10_000) ?? DefaultMetadataPartitions
+            ),
             MetadataReplicationFactor = (short?)ReadNumber(topicPrefix + "replication.factor", 1, short.MaxValue),
             MetadataMinIsr = (int?)ReadNumber(topicPrefix + "min.isr", 1, short.MaxValue),
             MetadataRetentionMs = ReadNumber(topicPrefix + "retention.ms", -1, long.MaxValue) ?? -1,
@@ -149,9 +158,9 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
         var hasRoot = config.Static[_storePrefix + "storage.root"] is not null;
         switch (ReadText(name))
         {
-            case S3Backend:
+            case S3BackendClass:
                 return Backend.S3;
-            case DirectoryBackend:
+            case FileSystemBackendClass:
                 return Backend.FileSystem;
             // No class is named, and exactly one location is set.
             case null when hasBucket != hasRoot:
@@ -170,7 +179,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
                 );
                 return Backend.Invalid;
             default:
-                diagnostics.AddError(name, $"Ottla supports only {S3Backend} and {DirectoryBackend}");
+                diagnostics.AddError(name, $"Ottla supports only {S3BackendClass} and {FileSystemBackendClass}");
                 return Backend.Invalid;
         }
     }
@@ -207,7 +216,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
                 awsPrefix + (id is null ? "access.key.id" : "secret.access.key"),
                 "the access key ID and the secret must be set together"
             );
-        return new()
+        return new S3Settings
         {
             Bucket = ReadRequiredText(s3Prefix + "bucket.name", "it is the bucket for remote segments"),
             Region = ReadText(s3Prefix + "region"),
@@ -272,11 +281,8 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     {
         if (ReadText(name) is not { } text)
             return null;
-        if (
-            long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value)
-            && value >= min
-            && value <= max
-        )
+        var isNumber = long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value);
+        if (isNumber && value >= min && value <= max)
             return value;
         diagnostics.AddError(name, $"it must be a whole number from {min} to {max}");
         return null;

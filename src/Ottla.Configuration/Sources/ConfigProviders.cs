@@ -55,9 +55,9 @@ public sealed class ConfigProviders
         foreach (var name in ConfigText.SplitList(lookUp(Name)))
         {
             var prefix = $"{Name}.{name}.";
-            if (lookUp(prefix + "class")?.Trim() is not { } type)
+            if (lookUp(prefix + "class")?.Trim() is not { } className)
                 continue;
-            Kind? kind = type switch
+            Kind? kind = className switch
             {
                 ClassPrefix + "EnvVarConfigProvider" => Kind.Environment,
                 ClassPrefix + "FileConfigProvider" => Kind.File,
@@ -67,13 +67,14 @@ public sealed class ConfigProviders
             if (kind is null)
             {
                 errors.Add(
-                    $"{prefix}class={Quote.Of(type)} is not allowed: Ottla supports only the EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider of "
+                    $"{prefix}class={Quote.Of(className)} is not allowed: Ottla supports only the EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider of "
                         + $"{ClassPrefix[..^1]}."
                 );
                 continue;
             }
 
-            if (ReadProviderParameters(kind.Value, prefix + "param.", lookUp, files, out var provider) is { } error)
+            var error = ReadProviderParameters(kind.Value, prefix + "param.", lookUp, files, out var provider);
+            if (error is not null)
                 errors.Add(error);
             else
                 result._providers[name] = provider;
@@ -103,10 +104,10 @@ public sealed class ConfigProviders
         if (!text.Contains("${", StringComparison.Ordinal) || _providers.Count == 0)
             return text;
         var resolved = new StringBuilder(text.Length);
-        var at = 0;
+        var copiedUpTo = 0;
         while (true)
         {
-            var start = text.IndexOf("${", at, StringComparison.Ordinal);
+            var start = text.IndexOf("${", copiedUpTo, StringComparison.Ordinal);
             if (start < 0)
                 break;
 
@@ -114,7 +115,7 @@ public sealed class ConfigProviders
             if (end < 0)
                 break;
 
-            resolved.Append(text, at, start - at);
+            resolved.Append(text, copiedUpTo, start - copiedUpTo);
             var reference = text[start..(end + 1)];
             var value = ResolveReference(text[(start + 2)..end], isFromClient, out var fault);
             if (fault is not null)
@@ -122,10 +123,10 @@ public sealed class ConfigProviders
             else if (value is null)
                 warnings.Add($"{name}: {Quote.Of(reference)} cannot be resolved and is left unchanged.");
             resolved.Append(value ?? reference);
-            at = end + 1;
+            copiedUpTo = end + 1;
         }
 
-        return resolved.Append(text, at, text.Length - at).ToString();
+        return resolved.Append(text, copiedUpTo, text.Length - copiedUpTo).ToString();
     }
 
     /// <summary>Whether a value refers to one of these providers.</summary>
@@ -138,6 +139,7 @@ public sealed class ConfigProviders
     /// </summary>
     internal string? TryResolveDynamicValue(string text)
     {
+        // Path.GetFullPath would throw for a path with a NUL character.
         if (text.Contains('\0', StringComparison.Ordinal))
             return null;
 
@@ -206,6 +208,7 @@ public sealed class ConfigProviders
         string? value = null;
         foreach (var property in PropertiesReader.Read(PropertiesReader.Decode(_files.ReadAll(path, FileBytesMax))))
         {
+            // If the key is repeated, the last value wins, as in Java.
             if (property.Name == key)
                 value = property.Value;
         }
