@@ -56,7 +56,8 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     public TimeProvider Time => options.Platform.Time;
 
     /// <summary>The results of the `ottla doctor` checks, which several pages show.</summary>
-    public DiagnosisCache Diagnosis => LazyInitializer.EnsureInitialized(ref field, () => new(CreateDiagnosis, Time));
+    public DiagnosisCache Diagnosis =>
+        LazyInitializer.EnsureInitialized(ref field, () => new DiagnosisCache(CreateDiagnosis, Time));
 
     /// <summary>Raised for each new metadata response, in their order.</summary>
     public event Action<ClusterMetadata>? MetadataFetched;
@@ -77,7 +78,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     public UserRightsLookup? Rights =>
         options.Connection?.Security is null
             ? null
-            : LazyInitializer.EnsureInitialized(ref field, () => new(() => Admin, Time));
+            : LazyInitializer.EnsureInitialized(ref field, () => new UserRightsLookup(() => Admin, Time));
 
     /// <summary>False only if the user is known to lack this right on the cluster.</summary>
     public async Task<bool> IsAllowedOnCluster(AclOperation operation)
@@ -126,7 +127,7 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     public Producer CreateProducer(int requestBytesMax = 1 << 20, CompressionType compression = CompressionType.None) =>
         new(
             BuildClientOptions(options),
-            new()
+            new ProducerOptions
             {
                 LingerMs = 0,
                 MaxBlockMs = ApiTimeoutMs,
@@ -235,8 +236,8 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
 
     private ClusterDiagnosis CreateDiagnosis()
     {
-        // The diagnosis runs in the background, so its requests must not be recorded as an HTTP request's last Kafka
-        // request.
+        // The Asking callback records the last Kafka request of the current HTTP request. The diagnosis runs in the
+        // background and belongs to no HTTP request, so it gets no such callback.
         var connection = Admin.Calls.Options with { Asking = null };
 
         // Findings suggest command lines. On a secured cluster, these name a placeholder for the user's properties

@@ -86,7 +86,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         var quorumTask = outage is null
             ? DescribeQuorum(cancellation)
             : Task.FromResult<(VoterRow[]?, string?)>((null, outage.Summary));
-        var nodesTask = DescribeNodes(cancellation);
+        var registeredBrokersTask = DescribeRegisteredBrokers(cancellation);
         // The diagnosis runs the checks of `ottla doctor`, which supply the page's findings.
         var diagnosisTask = outage is null ? cluster.Diagnosis.Get(cancellation) : null;
         var metadata = await cluster.GetMetadata(cancellation).ConfigureAwait(false);
@@ -95,7 +95,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         var unhealthy = partitions.Where(entry => IsOfflineOrUnderReplicated(entry.Partition)).ToList();
 
         var throughput = traffic.GetLatest(metadata);
-        var registeredBrokers = await nodesTask.ConfigureAwait(false);
+        var registeredBrokers = await registeredBrokersTask.ConfigureAwait(false);
         var brokerRows = BuildBrokerRows(metadata, registeredBrokers, partitions.Select(entry => entry.Partition));
         var brokers = WithOutageAndTraffic(brokerRows, downNodeIds, throughput);
 
@@ -113,7 +113,9 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         // The diagnosis is missing only during an outage, which is then the only finding.
         var findings = diagnosis?.Findings ?? [QuorumRules.OutageFinding(outage!)];
         FindingRow[] problems = [.. findings.Where(FindingRow.IsProblem).Take(FindingsMax).Select(FindingRow.Of)];
-        var notices = findings.Where(finding => !FindingRow.IsProblem(finding)).ToLookup(finding => finding.Rule);
+        var informationalFindingsByRule = findings
+            .Where(finding => !FindingRow.IsProblem(finding))
+            .ToLookup(finding => finding.Rule);
         return new OverviewResponse(
             metadata.ClusterId,
             controller,
@@ -128,15 +130,18 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
             offline,
             underReplicated,
             underMinIsr,
-            throughput.Total,
-            throughput.LogGrowthBytesPerSecond,
-            throughput.MissingReason,
-            [.. problems.Select(problem => problem.ToProblem())]
+            Traffic: throughput.Total,
+            Growth: throughput.LogGrowthBytesPerSecond,
+            TrafficProblem: throughput.MissingReason,
+            Problems: [.. problems.Select(problem => problem.ToProblem())]
         )
         {
             Findings = problems,
-            DamageHistory = [.. notices[BrokerRules.DamageHistoryRule].Select(FindingRow.Headline)],
-            NotChecked = [.. notices[AllRules.SkippedChecksRule].SelectMany(finding => finding.Details)],
+            DamageHistory = [.. informationalFindingsByRule[BrokerRules.DamageHistoryRule].Select(FindingRow.Headline)],
+            NotChecked =
+            [
+                .. informationalFindingsByRule[AllRules.SkippedChecksRule].SelectMany(finding => finding.Details),
+            ],
         };
     }
 
@@ -221,6 +226,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         IEnumerable<PartitionMetadata> partitions
     )
     {
+        // The rows come from three sources: DescribeCluster, Metadata, and the partitions' replica lists.
         var rows = new SortedDictionary<int, BrokerRow>();
         foreach (var (id, row) in nodes)
             rows[id] = row;
@@ -263,7 +269,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
     }
 
     /// <summary>Returns the brokers including fenced ones, if the cluster supports that (KIP-1073).</summary>
-    private async Task<IReadOnlyDictionary<int, BrokerRow>> DescribeNodes(CancellationToken cancellation)
+    private async Task<IReadOnlyDictionary<int, BrokerRow>> DescribeRegisteredBrokers(CancellationToken cancellation)
     {
         try
         {
@@ -304,14 +310,14 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
                     DirectoryOf(voter),
                     Leads: voter.Id == quorum.LeaderId,
                     Votes: true,
-                    highestEndOffset - voter.EndOffset.Value
+                    Lag: highestEndOffset - voter.EndOffset.Value
                 )),
                 .. quorum.Observers.Select(observer => new VoterRow(
                     observer.Id,
                     DirectoryOf(observer),
                     Leads: false,
                     Votes: false,
-                    highestEndOffset - observer.EndOffset.Value
+                    Lag: highestEndOffset - observer.EndOffset.Value
                 )),
             ];
             return (rows, null);

@@ -87,7 +87,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
     /// <summary>The lag of all groups together; null if that of any group is unknown.</summary>
     public async Task<long?> TotalLag()
     {
-        var rows = await ListWithLag("", diagnosis: null, CancellationToken.None).ConfigureAwait(false);
+        var rows = await ListWithLag(topic: "", diagnosis: null, CancellationToken.None).ConfigureAwait(false);
         return Array.TrueForAll(rows, row => row.IsLagKnown) ? rows.Sum(row => row.Row.Lag) : null;
     }
 
@@ -136,17 +136,18 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
         const int chartedGroupsMax = 50;
         var snapshot = result.Snapshot;
         // Only groups whose lag is known in every partition count, because a partial sum would be too low.
-        var complete = new List<(string Id, long Lag)>();
+        var knownLags = new List<(string Id, long Lag)>();
         foreach (var group in snapshot.Groups.Values)
         {
             var lags = PartitionLag.Of(group, snapshot);
             var isLagKnown = lags.Count > 0 && lags.Count == snapshot.Offsets.Groups[group.Id].Committed.Count;
-            if (isLagKnown)
-                complete.Add(
-                    (group.Id, lags.Sum(partition => Math.Max(0, partition.LogOffsets.End - partition.Committed)))
-                );
+            if (!isLagKnown)
+                continue;
+
+            var totalLag = lags.Sum(partition => Math.Max(0, partition.LogOffsets.End - partition.Committed));
+            knownLags.Add((group.Id, totalLag));
         }
-        foreach (var (id, lag) in complete.OrderByDescending(entry => entry.Lag).Take(chartedGroupsMax))
+        foreach (var (id, lag) in knownLags.OrderByDescending(entry => entry.Lag).Take(chartedGroupsMax))
             _lagHistory.Add(id, lag);
     }
 
@@ -215,13 +216,17 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
     }
 
     /// <param name="topic">Empty for all topics.</param>
+    /// <param name="diagnosis">
+    /// The latest run of the `ottla doctor` checks, which supplies waiting times and assigned topics. With null, they
+    /// are left out.
+    /// </param>
     private async Task<ListedGroup[]> ListWithLag(
         string topic,
         DiagnosisResult? diagnosis,
         CancellationToken cancellation
     )
     {
-        var groups = await cluster.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
+        var groups = await cluster.Admin.Groups.List(states: [], types: [], cancellation).ConfigureAwait(false);
         var skipsLag = groups.Count > GroupsWithLagMax && topic.Length == 0;
         if (skipsLag)
             return [.. groups.Select(group => WithoutLag(group, diagnosis))];
@@ -297,5 +302,8 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
     private static bool MatchesFilter(string topic, string topicFilter) =>
         topicFilter.Length == 0 || topic == topicFilter;
 
+    /// <param name="IsLagKnown">
+    /// Explains a null lag in the row: true if nothing is committed, false if the offsets were not read.
+    /// </param>
     private readonly record struct ListedGroup(GroupListing Listing, GroupRow Row, bool IsLagKnown);
 }

@@ -38,6 +38,7 @@ internal sealed record LiveResponse(
     bool AreGroupsMissing
 )
 {
+    /// <summary>The latest changes in the cluster.</summary>
     public ClusterEvent[] Events { get; init; } = [];
 }
 
@@ -200,7 +201,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
             // Read the group offsets first, so that they cannot be ahead of the end offsets.
             var groupPositions = await ReadGroupPositions().ConfigureAwait(false);
             var endOffsets = await cluster
-                .ListOffsetsByLeader(partitionsByLeader, ListOffsetsTimestamp.Latest, default)
+                .ListOffsetsByLeader(partitionsByLeader, ListOffsetsTimestamp.Latest, CancellationToken.None)
                 .ConfigureAwait(false);
             var controller = await FindActiveController(metadata).ConfigureAwait(false);
 
@@ -312,22 +313,24 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
 
         async Task<GroupWithPositions[]> FetchGroupPositions()
         {
-            var groups = await cluster.Admin.Groups.List([], []).ConfigureAwait(false);
-            return await Task.WhenAll(
-                    groups
-                        .Take(GroupsMax)
-                        .Select(async group => new GroupWithPositions(
-                            group,
-                            await _groupLookup.GetPositions(group, default).ConfigureAwait(false)
-                        ))
-                )
-                .ConfigureAwait(false);
+            var groups = await cluster.Admin.Groups.List(states: [], types: []).ConfigureAwait(false);
+            var requests = groups
+                .Take(GroupsMax)
+                .Select(async group =>
+                {
+                    var positions = await _groupLookup
+                        .GetPositions(group, CancellationToken.None)
+                        .ConfigureAwait(false);
+                    return new GroupWithPositions(group, positions);
+                });
+            return await Task.WhenAll(requests).ConfigureAwait(false);
         }
     }
 
     /// <summary>Returns the quorum leader, or -1 while it is unknown.</summary>
     private async Task<int> FindActiveController(ClusterMetadata metadata)
     {
+        // Without a quorum, the broker would hold the request, which blocks the shared connection.
         if (outageMonitor.Outage is not null)
             return -1;
         // A slow request keeps running across samples, and a new one starts only after it has ended.
@@ -337,6 +340,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         return _controllerRequest.IsCompleted ? await _controllerRequest.ConfigureAwait(false) : -1;
     }
 
+    /// <param name="Positions">The group's committed offsets, or null if they could not be read.</param>
     private sealed record GroupWithPositions(
         GroupListing Group,
         IReadOnlyDictionary<TopicPartition, GroupPosition>? Positions

@@ -20,9 +20,18 @@ internal sealed record LoginMethods(bool Password, bool SingleSignOn);
 /// Logs users in and out, and requires a session for the API routes. Without a configured login method, access is open.
 /// </summary>
 /// <remarks>
+/// <para>
+/// There are two kinds of users. A Kafka principal gets its own routes, whose clients connect with its credentials (its
+/// Kafka identity). A console user is defined in the console's configuration, and gets the shared routes, which use the
+/// console's credentials.
+/// </para>
+/// <para>
 /// The cookie is SameSite=Strict and HttpOnly, and the server rejects cross-origin changes before they get here.
-/// Passwords are hashed one at a time, so that guessing costs at most one core. The rate limit is checked when a login
-/// leaves that queue.
+/// </para>
+/// <para>
+/// Logins wait in a queue and their passwords are hashed one at a time, so that guessing costs at most one core. The
+/// rate limit is checked when a login leaves that queue.
+/// </para>
 /// </remarks>
 internal sealed partial class LoginApi(
     ConsoleOptions options,
@@ -140,7 +149,8 @@ internal sealed partial class LoginApi(
     public void RecordFailure(HttpContext context, string? user, string method, string reason)
     {
         var from = context.Connection.RemoteIpAddress?.ToString() ?? "?";
-        if (_failureLogThrottle.MaySay(out var suppressed))
+        var shouldLog = _failureLogThrottle.MaySay(out var suppressed);
+        if (shouldLog)
             LogRefused(log, from, reason, suppressed);
         _audit.Login(context, user, method, reason);
     }
@@ -150,7 +160,7 @@ internal sealed partial class LoginApi(
         var cookie = CookieName(context.Request);
         if (context.Request.Cookies[cookie] is { } token)
             _sessions.End(token);
-        context.Response.Cookies.Delete(cookie, new() { Path = CookiePath(context.Request) });
+        context.Response.Cookies.Delete(cookie, new CookieOptions { Path = CookiePath(context.Request) });
         return Api.WriteJson(context, ApiJson.Default.DoneResponse, new DoneResponse("You are logged out."));
     }
 
@@ -193,6 +203,8 @@ internal sealed partial class LoginApi(
     private async Task<Session> AuthenticateWithRateLimit(LoginRequest login, HttpContext context)
     {
         var address = context.Connection.RemoteIpAddress;
+
+        // After too many failures, an address must wait before its next attempt.
         if (_rateLimiter.RemainingDelay(address) is { Ticks: > 0 } wait)
         {
             var seconds = (int)Math.Ceiling(wait.TotalSeconds);

@@ -60,9 +60,10 @@ internal sealed class RecordSearch(
                 async record =>
                 {
                     if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is not { } match)
-                        return true;
+                        return ScanStep.Continue;
                     await writer.Write(match).ConfigureAwait(false);
-                    return ++found < limit;
+                    found++;
+                    return found < limit ? ScanStep.Continue : ScanStep.Stop;
                 },
                 cancellation
             )
@@ -98,7 +99,7 @@ internal sealed class RecordSearch(
                         await writer.Write(match, key.Time).ConfigureAwait(false);
                     }
 
-                    return true;
+                    return ScanStep.Continue;
                 },
                 cancellation
             )
@@ -145,12 +146,13 @@ internal sealed class RecordSearch(
                 async record =>
                 {
                     if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is not { } match)
-                        return true;
-                    if (++_matchesSinceReport > MatchesPerReportMax)
+                        return ScanStep.Continue;
+                    _matchesSinceReport++;
+                    if (_matchesSinceReport > MatchesPerReportMax)
                         _droppedLiveMatches++;
                     else
                         await writer.Write(match).ConfigureAwait(false);
-                    return true;
+                    return ScanStep.Continue;
                 },
                 cancellation
             )
@@ -178,20 +180,22 @@ internal sealed class RecordSearch(
         foreach (var (partition, firstKey) in firstKeys)
             newest.SetOldestScanned(partition, firstKey);
 
-        async Task<bool> HandleRecord(ConsumedRecord record)
+        async Task<ScanStep> HandleRecord(ConsumedRecord record)
         {
             var key = SortKey.Next(record, lastSortTimes, newest.SortTimeMax(record.Partition));
             firstKeys.TryAdd(record.Partition, key);
             if (await DecodeIfMatching(record, cancellation).ConfigureAwait(false) is not { } match)
-                return true;
+                return ScanStep.Continue;
 
             newest.Add(key);
+
+            // The page gets only the window's newest matches, once the window ends. An export gets each match at once.
             if (writer.IsForDisplay)
                 EnqueueBounded(pageLines, RecordLine.Of(match, key.Time), key, limit);
             else
                 await writer.Write(match).ConfigureAwait(false);
 
-            return true;
+            return ScanStep.Continue;
         }
     }
 
@@ -238,7 +242,7 @@ internal sealed class RecordSearch(
     private async Task Scan(
         Dictionary<TopicPartition, (Offset From, Offset To)> ranges,
         bool isLive,
-        Func<ConsumedRecord, Task<bool>> handleRecord,
+        Func<ConsumedRecord, Task<ScanStep>> handleRecord,
         CancellationToken cancellation
     )
     {
@@ -262,7 +266,8 @@ internal sealed class RecordSearch(
                 if (!isLive && record.Offset >= partitionRange.To)
                     continue;
                 _scannedRecords++;
-                if (!await handleRecord(record).ConfigureAwait(false))
+                var step = await handleRecord(record).ConfigureAwait(false);
+                if (step == ScanStep.Stop)
                     return;
             }
 
@@ -350,6 +355,12 @@ internal sealed class RecordSearch(
             return $"No Fetch response for {string.Join(", ", stalled.Take(10))}. Retrying.";
 
         return _topicRecreatedNotice ?? range.UnavailableReason ?? decoder.BatchProblem ?? decoder.RegistryProblem;
+    }
+
+    private enum ScanStep
+    {
+        Continue,
+        Stop,
     }
 
     /// <summary>What a backward search remembers from one window to the next.</summary>

@@ -22,7 +22,7 @@ internal sealed record PlaceResponse(int Partition);
 /// Reading has no side effects: it joins no group, commits nothing and creates no topic. Results are streamed as JSON
 /// lines, so a long search reports progress and ends when the browser disconnects.
 /// </remarks>
-internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, SubjectsApi subjects)
+internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, SubjectsApi schemaRegistry)
 {
     private const int DownloadTimeoutMs = 5_000;
     private const int ProduceRecordsMax = 1_000;
@@ -47,7 +47,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         var limit = (int)Math.Clamp(request.QueryNumber("limit", 100), 1, SearchRange.ResultsMax);
         var filter = RecordFilter.Parse(request.Query["filter"].ToString());
         var form = await ReadForm(request, cancellation).ConfigureAwait(false);
-        var decoder = RecordDecoder.From(form, subjects.Client);
+        var decoder = RecordDecoder.From(form, schemaRegistry.Client);
         var committedMode = request.Query["committed"].ToString();
         var isolation = committedMode.Length > 0 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
         var range = await SearchRange.Resolve(cluster, request, isolation, cancellation).ConfigureAwait(false);
@@ -57,12 +57,13 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         // Only a limited number of searches may buffer large fetch responses at the same time.
         using var memoryGuard = new SearchMemoryGuard(limits.LargeSearches, context.User.Identity?.Name);
         var writer = SearchResultWriter.For(context, request.RequiredQueryText("topic"));
-        // The page skips an unreadable batch and says so. An export has no place for that, so it fails.
+        // A search for display skips an unreadable batch and shows a warning. An export file has no place for a
+        // warning, so the export fails instead.
         await using var consumer = cluster.CreateConsumer(
             isolation,
             showsAborted: committedMode == "marked",
             memoryGuard.TryAdmitResponse,
-            writer.IsForDisplay ? batch => decoder.BatchProblem = batch.Message : null
+            onUnreadableBatch: writer.IsForDisplay ? batch => decoder.BatchProblem = batch.Message : null
         );
         var search = new RecordSearch(consumer, memoryGuard, writer, filter, decoder, range, cluster.Time);
         try
@@ -110,7 +111,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         using var slot = limits.Downloads.Acquire(context.User.Identity?.Name);
         var request = context.Request;
         var form = await ReadForm(request, context.RequestAborted).ConfigureAwait(false);
-        var decoder = RecordDecoder.From(form, subjects.Client, isKeyOnly: request.Query["part"] == "key");
+        var decoder = RecordDecoder.From(form, schemaRegistry.Client, isKeyOnly: request.Query["part"] == "key");
         var partition = new TopicPartition(
             request.RequiredQueryText("topic"),
             (int)request.QueryNumber("partition", 0)
@@ -142,11 +143,12 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             .ConfigureAwait(false);
         if (described.Count == 0 || described[0].Error != ErrorCode.None)
             throw new RefusedException($"Topic {request.Topic} does not exist.");
-        var encodeKey = await CreateEncoder("key", request.KeySubject, null, cancellation).ConfigureAwait(false);
+        var encodeKey = await CreateEncoder("key", request.KeySubject, protobufMessage: null, cancellation)
+            .ConfigureAwait(false);
         var encodeValue = await CreateEncoder("value", request.ValueSubject, request.ValueMessage, cancellation)
             .ConfigureAwait(false);
 
-        var online = described[0]
+        var partitionsWithLeader = described[0]
             .Partitions.Where(partition => partition.Leader >= 0)
             .Select(partition => partition.Index)
             .ToList();
@@ -157,7 +159,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         {
             var chosenPartition = request.Partition;
             if (chosenPartition is null && record.Key is null)
-                chosenPartition = NextRoundRobinPartition(online);
+                chosenPartition = NextRoundRobinPartition(partitionsWithLeader);
 
             var headers = (record.Headers ?? []).Select(header => new RecordHeader(
                 header.Key,
@@ -244,7 +246,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     {
         if (string.IsNullOrEmpty(subject))
             return (text, _) => EncodeUtf8(text);
-        var (id, schema) = await new RegistrySchemas(subjects.RequiredClient)
+        var (id, schema) = await new RegistrySchemas(schemaRegistry.RequiredClient)
             .Latest(subject, cancellation)
             .ConfigureAwait(false);
         return (text, index) =>

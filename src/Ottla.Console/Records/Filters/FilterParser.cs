@@ -26,6 +26,7 @@ internal sealed class FilterParser(string text)
 
     private const string QuoteHint = "To search for this as text, put it in quotes";
 
+    /// <summary>The longer symbols come first, because the first match wins. `~` means "contains".</summary>
     private static readonly string[] _operators = ["!=", "<>", ">=", "<=", "==", "!~", "=", ">", "<", "~"];
 
     private int _position;
@@ -36,7 +37,7 @@ internal sealed class FilterParser(string text)
 
     public Predicate<ConsumedRecord> Parse()
     {
-        var filter = ParseOr(0);
+        var filter = ParseOr(depth: 0);
         if (_position == text.Length)
             return filter;
         throw Error(_position, text[_position] == ')' ? "this ')' has no matching '('" : "expected 'and' or 'or'");
@@ -115,7 +116,7 @@ internal sealed class FilterParser(string text)
         // A bare name such as `key` may begin ordinary text, so only SQL's LIKE and IN (...) count.
         if (field.Path.Length == 0)
             return IsWordAt(field.End, "like")
-                || (IsWordAt(field.End, "in") && CharAt(NextNonSpace(field.End + 2)) == '(');
+                || (IsWordAt(field.End, "in") && CharAt(NextNonSpace(field.End + "in".Length)) == '(');
         if (!IsConditionEndAt(field.End))
             return true;
 
@@ -247,6 +248,9 @@ internal sealed class FilterParser(string text)
     private bool IsLastWordOfCondition(int at, string word) =>
         IsWordAt(at, word) && IsConditionEndAt(NextNonSpace(at + word.Length));
 
+    /// <param name="isOperand">
+    /// True for the right side of a comparison, and false for search text that stands alone.
+    /// </param>
     private (string Text, bool IsQuoted) ParseLiteral(bool isOperand)
     {
         var start = _position;
@@ -361,7 +365,8 @@ internal sealed class FilterParser(string text)
         List<string> path = [];
         while (CharAt(at) is '.' or '[')
         {
-            var isBracket = text[at++] == '[';
+            var isBracket = text[at] == '[';
+            at++;
             var from = at;
             if (CharAt(at) is '"' or '\'' && QuotedAt(at) is { } quoted)
             {
@@ -412,7 +417,7 @@ internal sealed class FilterParser(string text)
     private int NegationLength(int at)
     {
         if (IsWordAt(at, "not"))
-            return 3;
+            return "not".Length;
         if (text[at] != '!')
             return 0;
         var isNegation = CharAt(at + 1) is '(' or '"' or '\'' or ' ' || StartsComparison(at + 1);
@@ -456,6 +461,9 @@ internal sealed class FilterParser(string text)
         return at;
     }
 
+    /// <summary>
+    /// A part of a record. For `value.address.city`, the name is `value` and the path is `address`, `city`.
+    /// </summary>
     /// <param name="End">The index after the field and its trailing spaces, where an operator would begin.</param>
     private sealed record Field(string Name, string[] Path, int End);
 }
