@@ -60,14 +60,14 @@ public sealed partial class GroupCoordinator(
     /// The groups' recent joins and departures. Created on first use; if threads race, all get the same instance.
     /// </summary>
     internal MembershipHistory History =>
-        field ?? Interlocked.CompareExchange(ref field, new(time, logger), null) ?? field;
+        field ?? Interlocked.CompareExchange(ref field, new MembershipHistory(time, logger), null) ?? field;
 
     /// <summary>
     /// Changes the start offsets and delivery state of share groups. Created on first use. If threads race, all get the
     /// instance that was stored first.
     /// </summary>
     internal ShareOffsets ShareOffsets =>
-        field ?? Interlocked.CompareExchange(ref field, new(this, fault), null) ?? field;
+        field ?? Interlocked.CompareExchange(ref field, new ShareOffsets(this, fault), null) ?? field;
 
     /// <summary>The node's memory limits for groups, members and offsets; null if there are none.</summary>
     internal StateLimits? StateLimits { get; init; }
@@ -140,6 +140,7 @@ public sealed partial class GroupCoordinator(
     {
         foreach (var host in Shards)
         {
+            // A shard's keys are its group IDs.
             host.ForEachKey(
                 (group, shard, decision) =>
                 {
@@ -153,6 +154,7 @@ public sealed partial class GroupCoordinator(
     /// <summary>Partition of `__consumer_offsets` to which a group belongs.</summary>
     public int PartitionOf(string groupId)
     {
+        // Until the topic exists, use the partition count with which it will be created.
         var partitions = topics.TryGet(OffsetsTopic, out var topic)
             ? topic.Partitions
             : settings.OffsetsTopicPartitions;
@@ -177,7 +179,7 @@ public sealed partial class GroupCoordinator(
     )
         where T : class =>
         _shards.TryGetValue(PartitionOf(groupId), out var host)
-            ? host.Submit(new(groupId, member), caller, errorResponse, step, canRunInline)
+            ? host.Submit(new StepScope(groupId, member), caller, errorResponse, step, canRunInline)
             : Task.FromResult(errorResponse(ErrorCode.NotCoordinator));
 
     private Task<T[]> RunOnAllShards<T>(

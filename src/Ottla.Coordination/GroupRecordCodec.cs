@@ -34,6 +34,9 @@ internal static class GroupRecordCodec
         );
     }
 
+    /// <summary>
+    /// The cases look alike, but each calls the generic writer with a different type. The same holds for values.
+    /// </summary>
     private static void WriteKey(MessageWriter writer, object key)
     {
         switch (key)
@@ -121,58 +124,58 @@ internal static class GroupRecordCodec
                 StoredRecords.WriteValue(writer, v, GroupMetadataVersion);
                 break;
             case ConsumerGroupMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ConsumerGroupMemberMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ConsumerGroupTargetAssignmentMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ConsumerGroupTargetAssignmentMemberValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ConsumerGroupCurrentMemberAssignmentValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ConsumerGroupRegularExpressionValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ShareGroupMemberMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ShareGroupMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ShareGroupTargetAssignmentMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ShareGroupTargetAssignmentMemberValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ShareGroupCurrentMemberAssignmentValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case ShareGroupStatePartitionMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case StreamsGroupMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case StreamsGroupMemberMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case StreamsGroupTargetAssignmentMetadataValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case StreamsGroupTargetAssignmentMemberValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case StreamsGroupCurrentMemberAssignmentValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             case StreamsGroupTopologyValue v:
-                StoredRecords.WriteValue(writer, v, 0);
+                StoredRecords.WriteValue(writer, v, version: 0);
                 break;
             default:
                 throw new ArgumentException($"{value.GetType().Name} is no value of a group's record.", nameof(value));
@@ -185,6 +188,7 @@ internal static class GroupRecordCodec
     public static CoordinatorRecord? Read(RawRecord record) =>
         StoredRecords.ReadRecordKey(record.Key) switch
         {
+            // The numbers are Kafka's record types, which are stored at the start of each key.
             0 => ReadLegacyCommit(record),
             1 => Read<OffsetCommitKey, OffsetCommitValue>(record),
             2 => Read<GroupMetadataKey, GroupMetadataValue>(record),

@@ -58,7 +58,7 @@ internal sealed class GroupShard : IShard
         _table = new GroupTable(settings, Deadlines, topics, random)
         {
             History = history,
-            Metrics = events ?? new(),
+            Metrics = events ?? new GroupEvents(),
             MemoryUsage = new(_memoryUsage),
         };
         _joinAdmission = new JoinAdmission(_table);
@@ -75,6 +75,9 @@ internal sealed class GroupShard : IShard
         _streamsReplay = new StreamsReplay(_table);
     }
 
+    /// <summary>
+    /// The shard's timers. The caller passes each one that expires to <see cref="OnDeadline"/>, or starts a sweep.
+    /// </summary>
     public Deadlines Deadlines { get; } = new();
 
     public ClassicGroupManager Classic { get; }
@@ -223,7 +226,10 @@ internal sealed class GroupShard : IShard
     /// Schedules the next sweep. Its deadline has an empty key and member, because it applies to the whole shard.
     /// </summary>
     public void ScheduleNextSweep(DeadlineKind kind, Decision decision) =>
-        Deadlines.Set(new(kind, "", ""), decision.MonotonicMs + _table.Settings.OffsetsRetentionCheckIntervalMs);
+        Deadlines.Set(
+            new DeadlineKey(kind, "", ""),
+            decision.MonotonicMs + _table.Settings.OffsetsRetentionCheckIntervalMs
+        );
 
     /// <summary>
     /// Updates the shard's part of the node's memory accounting after an operation. An operation that adds state
@@ -236,11 +242,12 @@ internal sealed class GroupShard : IShard
         _memoryUsage.Release(decision);
         _memoryUsage.Add(StateKind.Offsets, Offsets.Store.Bytes - _reportedOffsetBytes);
         _reportedOffsetBytes = Offsets.Store.Bytes;
+        // An offset commit alone does not change a group's size.
         var writesGroup = decision.Records is [var firstWrite, ..] && firstWrite.Record.Key is not OffsetCommitKey;
-        // The key is the ID of the group that the operation was for. An offset commit alone does not change a group's
-        // size.
+
+        // The key is the ID of the group that the operation was for, or null if it was for the whole shard.
         if (key is not null)
-            GroupSizeEstimator.Update(_table, key, hasGrown || writesGroup);
+            GroupSizeEstimator.Update(_table, key, hasChanged: hasGrown || writesGroup);
     }
 
     /// <summary>
@@ -259,7 +266,8 @@ internal sealed class GroupShard : IShard
 
     public void OnDeadline(DeadlineKey deadline, Decision decision)
     {
-        // An expired deadline is no longer set. If it is set again, it was renewed since, and this expiry is stale.
+        // A deadline is removed when it expires, and this method runs later. If it is set now, a request such as a
+        // heartbeat has renewed it in between.
         if (Deadlines.IsSet(deadline))
             return;
         switch (deadline.Kind)

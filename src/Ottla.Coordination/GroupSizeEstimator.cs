@@ -19,9 +19,9 @@ namespace Ottla.Broker.Coordination;
 internal static class GroupSizeEstimator
 {
     /// <summary>
-    /// Measuring visits every member, so a large group is not measured after every change. A group of N members is
-    /// extrapolated from its member count N / 32 times between two measurements: 10 times with 320 members, and never
-    /// with 31.
+    /// Measuring visits every member, so a large group is not measured after every change. In between, its size is
+    /// extrapolated from the average member size. For every 32 members, one change is extrapolated: a group of 320
+    /// members is measured at every 11th change, and a group of 31 at every change.
     /// </summary>
     private const int MembersPerExtrapolation = 32;
 
@@ -53,10 +53,13 @@ internal static class GroupSizeEstimator
 
         var previousSize = table.MemoryUsage.SizeOf(groupId);
         var memberCount = CountMembers(group);
+        var wasMeasuredBefore = previousSize != default;
         var isUpToDate =
-            previousSize != default && memberCount == previousSize.MemberCount && !hasChanged && !previousSize.IsStale;
+            wasMeasuredBefore && memberCount == previousSize.MemberCount && !hasChanged && !previousSize.IsStale;
         if (isUpToDate)
             return;
+
+        // An empty group may stay for days to hold its offsets, so release the capacity of its member tables.
         if (memberCount == 0)
             group.TrimExcess();
 

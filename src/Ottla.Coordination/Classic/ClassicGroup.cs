@@ -137,6 +137,9 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
         PendingMemberIds.Add(memberId);
     }
 
+    /// <param name="pendingJoin">
+    /// The reply to the member's waiting JoinGroup request. Null if the member is loaded or converted.
+    /// </param>
     public void Add(ClassicMember member, Reply<JoinGroupResponse>? pendingJoin)
     {
         EnsureOwnMembership();
@@ -258,6 +261,9 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
         return votes.OrderByDescending(static v => v.Value).ThenBy(v => leaderPreferences.IndexOf(v.Key)).First().Key;
     }
 
+    /// <summary>
+    /// Ends the join phase of a rebalance. The group then waits for the leader's assignment, or is empty.
+    /// </summary>
     public void BeginGeneration(long nowMs)
     {
         Generation++;
@@ -305,11 +311,15 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
         {
             return ErrorCode.UnknownMemberId;
         }
+        // In CompletingRebalance, the member has the new generation but not its assignment yet.
         return State == ClassicState.CompletingRebalance ? ErrorCode.RebalanceInProgress : CommitValidation.Accepted;
     }
 
     public override ErrorCode ValidateOffsetFetch(string? memberId, int memberEpoch) => ErrorCode.None;
 
+    /// <summary>
+    /// A group with members must use the consumer protocol, because only then is it known which topics they read.
+    /// </summary>
     public override ErrorCode ValidateOffsetDelete() =>
         State != ClassicState.Empty && !UsesConsumerProtocol ? ErrorCode.NonEmptyGroup : ErrorCode.None;
 
@@ -413,7 +423,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
                     Protocols = [new ClassicProtocol(value.Protocol ?? "", member.Subscription.ToArray())],
                     Assignment = member.Assignment.ToArray(),
                 },
-                null
+                pendingJoin: null
             );
         }
         var hasValidLeader = value.Leader is not null && group.Members.ContainsKey(value.Leader);
@@ -449,7 +459,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
         Invariant.That(members.Count > 0);
         var group = new ClassicGroup(id, nowMs) { Generation = generation };
         foreach (var member in members)
-            group.Add(member, null);
+            group.Add(member, pendingJoin: null);
         group.ProtocolName = group.ElectProtocol();
         group.State = group.PreviousState = ClassicState.Stable;
         group._subscribedTopics = ConsumerProtocolCodec.SubscribedTopicsOf(group);

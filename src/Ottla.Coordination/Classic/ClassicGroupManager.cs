@@ -22,12 +22,12 @@ namespace Ottla.Broker.Coordination.Classic;
 /// </remarks>
 internal sealed class ClassicGroupManager
 {
-    private readonly GroupTable _table;
+    private readonly GroupTable _groups;
     private readonly ClassicTimers _timers;
 
     public ClassicGroupManager(GroupTable table)
     {
-        _table = table;
+        _groups = table;
         _timers = new ClassicTimers(table);
         Rebalances = new ClassicRebalancer(table, _timers);
         Joins = new ClassicJoinHandler(table, _timers, Rebalances);
@@ -48,13 +48,13 @@ internal sealed class ClassicGroupManager
     {
         if (value is null)
         {
-            if (!_table.TryGet<ClassicGroup>(key.Group, out var group))
+            if (!_groups.TryGet<ClassicGroup>(key.Group, out var group))
                 return;
             _timers.CancelAllTimers(group);
-            _table.Remove(key.Group);
+            _groups.Remove(key.Group);
             return;
         }
-        _table.Put(ClassicGroup.FromRecord(key.Group, value));
+        _groups.Put(ClassicGroup.FromRecord(key.Group, value));
     }
 
     /// <summary>Starts the members' session timers after the log has been loaded.</summary>
@@ -63,7 +63,7 @@ internal sealed class ClassicGroupManager
         foreach (var member in group.Members.Values)
             _timers.RenewSession(group, member, decision);
         // group.max.size may have been lowered. The rebalance removes the excess members.
-        if (group.Members.Count > _table.Settings.MaxSize)
+        if (group.Members.Count > _groups.Settings.MaxSize)
             Rebalances.BeginRebalance(group, decision);
     }
 
@@ -75,7 +75,7 @@ internal sealed class ClassicGroupManager
     /// <param name="decision">Receives the responses.</param>
     public void AdoptDowngradedGroup(ClassicGroup group, bool rebalance, Decision decision)
     {
-        _table.Put(group);
+        _groups.Put(group);
         foreach (var member in group.Members.Values)
             _timers.RenewSession(group, member, decision);
         if (rebalance)
@@ -95,10 +95,10 @@ internal sealed class ClassicGroupManager
                 ClassicResponses.JoinError(ErrorCode.RebalanceInProgress, member.Id),
                 decision
             );
-            if (member.PendingSync is not { } syncing)
+            if (member.PendingSync is not { } pendingSync)
                 continue;
             member.PendingSync = null;
-            decision.Respond(syncing, ClassicResponses.SyncError(ErrorCode.RebalanceInProgress));
+            decision.Respond(pendingSync, ClassicResponses.SyncError(ErrorCode.RebalanceInProgress));
         }
     }
 
@@ -110,6 +110,7 @@ internal sealed class ClassicGroupManager
     {
         foreach (var member in group.Members.Values)
         {
+            // There is no Decision to collect these responses, so they are sent at once.
             member.PendingJoin?.Send(ClassicResponses.JoinError(error, member.Id));
             member.PendingSync?.Send(ClassicResponses.SyncError(error));
         }
@@ -123,7 +124,7 @@ internal sealed class ClassicGroupManager
     {
         FailPendingRequests(group, ErrorCode.UnknownServerError);
         _timers.CancelAllTimers(group);
-        _table.Put(ClassicGroup.WithoutMembers(group));
+        _groups.Put(ClassicGroup.WithoutMembers(group));
     }
 
     public void Heartbeat(HeartbeatRequest request, Reply<HeartbeatResponse> reply, Decision decision)
@@ -133,7 +134,7 @@ internal sealed class ClassicGroupManager
 
     private ErrorCode ValidateAndRenewSession(HeartbeatRequest request, Decision decision)
     {
-        if (!_table.TryGet<ClassicGroup>(request.GroupId, out var group))
+        if (!_groups.TryGet<ClassicGroup>(request.GroupId, out var group))
             return ErrorCode.UnknownMemberId;
         var error = group.ValidateMember(request.MemberId, request.GroupInstanceId);
         if (error != ErrorCode.None)
@@ -158,7 +159,7 @@ internal sealed class ClassicGroupManager
     /// <summary>Called when a member's session times out, or a pending member ID was not used in time.</summary>
     public void OnSessionTimeout(string groupId, string memberId, Decision decision)
     {
-        if (!_table.TryGet<ClassicGroup>(groupId, out var group))
+        if (!_groups.TryGet<ClassicGroup>(groupId, out var group))
             return;
         if (group.PendingMemberIds.Remove(memberId))
         {
@@ -169,7 +170,7 @@ internal sealed class ClassicGroupManager
         // A member cannot send heartbeats while it waits for a JoinGroup or SyncGroup response.
         if (group.FindMember(memberId) is not { } member || member.IsKeptAliveByWaitingRequest)
             return;
-        _table.History?.Record(group.Id, MembershipChange.SessionExpired, member.Identity);
+        _groups.History?.Record(group.Id, MembershipChange.SessionExpired, member.Identity);
         RemoveMember(group, member, decision);
         Rebalances.RebalanceAfterLeave(group, decision);
     }
@@ -179,7 +180,7 @@ internal sealed class ClassicGroupManager
     /// </summary>
     public void LeaveGroup(LeaveGroupRequest request, Reply<LeaveGroupResponse> reply, Decision decision)
     {
-        _table.TryGet<ClassicGroup>(request.GroupId, out var group);
+        _groups.TryGet<ClassicGroup>(request.GroupId, out var group);
         List<LeaveGroupResponse.MemberResponse> responses = [];
         foreach (var member in request.Members)
         {
@@ -195,7 +196,7 @@ internal sealed class ClassicGroupManager
             );
         }
         decision.Respond(reply, new LeaveGroupResponse { Members = responses });
-        if (group is not null && responses.Any(static a => a.ErrorCode == ErrorCode.None))
+        if (group is not null && responses.Any(static response => response.ErrorCode == ErrorCode.None))
             Rebalances.RebalanceAfterLeave(group, decision);
     }
 
@@ -224,7 +225,7 @@ internal sealed class ClassicGroupManager
 
     private void RemoveLeavingMember(ClassicGroup group, ClassicMember member, string? reason, Decision decision)
     {
-        _table.History?.Record(group.Id, MembershipChange.Left, member.Identity, reason);
+        _groups.History?.Record(group.Id, MembershipChange.Left, member.Identity, reason);
         RemoveMember(group, member, decision);
     }
 

@@ -17,6 +17,9 @@ namespace Ottla.Broker.Coordination.Classic;
 /// </remarks>
 internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers, ClassicRebalancer rebalances)
 {
+    /// <param name="join">
+    /// The request, its client and its reply. An empty member ID means that the client has none yet.
+    /// </param>
     public void JoinGroup(JoinAttempt join, Decision decision)
     {
         var memberId = join.Request.MemberId;
@@ -214,7 +217,9 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
             Protocols = join.Protocols,
             IsNew = true,
         };
-        if (group.State == ClassicState.PreparingRebalance && group.Generation == 0)
+        // Each member that joins during a new group's first rebalance extends group.initial.rebalance.delay.ms.
+        var isFirstRebalance = group.State == ClassicState.PreparingRebalance && group.Generation == 0;
+        if (isFirstRebalance)
             group.MemberJoinedDuringInitialDelay = true;
         group.Add(member, join.Reply);
         table.History?.Record(group.Id, MembershipChange.Joined, member.Identity);
@@ -258,6 +263,8 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
         switch (group.State)
         {
             case ClassicState.Stable when group.ElectProtocol() == group.ProtocolName:
+                // No rebalance will store the new member ID, so write it now. Otherwise the next coordinator would load
+                // the old ID and fence the member.
                 decision.AppendWithoutReplay(group.ToRecord(group.Assignments()));
                 decision.WhenAppended(OnReplacementAppended);
                 break;
@@ -284,7 +291,7 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
             }
             // The write failed, so restore the member's old ID and settings.
             ClassicRebalancer.CompletePendingJoin(group, member, ClassicResponses.JoinError(error, ""), nextDecision);
-            group.Update(member, oldProtocols, oldRebalanceMs, oldSessionMs, null);
+            group.Update(member, oldProtocols, oldRebalanceMs, oldSessionMs, pendingJoin: null);
             timers.CancelSessionTimer(group, newId);
             var restored = group.ReplaceStaticMember(instanceId, oldId: newId, newId: oldId);
             timers.RenewSession(group, restored, nextDecision);
@@ -295,10 +302,10 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
     private void FenceReplacedMember(ClassicGroup group, string oldId, Decision decision)
     {
         var old = group.Members[oldId];
-        if (old.PendingJoin is { } joining)
-            decision.Respond(joining, ClassicResponses.JoinError(ErrorCode.FencedInstanceId, oldId));
-        if (old.PendingSync is { } syncing)
-            decision.Respond(syncing, ClassicResponses.SyncError(ErrorCode.FencedInstanceId));
+        if (old.PendingJoin is { } pendingJoin)
+            decision.Respond(pendingJoin, ClassicResponses.JoinError(ErrorCode.FencedInstanceId, oldId));
+        if (old.PendingSync is { } pendingSync)
+            decision.Respond(pendingSync, ClassicResponses.SyncError(ErrorCode.FencedInstanceId));
 
         timers.CancelSessionTimer(group, oldId);
         table.History?.Record(group.Id, MembershipChange.Replaced, old.Identity);

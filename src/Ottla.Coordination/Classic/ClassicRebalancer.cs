@@ -22,7 +22,7 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
         {
             group.MemberJoinedDuringInitialDelay = false;
             var nextDelayMs = Math.Min(table.Settings.InitialRebalanceDelayMs, delay.RemainingMs);
-            group.InitialDelay = (nextDelayMs, Math.Max(delay.RemainingMs - delay.DelayMs, 0));
+            group.InitialDelay = (DelayMs: nextDelayMs, RemainingMs: Math.Max(delay.RemainingMs - delay.DelayMs, 0));
             timers.StartJoinTimer(group, nextDelayMs, decision);
             return;
         }
@@ -34,6 +34,8 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
     {
         if (!table.TryGet<ClassicGroup>(groupId, out var group))
             return;
+
+        // A group is stable once the leader has synced, so other members may still be missing then.
         if (group.State is not (ClassicState.CompletingRebalance or ClassicState.Stable) || group.AllHaveSynced)
             return;
         foreach (var memberId in group.UnsyncedMemberIds.ToList())
@@ -68,7 +70,7 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
             // joins.
             var delayMs = table.Settings.InitialRebalanceDelayMs;
             group.MemberJoinedDuringInitialDelay = false;
-            group.InitialDelay = (delayMs, Math.Max(group.RebalanceTimeoutMs - delayMs, 0));
+            group.InitialDelay = (DelayMs: delayMs, RemainingMs: Math.Max(group.RebalanceTimeoutMs - delayMs, 0));
             timers.StartJoinTimer(group, delayMs, decision);
             return;
         }
@@ -113,6 +115,10 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
         }
     }
 
+    /// <summary>
+    /// Responds to the member's waiting SyncGroup request, if any. It renews the session, because the member could not
+    /// send heartbeats while it waited.
+    /// </summary>
     public void CompletePendingSync(
         ClassicGroup group,
         ClassicMember member,

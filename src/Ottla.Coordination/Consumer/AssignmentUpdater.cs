@@ -16,7 +16,7 @@ namespace Ottla.Broker.Coordination.Consumer;
 internal sealed class AssignmentUpdater(GroupTable table)
 {
     private readonly MemberTimers _timers = new(table);
-    private readonly RegexResolver _regexSubscriptions = new(table);
+    private readonly RegexResolver _regexResolver = new(table);
 
     private GroupSettings Settings => table.Settings;
 
@@ -133,7 +133,7 @@ internal sealed class AssignmentUpdater(GroupTable table)
         if (isAssignmentDue)
             return false;
 
-        return group.ResolvedRegexes.Count == 0 || !_regexSubscriptions.IsAnyRegexDue(group, nowMs);
+        return group.ResolvedRegexes.Count == 0 || !_regexResolver.IsAnyRegexDue(group, nowMs);
     }
 
     /// <summary>
@@ -147,7 +147,7 @@ internal sealed class AssignmentUpdater(GroupTable table)
             || member.SubscribedTopicRegex != memberBefore.SubscribedTopicRegex;
         // The members as they will be once this request's records are replayed.
         var members = group.Members.Values.Where(m => m.Id != member.Id && m.Id != replacedId).Append(member).ToList();
-        var regexes = _regexSubscriptions.ResolveRegexes(
+        var regexes = _regexResolver.ResolveRegexes(
             group,
             members,
             sender.MayDescribeTopic,
@@ -165,7 +165,12 @@ internal sealed class AssignmentUpdater(GroupTable table)
             epoch,
             decision
         );
-        return new(HasSubscriptionChanged: subscriptionChanged || regexChanged, regexes, targetEpoch, target);
+        return new ReconciliationTarget(
+            HasSubscriptionChanged: subscriptionChanged || regexChanged,
+            regexes,
+            targetEpoch,
+            target
+        );
     }
 
     private bool ChangesAssignor(ConsumerGroup group, List<ConsumerMember> updatedMembers) =>
@@ -204,13 +209,13 @@ internal sealed class AssignmentUpdater(GroupTable table)
         Decision decision
     )
     {
-        var version = table.Topics.Version;
-        if (!mustBumpEpoch && group.ImageVersionAtLastHashCheck == version)
+        var imageVersion = table.Topics.Version;
+        if (!mustBumpEpoch && group.ImageVersionAtLastHashCheck == imageVersion)
             return group.GroupEpoch;
         var hash = MetadataHashOf(members, regexes);
         if (!mustBumpEpoch && hash == group.MetadataHash)
         {
-            group.ImageVersionAtLastHashCheck = version;
+            group.ImageVersionAtLastHashCheck = imageVersion;
             return group.GroupEpoch;
         }
         decision.Append(ConsumerRecords.GroupEpoch(group.Id, group.GroupEpoch + 1, hash));
@@ -288,9 +293,10 @@ internal sealed class AssignmentUpdater(GroupTable table)
     {
         var intervalMs = Settings.Overrides(group.Id)?.ConsumerAssignmentIntervalMs
             ?? Settings.ConsumerAssignmentIntervalMs;
-        var lastMs = group.AssignmentTimestampMs;
-        // If the clock has moved back, the interval does not apply.
-        return lastMs > 0 && nowMs >= lastMs && nowMs < lastMs + intervalMs;
+        var lastAssignmentMs = group.AssignmentTimestampMs;
+        var hasAssignedBefore = lastAssignmentMs > 0;
+        var hasClockMovedBack = nowMs < lastAssignmentMs;
+        return hasAssignedBefore && !hasClockMovedBack && nowMs < lastAssignmentMs + intervalMs;
     }
 
     private string SelectAssignor(IEnumerable<ConsumerMember> members) =>

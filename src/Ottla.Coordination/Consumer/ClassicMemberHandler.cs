@@ -7,11 +7,19 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Coordination.Consumer;
 
 /// <summary>
-/// Serves the classic protocol members of a consumer group. The coordinator computes their assignments: each JoinGroup
-/// is a reconciliation step, and SyncGroup returns its result. Their generation is their member epoch, and none of them
-/// is the leader. It runs on the loop that owns one partition of __consumer_offsets, and does no I/O: it adds records
-/// and responses to a Decision.
+/// Serves the members of a consumer group (KIP-848) that still use the classic protocol, as during a rolling upgrade of
+/// the clients.
 /// </summary>
+/// <remarks>
+/// <para>
+/// The coordinator computes their assignments: each JoinGroup is a reconciliation step, and SyncGroup returns its
+/// result. Their generation is their member epoch, and none of them is the leader.
+/// </para>
+/// <para>
+/// This class runs on the loop that owns one partition of __consumer_offsets, and does no I/O: it adds records and
+/// responses to a Decision.
+/// </para>
+/// </remarks>
 internal sealed class ClassicMemberHandler(
     GroupTable table,
     MemberTimers timers,
@@ -38,6 +46,7 @@ internal sealed class ClassicMemberHandler(
             .OwnedPartitions.SelectMany(t => ClassicAssignments.PartitionsOf(table.Topics, t.Topic, t.Partitions))
             .ToHashSet();
         var reconciled = assignmentUpdater.UpdateAndReconcile(
+            // The sender's permissions apply if this request has to resolve other members' regular expressions.
             sender with
             {
                 MayDescribeTopic = join.Context.MayDescribeTopic,
@@ -179,7 +188,7 @@ internal sealed class ClassicMemberHandler(
 
         // IDs returned with MEMBER_ID_REQUIRED are not stored, so any ID is accepted.
         var member = group.FindMember(memberId) ?? new ConsumerMember(lookup.GetOrGenerateMemberId(memberId));
-        sender = new(group, member, ReplacedMemberId: null);
+        sender = new RequestSender(group, member, ReplacedMemberId: null);
         return ErrorCode.None;
     }
 
@@ -200,20 +209,20 @@ internal sealed class ClassicMemberHandler(
         {
             var instanceCheck = MemberLookup.CheckInstance(existing, memberId, instanceId);
             if (instanceCheck.Error == ErrorCode.None)
-                sender = new(group, existing!, ReplacedMemberId: null);
+                sender = new RequestSender(group, existing!, ReplacedMemberId: null);
             return instanceCheck.Error;
         }
 
         var newId = lookup.GenerateMemberId();
         if (existing is null)
         {
-            sender = new(group, new ConsumerMember(newId), ReplacedMemberId: null);
+            sender = new RequestSender(group, new ConsumerMember(newId), ReplacedMemberId: null);
             return ErrorCode.None;
         }
 
         // A restarted static member takes over the existing member's state under a new ID.
         var replacement = existing with { Id = newId, Epoch = ConsumerMember.JoinEpoch, PreviousEpoch = 0 };
-        sender = new(group, replacement, ReplacedMemberId: existing.Id);
+        sender = new RequestSender(group, replacement, ReplacedMemberId: existing.Id);
         return ErrorCode.None;
     }
 

@@ -123,11 +123,11 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         // The dictionaries by instance ID, topic and partition are still valid if those fields are unchanged. Members
         // are immutable and an update reuses the unchanged objects, so comparing references is enough.
         var areLookupsCurrent =
-            FindMember(member.Id) is { } known
-            && known.InstanceId == member.InstanceId
-            && ReferenceEquals(known.SubscribedTopicNames, member.SubscribedTopicNames)
-            && ReferenceEquals(known.Assigned, member.Assigned)
-            && ReferenceEquals(known.PendingRevocation, member.PendingRevocation);
+            FindMember(member.Id) is { } previous
+            && previous.InstanceId == member.InstanceId
+            && ReferenceEquals(previous.SubscribedTopicNames, member.SubscribedTopicNames)
+            && ReferenceEquals(previous.Assigned, member.Assigned)
+            && ReferenceEquals(previous.PendingRevocation, member.PendingRevocation);
         if (!areLookupsCurrent)
             Remove(member.Id);
         _members[member.Id] = member;
@@ -158,7 +158,8 @@ internal sealed class ConsumerGroup(string id) : Group(id)
         }
         foreach (var topic in member.SubscribedTopicNames)
         {
-            if (--_subscriberCountByTopic[topic] == 0)
+            var subscribersLeft = --_subscriberCountByTopic[topic];
+            if (subscribersLeft == 0)
                 _subscriberCountByTopic.Remove(topic);
         }
     }
@@ -177,8 +178,8 @@ internal sealed class ConsumerGroup(string id) : Group(id)
             return ErrorCode.UnknownMemberId;
         if (member.ClassicInfo is not null)
             return generationOrEpoch == member.Epoch ? CommitValidation.Accepted : ErrorCode.IllegalGeneration;
-        // OffsetCommit carries a member epoch only from version 9.
-        if (version < 9)
+        const short FirstVersionWithMemberEpoch = 9;
+        if (version < FirstVersionWithMemberEpoch)
             return ErrorCode.UnsupportedVersion;
         if (generationOrEpoch == member.Epoch)
             return CommitValidation.Accepted;

@@ -40,6 +40,7 @@ internal sealed class ConsumerGroupManager
         ClassicMembers = new ClassicMemberHandler(table, _timers, _assignmentUpdater, _lookup, _migration);
     }
 
+    /// <summary>Removes the members that leave or time out.</summary>
     public MemberRemover Departures { get; }
 
     /// <summary>Serves the members that still use the classic protocol after their group was upgraded.</summary>
@@ -107,7 +108,8 @@ internal sealed class ConsumerGroupManager
         // AdmitMember returns an error message if a new member would exceed the node's memory limits.
         var isNew = isJoining && sender.ReplacedMemberId is null && group!.FindMember(sender.Member.Id) is null;
         if (isNew && _table.MemoryUsage.AdmitMember(request.GroupId, decision) is { } capacityError)
-            return new(ErrorCode.GroupMaxSizeReached, capacityError);
+            return new HeartbeatStatus(ErrorCode.GroupMaxSizeReached, capacityError);
+        // Records are added only from here on, so a rejected request does not upgrade the group.
         if (classicGroup is not null)
             _migration.AppendUpgradeRecords(classicGroup, group!, decision);
         var updated = ApplyRequest(sender.Member, request, caller);
@@ -133,13 +135,13 @@ internal sealed class ConsumerGroupManager
         // The state is unknown if a newer coordinator wrote it. The member may then continue only if it reports that it
         // owns nothing.
         if (member.State == MemberState.Unknown && (owned is null || owned.Any()))
-            return new(
+            return new HeartbeatStatus(
                 ErrorCode.FencedMemberEpoch,
                 "The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin."
             );
 
         if (!string.IsNullOrEmpty(regex) && !TopicPattern.TryParse(regex, out _, out var reason))
-            return new(
+            return new HeartbeatStatus(
                 ErrorCode.InvalidRegularExpression,
                 $"SubscribedTopicRegex `{Quote.Of(regex)}` is not a valid regular expression: {reason}."
             );
@@ -169,9 +171,12 @@ internal sealed class ConsumerGroupManager
         var isClassic = _table.TryGet(groupId, out classicGroup);
         var mayConvert = isClassic && isJoining;
         if (_table.All.ContainsKey(groupId) && !mayConvert)
-            return new(ErrorCode.GroupIdNotFound, $"Group {Quote.Of(groupId)} is not a consumer group.");
+            return new HeartbeatStatus(
+                ErrorCode.GroupIdNotFound,
+                $"Group {Quote.Of(groupId)} is not a consumer group."
+            );
         if (!isJoining)
-            return new(ErrorCode.GroupIdNotFound, $"Consumer group {Quote.Of(groupId)} not found.");
+            return new HeartbeatStatus(ErrorCode.GroupIdNotFound, $"Consumer group {Quote.Of(groupId)} not found.");
         if (classicGroup is { State: not ClassicState.Empty })
             return _migration.BuildUpgradedGroup(classicGroup, out group);
         group = new ConsumerGroup(groupId);

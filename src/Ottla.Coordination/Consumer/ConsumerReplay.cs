@@ -10,7 +10,8 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// while the partition is loaded and after each append. It runs only on that partition's event loop.
 /// </summary>
 /// <remarks>
-/// A compacted log may have a member's assignment before the member, in which case the assignment creates the member.
+/// A null value is a tombstone. A compacted log may have a member's assignment before the member, in which case the
+/// assignment creates the member.
 /// Leftover records of a deleted group and tombstones of unknown keys are ignored.
 /// </remarks>
 internal sealed class ConsumerReplay(GroupTable table)
@@ -61,6 +62,7 @@ internal sealed class ConsumerReplay(GroupTable table)
         ConsumerGroupTargetAssignmentMetadataValue? value
     )
     {
+        // This record's tombstone needs no action, because it is written only when the whole group is deleted.
         if (value is null || !TryGetOrCreate(key.GroupId, out var group))
             return;
         group.AssignmentEpoch = value.AssignmentEpoch;
@@ -95,10 +97,9 @@ internal sealed class ConsumerReplay(GroupTable table)
     {
         if (value is null)
         {
-            if (
-                !table.TryGet<ConsumerGroup>(key.GroupId, out var existing)
-                || existing.FindMember(key.MemberId) is not { } departed
-            )
+            if (!table.TryGet<ConsumerGroup>(key.GroupId, out var existing))
+                return;
+            if (existing.FindMember(key.MemberId) is not { } departed)
                 return;
             // Release the member's partitions. The tombstone of its metadata record removes the member itself.
             existing.Put(
@@ -116,6 +117,8 @@ internal sealed class ConsumerReplay(GroupTable table)
         if (!TryGetOrCreate(key.GroupId, out var group))
             return;
         var member = group.FindMember(key.MemberId) ?? new ConsumerMember(key.MemberId);
+
+        // A newer coordinator may have written a state beyond the last one that this version knows.
         var isKnownState = value.State is >= 0 and <= (sbyte)MemberState.UnreleasedPartitions;
         group.Put(
             member with
@@ -181,7 +184,7 @@ internal sealed class ConsumerReplay(GroupTable table)
         {
             for (var i = 0; i < topic.Partitions.Count; i++)
             {
-                partitions.Add(new(topic.TopicId, topic.Partitions[i]));
+                partitions.Add(new TopicIdPartition(topic.TopicId, topic.Partitions[i]));
                 epochs.Add(i < topic.AssignmentEpochs?.Count ? topic.AssignmentEpochs[i] : memberEpoch);
             }
         }

@@ -15,7 +15,7 @@ namespace Ottla.Broker.Coordination.Consumer;
 internal sealed class GroupMigration(
     GroupTable table,
     MemberTimers timers,
-    AssignmentUpdater assignments,
+    AssignmentUpdater assignmentUpdater,
     ClassicGroupManager classicGroups
 )
 {
@@ -71,7 +71,10 @@ internal sealed class GroupMigration(
             upgraded.TargetAssignment[member.Id] = assigned;
             upgraded.Put(ToConsumerMember(member, subscription, assigned, classicGroup.Generation));
         }
-        upgraded.MetadataHash = assignments.MetadataHashOf([.. upgraded.Members.Values], upgraded.ResolvedRegexes);
+        upgraded.MetadataHash = assignmentUpdater.MetadataHashOf(
+            [.. upgraded.Members.Values],
+            upgraded.ResolvedRegexes
+        );
         group = upgraded;
         return HeartbeatStatus.Ok;
 
@@ -89,6 +92,8 @@ internal sealed class GroupMigration(
     public void AppendUpgradeRecords(ClassicGroup classicGroup, ConsumerGroup group, Decision decision)
     {
         classicGroup.AppendTombstones(decision);
+
+        // An empty group has nothing to carry over. The joining member's own records create the consumer group.
         if (classicGroup.State == ClassicState.Empty)
             return;
         ClassicGroupManager.FailPendingRequestsForUpgrade(classicGroup, decision);
@@ -121,8 +126,9 @@ internal sealed class GroupMigration(
     }
 
     /// <summary>
-    /// Replaces the consumer group with a classic group whose generation is the group epoch. It rebalances unless the
-    /// group is stable and no member leaves, as when a static member replaces the last consumer protocol member.
+    /// Replaces the consumer group with a classic group whose generation is the group epoch. The new group normally
+    /// rebalances. It does not if it is stable and no member leaves, which happens when the last consumer protocol
+    /// member is static and restarts with the classic protocol.
     /// </summary>
     public void Downgrade(ConsumerGroup group, List<ConsumerMember> leaving, Decision decision)
     {
@@ -148,6 +154,11 @@ internal sealed class GroupMigration(
         );
     }
 
+    /// <summary>
+    /// Called after a classic member has replaced a static member, which may have been the last with the consumer
+    /// protocol.
+    /// </summary>
+    /// <param name="appendError">The result of writing the replacement's records.</param>
     public void DowngradeIfAllAreClassic(string groupId, ErrorCode appendError, Decision decision)
     {
         if (appendError != ErrorCode.None || !table.TryGet<ConsumerGroup>(groupId, out var group))

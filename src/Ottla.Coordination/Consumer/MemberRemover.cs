@@ -13,7 +13,7 @@ namespace Ottla.Broker.Coordination.Consumer;
 internal sealed class MemberRemover(
     GroupTable table,
     MemberTimers timers,
-    AssignmentUpdater assignments,
+    AssignmentUpdater assignmentUpdater,
     GroupMigration migration
 )
 {
@@ -24,7 +24,8 @@ internal sealed class MemberRemover(
             deadline.Kind == DeadlineKind.ConsumerSession
                 ? MembershipChange.SessionExpired
                 : MembershipChange.MissedRebalance;
-        if (table.TryGet<ConsumerGroup>(deadline.Key, out var group) && group.FindMember(deadline.Member) is { } member)
+        var (groupId, memberId) = (deadline.Key, deadline.Member);
+        if (table.TryGet<ConsumerGroup>(groupId, out var group) && group.FindMember(memberId) is { } member)
             RemoveMember(group, member, change, decision);
     }
 
@@ -66,7 +67,7 @@ internal sealed class MemberRemover(
             }
 
             responses.Add(
-                new()
+                new LeaveGroupResponse.MemberResponse
                 {
                     MemberId = identity.MemberId,
                     GroupInstanceId = identity.GroupInstanceId,
@@ -108,7 +109,7 @@ internal sealed class MemberRemover(
     {
         if (!table.TryGet<ConsumerGroup>(request.GroupId, out var group))
         {
-            return new(
+            return new HeartbeatStatus(
                 ErrorCode.GroupIdNotFound,
                 table.All.ContainsKey(request.GroupId)
                     ? $"Group {Quote.Of(request.GroupId)} is not a consumer group."
@@ -118,7 +119,7 @@ internal sealed class MemberRemover(
         if (request.InstanceId is null)
         {
             if (group.FindMember(request.MemberId) is not { } dynamicMember)
-                return new(
+                return new HeartbeatStatus(
                     ErrorCode.UnknownMemberId,
                     $"Member {Quote.Of(request.MemberId)} is not a member of group {Quote.Of(group.Id)}."
                 );
@@ -185,6 +186,8 @@ internal sealed class MemberRemover(
             ConsumerRecords.AppendMemberTombstones(decision, group.Id, member.Id);
         }
         var remaining = group.Members.Values.Where(m => !leaving.Contains(m)).ToList();
+
+        // Write a tombstone for each resolved regular expression that no remaining member subscribes to.
         var regexesInUse = remaining.Select(static m => m.SubscribedTopicRegex).ToHashSet();
         foreach (var unused in group.ResolvedRegexes.Keys.Where(r => !regexesInUse.Contains(r)))
             decision.Append(ConsumerRecords.Regex(group.Id, unused, null));
@@ -193,7 +196,7 @@ internal sealed class MemberRemover(
             ConsumerRecords.GroupEpoch(
                 group.Id,
                 group.GroupEpoch + 1,
-                assignments.MetadataHashOf(remaining, remainingRegexes)
+                assignmentUpdater.MetadataHashOf(remaining, remainingRegexes)
             )
         );
         table.Metrics.RecordConsumerRebalance();

@@ -169,7 +169,8 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
         }
 
         _linesInMinute++;
-        if (_linesInMinute == LinesPerMinuteMax + 1)
+        var isFirstSuppressedLine = _linesInMinute == LinesPerMinuteMax + 1;
+        if (isFirstSuppressedLine)
             LogLimitReached(logger, LinesPerMinuteMax);
         return _linesInMinute <= LinesPerMinuteMax;
     }

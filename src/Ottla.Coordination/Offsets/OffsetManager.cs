@@ -18,6 +18,8 @@ namespace Ottla.Broker.Coordination.Offsets;
 /// </remarks>
 internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManager classicGroups)
 {
+    private const short FirstCommitVersionWithTopicIds = 10;
+
     public OffsetStore Store { get; } = new();
 
     public void Replay(Offset recordOffset, ProducerId producer, OffsetCommitKey key, OffsetCommitValue? value)
@@ -40,7 +42,11 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
         {
             if (topic.Partitions.Count == 0)
                 continue;
-            var (topicError, topicInfo) = ResolveTopic(topic.Name, topic.TopicId, byId: version >= 10);
+            var (topicError, topicInfo) = ResolveTopic(
+                topic.Name,
+                topic.TopicId,
+                byId: version >= FirstCommitVersionWithTopicIds
+            );
             var topicResponse = new OffsetCommitResponse.OffsetCommitResponseTopic
             {
                 Name = topic.Name,
@@ -172,6 +178,8 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
     private bool TryReserveMemory(string group, string topic, in OffsetToCommit offset, Decision decision)
     {
         var bytes = Store.BytesToReserveFor(group, topic, offset.Partition, offset.Metadata ?? "", offset.Producer);
+
+        // Overwriting an offset usually needs no more memory, so existing consumers can commit even at the limit.
         if (bytes <= 0)
             return true;
 
@@ -219,10 +227,8 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
         foreach (var partition in topic.Partitions)
         {
             var partitionIndex = partition.PartitionIndex;
-            var partitionError =
-                partitionIndex < 0 || partitionIndex >= topicInfo?.Partitions
-                    ? ErrorCode.UnknownTopicOrPartition
-                    : topicError;
+            var isOutOfRange = partitionIndex < 0 || (topicInfo is not null && partitionIndex >= topicInfo.Partitions);
+            var partitionError = isOutOfRange ? ErrorCode.UnknownTopicOrPartition : topicError;
             topicResponse.Partitions.Add(new() { PartitionIndex = partitionIndex, ErrorCode = partitionError });
             var hasOffset =
                 Store.Find(group.Id, topic.Name, partitionIndex) is not null

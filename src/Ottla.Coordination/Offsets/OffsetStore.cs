@@ -101,7 +101,7 @@ internal sealed class OffsetStore
         }
         var offset = OffsetAndMetadata.From(recordOffset, value);
         if (producer == ProducerId.None)
-            Put(offsetKey, offset);
+            PutCommitted(offsetKey, offset);
         else
             PutPending(producer, offsetKey, offset);
     }
@@ -132,11 +132,12 @@ internal sealed class OffsetStore
             UntrackPending(offsetKey, offset);
             if (!commit)
                 continue;
-            // A commit that is later in the log wins over the transaction's.
+            // The order of the records in __consumer_offsets decides. If the transaction's record is at offset 10, a
+            // plain commit at 11 and the marker at 12, the plain commit stays.
             var current = Find(offsetKey.Group, offsetKey.Topic, offsetKey.Partition);
             var isSuperseded = current is not null && current.RecordOffset > offset.RecordOffset;
             if (!isSuperseded)
-                Put(offsetKey, offset);
+                PutCommitted(offsetKey, offset);
         }
     }
 
@@ -146,7 +147,7 @@ internal sealed class OffsetStore
     /// <summary>A pending offset is in two tables, and has its own copy of the group ID.</summary>
     private static long PendingSizeOf(string group, string metadata) => SizeOf(group) + SizeOf(metadata);
 
-    private void Put((string Group, string Topic, int Partition) key, OffsetAndMetadata offset)
+    private void PutCommitted((string Group, string Topic, int Partition) key, OffsetAndMetadata offset)
     {
         if (!_committedByGroup.TryGetValue(key.Group, out var offsets))
             _committedByGroup[key.Group] = offsets = [];
@@ -165,10 +166,9 @@ internal sealed class OffsetStore
 
     private void Remove((string Group, string Topic, int Partition) key)
     {
-        if (
-            !_committedByGroup.TryGetValue(key.Group, out var offsets)
-            || !offsets.Remove((key.Topic, key.Partition), out var removed)
-        )
+        if (!_committedByGroup.TryGetValue(key.Group, out var offsets))
+            return;
+        if (!offsets.Remove((key.Topic, key.Partition), out var removed))
             return;
         Bytes -= SizeOf(removed.Metadata);
         Count--;

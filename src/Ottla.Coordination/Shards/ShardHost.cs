@@ -86,6 +86,10 @@ internal sealed class ShardHost<TShard>
     private bool _isDrainScheduled;
     private bool _hasLoggedAppendFailure;
     private long? _deadlineTimerDueMs;
+
+    /// <summary>
+    /// Completes when the high watermark has passed the latest append, or with the error that prevents this.
+    /// </summary>
     private Task<ErrorCode> _lastAppendCommit = Task.FromResult(ErrorCode.None);
 
     public ShardHost(
@@ -109,7 +113,7 @@ internal sealed class ShardHost<TShard>
         _time = time;
         _logger = logger;
         _faultLogger = faults;
-        _loader = new(partition, epoch, log, options, logger);
+        _loader = new ShardLoader(partition, epoch, log, options, logger);
         _shard = createShard();
         _deadlineTimer = time.CreateTimer(
             static host => ((ShardHost<TShard>)host!).OnTimer(),
@@ -239,6 +243,7 @@ internal sealed class ShardHost<TShard>
     public Task Resign() =>
         _loop.Run(() =>
         {
+            // Run requires a result, which is not used.
             if (_state == State.Resigned)
                 return true;
             _state = State.Resigned;
@@ -264,6 +269,7 @@ internal sealed class ShardHost<TShard>
         switch (_loader.ReplayNextBatches(_shard))
         {
             case LoadStatus.Reading:
+                // Post instead of looping, so that requests and a resignation are handled during a long load.
                 _loop.Post(ContinueLoading);
                 break;
             case LoadStatus.Paused:
@@ -291,8 +297,8 @@ internal sealed class ShardHost<TShard>
         _loader.ReportComplete(_shard, MonotonicMs);
         TrackCommit(committed);
         foreach (var key in _shard.Keys)
-            _followUpSteps.Enqueue(new Step(new(key), decision => _shard.OnLoaded(key, decision)));
-        _followUpSteps.Enqueue(new Step(new(HousekeepingKey), _shard.OnLoaded));
+            _followUpSteps.Enqueue(new Step(new StepScope(key), decision => _shard.OnLoaded(key, decision)));
+        _followUpSteps.Enqueue(new Step(new StepScope(HousekeepingKey), _shard.OnLoaded));
         foreach (var step in _stepsAwaitingLoad)
             EnqueueForEachKey(step);
         _stepsAwaitingLoad.Clear();
@@ -343,7 +349,7 @@ internal sealed class ShardHost<TShard>
                     EnqueueSweep(deadline.Kind);
                 else
                     _queuedSteps.Enqueue(
-                        new Step(new(deadline.Key), decision => _shard.OnDeadline(deadline, decision))
+                        new Step(new StepScope(deadline.Key), decision => _shard.OnDeadline(deadline, decision))
                     );
             }
 
@@ -357,15 +363,17 @@ internal sealed class ShardHost<TShard>
     private void EnqueueSweep(DeadlineKind kind)
     {
         foreach (var key in _shard.KeysToSweep(kind, NowMs))
-            _queuedSteps.Enqueue(new Step(new(key), decision => _shard.Sweep(kind, key, decision)));
+            _queuedSteps.Enqueue(new Step(new StepScope(key), decision => _shard.Sweep(kind, key, decision)));
 
-        _queuedSteps.Enqueue(new Step(new(HousekeepingKey), decision => _shard.ScheduleNextSweep(kind, decision)));
+        _queuedSteps.Enqueue(
+            new Step(new StepScope(HousekeepingKey), decision => _shard.ScheduleNextSweep(kind, decision))
+        );
     }
 
     private void EnqueueForEachKey(Action<string, TShard, Decision> step)
     {
         foreach (var key in _shard.Keys)
-            _queuedSteps.Enqueue(new Step(new(key), decision => step(key, _shard, decision)));
+            _queuedSteps.Enqueue(new Step(new StepScope(key), decision => step(key, _shard, decision)));
         ScheduleDrain();
     }
 
@@ -422,7 +430,12 @@ internal sealed class ShardHost<TShard>
                 _partsAwaitingAppend.Dequeue();
             }
             var steps = _followUpSteps.Count > 0 ? _followUpSteps : _queuedSteps;
-            if (!steps.TryPeek(out var step) || batch.ConflictsWith(step.Scope) || batch.IsFull)
+            if (!steps.TryPeek(out var step))
+                return batch;
+
+            // The batch's records are not replayed yet. A step that depends on them would see stale state, so it waits
+            // for the next batch.
+            if (batch.ConflictsWith(step.Scope) || batch.IsFull)
                 return batch;
             steps.Dequeue();
             RunStep(step, bytesMax);
@@ -576,7 +589,7 @@ internal sealed class ShardHost<TShard>
     private void EnqueueAppendCallbacks(string? key, Decision decision, ErrorCode error)
     {
         foreach (var callback in decision.AppendCallbacks)
-            _followUpSteps.Enqueue(new Step(new(key), next => callback(error, next)));
+            _followUpSteps.Enqueue(new Step(new StepScope(key), next => callback(error, next)));
     }
 
     /// <summary>
@@ -657,8 +670,9 @@ internal sealed class ShardHost<TShard>
             _shard.Deadlines.NextDueMs ?? long.MaxValue,
             _responsesAwaitingCommit.NextDeadlineMs ?? long.MaxValue
         );
-        // Nothing is due, or the timer already fires early enough.
-        if (dueMs == long.MaxValue || (_deadlineTimerDueMs is { } armed && armed <= dueMs))
+        var hasNoDeadline = dueMs == long.MaxValue;
+        var firesEarlyEnough = _deadlineTimerDueMs is { } armed && armed <= dueMs;
+        if (hasNoDeadline || firesEarlyEnough)
             return;
         _deadlineTimerDueMs = dueMs;
         _deadlineTimer.Change(TimerWait.OfMs(dueMs - MonotonicMs), Timeout.InfiniteTimeSpan);

@@ -30,6 +30,8 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         {
             if (!isJoining || table.All.ContainsKey(request.GroupId))
                 return ErrorResponse(GroupError.NotFound(table, request.GroupId, GroupKind.Share));
+
+            // This object is temporary. The group enters the table when its records are replayed.
             group = new ShareGroup(request.GroupId);
         }
 
@@ -44,13 +46,13 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
             return new() { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch };
         }
 
-        var updated = ApplyRequest(existing ?? new(request.MemberId), request, caller);
+        var updated = ApplyRequest(existing ?? new ShareMember(request.MemberId), request, caller);
         if (existing is null)
         {
             var subscribedPartitionCount = SubscribedTopicsOf([updated]).Sum(static topic => (long)topic.Partitions);
             var limitError = table.MemoryUsage.AdmitShareMember(group.Id, subscribedPartitionCount, decision);
             if (limitError is not null)
-                return ErrorResponse(new(ErrorCode.GroupMaxSizeReached, limitError));
+                return ErrorResponse(new GroupError(ErrorCode.GroupMaxSizeReached, limitError));
         }
 
         var member = UpdateAndReconcile(group, existing, updated, settings, decision);
@@ -240,19 +242,22 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         Decision decision
     )
     {
-        var version = table.Topics.Version;
+        var imageVersion = table.Topics.Version;
         List<ShareMember> members = [.. group.Members.Values.Where(other => other.Id != member.Id), member];
         var topics = SubscribedTopicsOf(members);
         var hash = MetadataHash.Of(topics.Select(static topic => topic.Name), table.Topics);
         var initialized = group.Partitions.Initialized.ToLookup(static partition => partition.Topic);
-        var assignable = topics.ToDictionary(static topic => topic.Name, topic => initialized[topic.Id].ToList());
+        var assignableByTopic = topics.ToDictionary(
+            static topic => topic.Name,
+            topic => initialized[topic.Id].ToList()
+        );
         var epoch = group.Epoch;
         // Even with unchanged members and topics, a current target is outdated once more partitions have been
         // initialized.
         var needsNewEpoch =
             hasNewSubscription
             || hash != group.MetadataHash
-            || (group.AssignmentEpoch >= epoch && !IsFullyAssigned(group, assignable));
+            || (group.AssignmentEpoch >= epoch && !IsFullyAssigned(group, assignableByTopic));
         if (needsNewEpoch)
         {
             epoch++;
@@ -267,11 +272,11 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         {
             // With nothing left to do, later heartbeats skip this method until the topics or the group change.
             if (isTargetCurrent && !decision.HasWrites && fitsMemoryLimit)
-                group.UpToDateAtImageVersion = version;
+                group.UpToDateAtImageVersion = imageVersion;
             return (group.AssignmentEpoch, group.TargetOf(member.Id));
         }
 
-        var target = SimpleAssignor.Assign(members, assignable, group.TargetOf);
+        var target = SimpleAssignor.Assign(members, assignableByTopic, group.TargetOf);
         AppendTargetRecords(group, target, epoch, decision);
         return (epoch, target[member.Id]);
     }
@@ -293,10 +298,10 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         table.History?.RecordTargetAssignment(group.Id, epoch);
     }
 
-    private static bool IsFullyAssigned(ShareGroup group, Dictionary<string, List<TopicIdPartition>> assignable)
+    private static bool IsFullyAssigned(ShareGroup group, Dictionary<string, List<TopicIdPartition>> assignableByTopic)
     {
         var assignedPartitions = group.TargetAssignment.Values.SelectMany(static target => target).ToHashSet();
-        var assignablePartitions = assignable.Values.SelectMany(static list => list);
+        var assignablePartitions = assignableByTopic.Values.SelectMany(static list => list);
         return assignedPartitions.SetEquals(assignablePartitions);
     }
 

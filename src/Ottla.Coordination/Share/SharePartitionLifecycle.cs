@@ -26,7 +26,8 @@ internal sealed record ShareStateWork(IReadOnlyList<ShareStateOperation> Operati
 /// </remarks>
 /// <param name="table">The groups of the shard.</param>
 /// <param name="startWork">
-/// Runs a group's <see cref="BeginPendingWork"/> outside the loop, and then calls <see cref="CompleteWork"/>.
+/// Starts steps 2 and 3 for a group: it gets the operations from <see cref="BeginPendingWork"/>, sends them to the
+/// share coordinators outside the loop, and passes those that succeeded to <see cref="CompleteWork"/>.
 /// </param>
 internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> startWork)
 {
@@ -90,7 +91,7 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
     public ShareStateWork BeginPendingWork(string groupId, Decision decision)
     {
         if (!table.TryGet<ShareGroup>(groupId, out var group) || !group.Partitions.HasPendingWork)
-            return new([]);
+            return new ShareStateWork([]);
         ScheduleRetry(groupId, decision);
 
         // Partitions that were added to a consumed topic start at offset 0, or their first records would be skipped.
@@ -114,7 +115,7 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
                 );
         }
 
-        return new(operations);
+        return new ShareStateWork(operations);
     }
 
     /// <summary>
@@ -147,12 +148,12 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
     {
         var error = table.All.ContainsKey(groupId) ? CheckEmpty(groupId) : null;
         if (error is not null)
-            return new([], error);
+            return new ShareStateWork([], error);
         if (!table.TryGet<ShareGroup>(groupId, out var group))
             group = new ShareGroup(groupId);
         var newPartitionCount = offsets.Keys.Count(partition => !group.Partitions.Contains(partition));
         if (table.MemoryUsage.AdmitSharePartitions(groupId, newPartitionCount, decision) is { } limitError)
-            return new([], new(ErrorCode.PolicyViolation, limitError));
+            return new ShareStateWork([], new GroupError(ErrorCode.PolicyViolation, limitError));
 
         // The new epoch becomes the state epoch, which fences leaders that still hold the old state.
         var epoch = group.Epoch + 1;
@@ -162,7 +163,9 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
         // Setting an offset cancels a pending deletion of the topic's state.
         var alteredTopics = offsets.Keys.Select(static partition => partition.Topic);
         AppendIfChanged(group, partitions with { Deleting = [.. partitions.Deleting.Except(alteredTopics)] }, decision);
-        return new([.. offsets.Select(offset => InitializeOperation(groupId, offset.Key, epoch, offset.Value))]);
+        return new ShareStateWork([
+            .. offsets.Select(offset => InitializeOperation(groupId, offset.Key, epoch, offset.Value)),
+        ]);
     }
 
     /// <summary>Marks topics of a group without members for deletion.</summary>
@@ -215,7 +218,7 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
     }
 
     private void ScheduleRetry(string groupId, Decision decision) =>
-        table.Deadlines.Set(new(DeadlineKind.ShareStateRetry, groupId, ""), decision.MonotonicMs + RetryMs);
+        table.Deadlines.Set(new DeadlineKey(DeadlineKind.ShareStateRetry, groupId, ""), decision.MonotonicMs + RetryMs);
 
     private static ShareStateOperation InitializeOperation(
         string groupId,
@@ -223,7 +226,7 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
         int stateEpoch,
         long startOffset
     ) =>
-        new(ShareStateAction.Initialize, new(groupId, partition.Topic, partition.Partition))
+        new(ShareStateAction.Initialize, new SharePartitionKey(groupId, partition.Topic, partition.Partition))
         {
             StateEpoch = stateEpoch,
             StartOffset = startOffset,

@@ -46,8 +46,8 @@ internal sealed class PatternParser(string text)
         var followsRepeat = false;
         while (!IsAtEnd)
         {
-            // This includes a brace that does not start a count. It is a literal, but RE2/J does not allow repeating
-            // it.
+            // A brace that starts no count is a literal. It still counts as an operator here, because RE2/J rejects
+            // `{*`.
             var isRepeat = text[_position] is '*' or '+' or '?' or '{';
             switch (text[_position])
             {
@@ -63,13 +63,13 @@ internal sealed class PatternParser(string text)
                     _currentGroup.Parts = [];
                     break;
                 case '^':
-                    ConsumeAndAdd(new Anchor(AnchorKind.Start), 1);
+                    ConsumeAndAdd(new Anchor(AnchorKind.Start), tokenLength: 1);
                     break;
                 case '$':
-                    ConsumeAndAdd(new Anchor(AnchorKind.End), 1);
+                    ConsumeAndAdd(new Anchor(AnchorKind.End), tokenLength: 1);
                     break;
                 case '.':
-                    ConsumeAndAdd(new OneOf(CharSet.All), 1);
+                    ConsumeAndAdd(new OneOf(CharSet.All), tokenLength: 1);
                     break;
                 case '[':
                     Add(new OneOf(ReadClass()));
@@ -106,6 +106,8 @@ internal sealed class PatternParser(string text)
     {
         if (node.Depth > Limits.PatternDepthMax)
             throw new PatternException("expression nests too deeply");
+
+        // Steps is the number of instructions that the node compiles to.
         if (node.Steps > Limits.PatternStepsMax)
             throw new PatternException("expression is too large");
         return node;
@@ -236,16 +238,16 @@ internal sealed class PatternParser(string text)
         switch (Rest)
         {
             case ['\\', 'A', ..]:
-                ConsumeAndAdd(new Anchor(AnchorKind.Start), 2);
+                ConsumeAndAdd(new Anchor(AnchorKind.Start), tokenLength: 2);
                 return;
             case ['\\', 'z', ..]:
-                ConsumeAndAdd(new Anchor(AnchorKind.End), 2);
+                ConsumeAndAdd(new Anchor(AnchorKind.End), tokenLength: 2);
                 return;
             case ['\\', 'b', ..]:
-                ConsumeAndAdd(new Anchor(AnchorKind.WordBoundary), 2);
+                ConsumeAndAdd(new Anchor(AnchorKind.WordBoundary), tokenLength: 2);
                 return;
             case ['\\', 'B', ..]:
-                ConsumeAndAdd(new Anchor(AnchorKind.NonWordBoundary), 2);
+                ConsumeAndAdd(new Anchor(AnchorKind.NonWordBoundary), tokenLength: 2);
                 return;
             case ['\\', 'Q', ..]:
                 ParseQuotedLiteral();
@@ -338,7 +340,7 @@ internal sealed class PatternParser(string text)
             return false;
         if (kind is 'p' or 'P')
         {
-            set = ReadUnicodeClass(kind == 'P');
+            set = ReadUnicodeClass(isNegated: kind == 'P');
             return true;
         }
         if (CharClasses.Perl(kind, _ignoreCase) is not { } perl)
@@ -400,7 +402,10 @@ internal sealed class PatternParser(string text)
                     _ => '\v',
                 };
             default:
-                return char.IsAsciiLetterOrDigit(c) ? throw InvalidEscape() : ReadCodePoint();
+                if (char.IsAsciiLetterOrDigit(c))
+                    throw InvalidEscape();
+
+                return ReadCodePoint();
         }
     }
 

@@ -18,7 +18,9 @@ namespace Ottla.Broker.Coordination.Consumer.Patterns;
 /// </remarks>
 internal sealed class TopicPattern
 {
-    /// <summary>The pseudo-character that follows the last character of a name.</summary>
+    /// <summary>
+    /// The pseudo-character that follows the last character of a name. Its value is the first one beyond ASCII.
+    /// </summary>
     private const int EndOfInput = 128;
 
     private const int NotComputed = -1;
@@ -97,7 +99,7 @@ internal sealed class TopicPattern
 
     public bool Matches(string name)
     {
-        var state = GetOrAddState(new Key(PreviousChar.Start, [0]));
+        var state = GetOrAddState(new Key(PreviousChar.Start, Steps: [0]));
         foreach (var c in name)
         {
             // Topic names are ASCII, so no other character can match.
@@ -193,7 +195,9 @@ internal sealed class TopicPattern
         var next = new int[EndOfInput + 1];
         Array.Fill(next, NotComputed);
         _states.Add(new State(key, next));
-        return _stateIndexes[key] = _states.Count - 1;
+        var index = _states.Count - 1;
+        _stateIndexes[key] = index;
+        return index;
     }
 
     private static bool MatchesAnchor(AnchorKind anchor, PreviousChar previous, int next) =>
