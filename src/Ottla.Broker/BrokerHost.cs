@@ -34,7 +34,7 @@ public sealed record BrokerHost(
     /// The clock of the quorum and of the node's registration, if <see cref="Time"/> can jump: a jump must not fence
     /// the node.
     /// </summary>
-    internal TimeProvider? MembershipTime { get; init; }
+    internal TimeProvider? SteadyClock { get; init; }
 
     /// <summary>
     /// The topics and SCRAM users that a container's environment variables request at each start. Null outside a
@@ -75,8 +75,12 @@ public sealed record BrokerHost(
     /// Returns the environment that all incoming and outgoing TLS connections of the node must use, so that they all
     /// apply the node's certificate revocation lists.
     /// </summary>
-    internal SecurityEnvironment SecurityOf(BrokerSettings settings) =>
-        new(Files, Time) { SystemProperties = SystemProperties, Revoked = Status.RevokedCertificatesOf(settings) };
+    internal SecurityEnvironment SecurityEnvironmentFor(BrokerSettings settings) =>
+        new(Files, Time)
+        {
+            SystemProperties = SystemProperties,
+            RevokedCertificates = Status.RevokedCertificatesOf(settings),
+        };
 }
 
 /// <summary>A node could not start. The message is meant for the user: it gives the cause and the remedy.</summary>

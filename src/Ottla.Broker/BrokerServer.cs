@@ -89,7 +89,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
             directories.MetadataDirectoryId
         );
         // The quorum and the broker's session need a clock that does not jump, because a jump would fence the node.
-        var hostWithMembershipClock = host with { Time = host.MembershipTime ?? host.Time };
+        var hostWithMembershipClock = host with { Time = host.SteadyClock ?? host.Time };
         _controller = directories.OpenController(settings, hostWithMembershipClock, _quorumConfig, OnLeaderChanged);
         _publishedMetadata = new PublishedMetadata(ClusterId, settings.NodeId);
         _dynamicSettings = new DynamicSettings(settings);

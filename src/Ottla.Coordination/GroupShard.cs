@@ -276,10 +276,10 @@ internal sealed class GroupShard : IShard
                 Classic.OnSessionTimeout(deadline.Key, deadline.Member, decision);
                 break;
             case DeadlineKind.ClassicJoin:
-                Classic.Rebalances.OnJoinTimeout(deadline.Key, decision);
+                Classic.Rebalancer.OnJoinTimeout(deadline.Key, decision);
                 break;
             case DeadlineKind.ClassicSync:
-                Classic.Rebalances.OnSyncTimeout(deadline.Key, decision);
+                Classic.Rebalancer.OnSyncTimeout(deadline.Key, decision);
                 break;
             case DeadlineKind.ConsumerSession or DeadlineKind.ConsumerJoin or DeadlineKind.ConsumerSync:
                 Consumer.Departures.OnMemberTimeout(deadline, decision);

@@ -119,7 +119,7 @@ internal sealed class SourceCluster(MirrorDefinition definition, MirrorHost host
     }
 
     /// <summary>Lists offsets without waiting for partitions that have no leader.</summary>
-    public PartitionOffsets OffsetReaderWithoutWait(CancellationToken cancellation) =>
+    public PartitionOffsets CreateFailFastOffsetReader(CancellationToken cancellation) =>
         new(Admin, waitsForLeaders: false, cancellation);
 
     public void Dispose()

@@ -133,7 +133,7 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     /// <exception cref="OperationCanceledException">The node stops.</exception>
     internal async Task<RestResponse> Serve(RestRequest request, SubjectAccess access)
     {
-        request = SubjectResolver.ApplyContext(request);
+        request = SubjectResolver.MoveContextFromPathToSubject(request);
         // Server metadata and unknown routes need no schemas.
         var stateless = Metadata.Serve(request) ?? RestRoutes.NoRouteResponse(request);
         if (stateless is { } statelessResponse)

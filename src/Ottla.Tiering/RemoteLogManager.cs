@@ -158,7 +158,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
     {
         _readContext.Cache.Trim();
         foreach (var partition in partitions)
-            partition.Maintain();
+            partition.AttachToLogAndTrimReader();
 
         // Read the leader epochs and configs first: the metadata that is read afterwards must be at least as new as
         // they are.

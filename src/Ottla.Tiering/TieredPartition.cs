@@ -200,7 +200,7 @@ public sealed class TieredPartition : IRemoteCopies
     /// The periodic work of every replica. It registers this object with the log, whose local retention queries it for
     /// remote copies. It does so each time, because a move between log directories replaces the log object.
     /// </summary>
-    internal void Maintain()
+    internal void AttachToLogAndTrimReader()
     {
         Replica.Log?.State.RemoteCopies = this;
         _reader.Trim();

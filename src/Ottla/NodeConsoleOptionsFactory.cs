@@ -39,7 +39,7 @@ internal sealed class NodeConsoleOptionsFactory(
     /// <summary>The properties in `ottla.console.client.config`.</summary>
     private Dictionary<string, string> _clientProperties = [];
 
-    private SecurityEnvironment Environment => field ??= host.SecurityOf(settings);
+    private SecurityEnvironment Environment => field ??= host.SecurityEnvironmentFor(settings);
 
     /// <summary>
     /// Returns the console's options, or null if the node serves none: it is only a controller, or visitors would have

@@ -56,7 +56,7 @@ public sealed class PartitionCopyTests
         long expected
     )
     {
-        for (var count = 0; count < PartitionCopy.EmptyResponsesToSkipTail; count++)
+        for (var count = 0; count < PartitionCopy.EmptyResponsesToSkipToHighWatermark; count++)
         {
             Assert.Equal(10, _copy.FetchOffset.Value);
             Fetch([], end: 20, nowMs: 1, wasUnlimited);

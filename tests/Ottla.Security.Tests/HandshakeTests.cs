@@ -188,7 +188,7 @@ public sealed class HandshakeTests : IDisposable
         X509Certificate2[] chain = [Make("CN=alice", intermediate), intermediate];
         var revoked = new RevokedCertificates();
         var plain = Context([Make("CN=node", _root)], _root).Properties;
-        var node = new TlsContext(new(name => plain[name], plain.Environment with { Revoked = revoked }));
+        var node = new TlsContext(new(name => plain[name], plain.Environment with { RevokedCertificates = revoked }));
         var (server, client) = await Connect();
         using (server)
         using (client)

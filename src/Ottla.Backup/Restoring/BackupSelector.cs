@@ -175,7 +175,7 @@ internal sealed class BackupSelector(
             {
                 // The cut is the offset of the first record after the requested time. Only the first file is searched,
                 // because if it has no cut, all of its records would be restored.
-                var firstFileCut = await cutFinder.Find([.. topic.FilesOf(index).Take(1)], saved.Start);
+                var firstFileCut = await cutFinder.FindCut([.. topic.FilesOf(index).Take(1)], saved.Start);
                 var end = firstFileCut?.End ?? saved.End;
                 if (end > saved.Start)
                     return true;

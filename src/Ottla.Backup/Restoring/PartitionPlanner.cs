@@ -43,7 +43,7 @@ internal sealed class PartitionPlanner(
         var damaged = options.SkipsDamaged ? await FindDamaged(files) : [];
         var end = saved.End;
         var cutFinder = options.UntilMs is { } untilMs ? new TimeCutFinder(_buffer, untilMs, cancellation) : null;
-        if (cutFinder is not null && await cutFinder.Find([.. files.Except(damaged.Keys)], saved.Start) is { } found)
+        if (cutFinder is not null && await cutFinder.FindCut([.. files.Except(damaged.Keys)], saved.Start) is { } found)
         {
             end = found.End;
             if (found.OutOfOrderCount > 0)

@@ -21,7 +21,7 @@ internal sealed class TimeCutFinder(FileBuffer buffer, long untilMs, Cancellatio
     /// If offsets 0 to 2 have the timestamps 10, 30 and 15, and `--until` is 20, then the cut is at offset 1, and
     /// offset 2 is out of order.
     /// </returns>
-    public async Task<(long End, long OutOfOrderCount)?> Find(List<StoredFile> files, long start)
+    public async Task<(long End, long OutOfOrderCount)?> FindCut(List<StoredFile> files, long start)
     {
         foreach (var file in files.Where(file => file.File.MaxTimestamp > untilMs))
         {

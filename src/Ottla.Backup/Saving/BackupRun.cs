@@ -197,7 +197,7 @@ internal sealed class BackupRun(
         var groupOffsets = await cut.Take();
         await uploads.Flush();
         await copies.DropDeletedTopics();
-        var topics = copies.Snapshot();
+        var topics = copies.ToSavedTopics();
         var savedGroups = groups.ChooseOffsets(groupOffsets, cut.PartitionWithOpenTransaction, topics, previous);
         return new BackupResult(emptyManifest with { Topics = topics, Groups = savedGroups }, loop.CopiedBytes);
 
@@ -243,7 +243,7 @@ internal sealed class BackupRun(
             );
         List<SavedTopic> topics = [];
         foreach (var topic in copied.Topics)
-            topics.Add(await rewriter.Run(topic));
+            topics.Add(await rewriter.TrimAndMerge(topic));
         if (_notes.Exists(note => note.Kind == Note.Incomplete))
             _notes.AddRange(
                 Note.GroupsAtRisk(copied.Groups.Select(group => group.Id), "the backup may lack their output")

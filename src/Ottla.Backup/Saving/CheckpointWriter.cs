@@ -36,7 +36,7 @@ internal sealed class CheckpointWriter(
         await uploads.Flush();
 
         _lastWriteStartedAt = store.Time.GetTimestamp();
-        var checkpoint = emptyManifest with { Topics = copies.Snapshot(), Notes = [.. notes.Distinct()] };
+        var checkpoint = emptyManifest with { Topics = copies.ToSavedTopics(), Notes = [.. notes.Distinct()] };
         var key = BackupStore.KeyOf(BackupStore.CheckpointsFolder, emptyManifest.Id);
         await store.Put(key, ManifestFile.Write(checkpoint), cancellation);
 

@@ -32,7 +32,7 @@ internal sealed class DataFileRewriter(
 
     private readonly FileBuffer _buffer = new(store);
 
-    public async Task<SavedTopic> Run(SavedTopic topic)
+    public async Task<SavedTopic> TrimAndMerge(SavedTopic topic)
     {
         List<SavedPartition> partitions = [];
         foreach (var (index, partition) in topic.Partitions.Index())

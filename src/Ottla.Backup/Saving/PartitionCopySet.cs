@@ -132,7 +132,7 @@ internal sealed class PartitionCopySet(
     }
 
     /// <summary>The topics with what has been copied of each partition so far, for a manifest or checkpoint.</summary>
-    public List<SavedTopic> Snapshot() =>
+    public List<SavedTopic> ToSavedTopics() =>
         [
             .. _copiesByTopic.Values.Select(copies =>
                 copies[0].Topic with

@@ -47,7 +47,7 @@ internal sealed record FetchSource(
     public bool IsFollower => Isolation == FetchIsolation.LogEnd && !IsRepair;
 
     /// <summary>The partition events that wake this fetch.</summary>
-    public FetchSignal WakingEvents => IsFollower ? FetchSignal.Both : FetchSignal.HighWatermark;
+    public FetchSignal WakingEvents => IsFollower ? FetchSignal.LogEndAndHighWatermark : FetchSignal.HighWatermark;
 
     /// <summary>
     /// Returns the follower's broker ID, or a negative number for a consumer. From version 15 on, the ID is in a tagged

@@ -24,7 +24,7 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         var request = ImportRequest.Read(message);
         using var deadline = CommitDeadline.Of(request.TimeoutMs, time, context.RequestAborted);
         // This step writes the broker's log start offsets to disk. It has no chunks, and a single result.
-        if (request.Step == ImportStep.StoreStarts)
+        if (request.Step == ImportStep.PersistLogStartOffsets)
         {
             var error = await deadline.AwaitOrTimeOut(storeLogStarts()).ConfigureAwait(false);
             return ImportResult.Write([new(error)]);
@@ -58,7 +58,10 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         var result =
             request.Step == ImportStep.Append
                 ? import.Append(chunk, LeaderEpoch.None, out var committed)
-                : import.FinishSealedImport(abortsOpenTransactions: request.Step == ImportStep.Abort, out committed);
+                : import.FinishSealedImport(
+                    abortsOpenTransactions: request.Step == ImportStep.AbortOpenTransactions,
+                    out committed
+                );
         if (result.Error != ErrorCode.None)
             return result;
         var error = await deadline.AwaitOrTimeOut(committed).ConfigureAwait(false);

@@ -236,7 +236,7 @@ internal sealed class Connection
         while (true)
         {
             // Requests that arrived together get their responses in one write.
-            var canDeferFlush = frames.HasBufferedFrame && _pipeline.IsIdle && !_responseBuffer.IsFull;
+            var canDeferFlush = frames.HasBufferedFrame && _pipeline.IsIdle && !_responseBuffer.ShouldFlush;
             if (!canDeferFlush)
             {
                 // A pipeline that is not idle owns the response buffer and flushes it itself.
@@ -252,7 +252,7 @@ internal sealed class Connection
             if (frames.HasNoBufferedBytes)
             {
                 var received = await frames.Receive().ConfigureAwait(false);
-                var isEndOfStream = !frames.Advance(received);
+                var isEndOfStream = !frames.TryAdvance(received);
                 if (isEndOfStream)
                     return;
             }

@@ -147,7 +147,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
                     return await ReadLargeFrame(length).ConfigureAwait(false);
             }
 
-            var isPeerOpen = Advance(await Receive().ConfigureAwait(false));
+            var isPeerOpen = TryAdvance(await Receive().ConfigureAwait(false));
             if (!isPeerOpen)
                 return false;
         }
@@ -187,7 +187,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     {
         while (UnreadBytes < LengthBytes + sizeof(short))
         {
-            var isPeerOpen = Advance(await Receive().ConfigureAwait(false));
+            var isPeerOpen = TryAdvance(await Receive().ConfigureAwait(false));
             if (!isPeerOpen)
                 return null;
         }
@@ -196,16 +196,16 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     }
 
     /// <summary>
-    /// Receives more bytes. Pass their count to <see cref="Advance"/>. Calling this before <see cref="ReadNextFrame"/>
-    /// while the reader is drained lets that method complete synchronously, without allocating, for nearly every
-    /// request.
+    /// Receives more bytes. Pass their count to <see cref="TryAdvance"/>. Calling this before
+    /// <see cref="ReadNextFrame"/> while the reader is drained lets that method complete synchronously, without
+    /// allocating, for nearly every request.
     /// </summary>
     /// <exception cref="IOException">The connection broke.</exception>
     public ValueTask<int> Receive() => stream.Receive(GetSmallReceiveBuffer());
 
     /// <summary>Accounts for the bytes that <see cref="Receive"/> has read.</summary>
     /// <returns>False once the peer has closed.</returns>
-    public bool Advance(int count)
+    public bool TryAdvance(int count)
     {
         _unreadEnd += count;
         return count > 0;

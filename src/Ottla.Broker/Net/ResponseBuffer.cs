@@ -40,7 +40,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// </summary>
     private Task? _probeSend;
 
-    public bool IsFull => Writer.TotalLength >= FlushThresholdBytes;
+    public bool ShouldFlush => Writer.TotalLength >= FlushThresholdBytes;
 
     public bool IsEmpty => Writer.Length == 0;
 

@@ -157,7 +157,7 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
 
                 next.WriteTo(buffer);
                 var remaining = RemoveFirst();
-                if (remaining == 0 || buffer.IsFull)
+                if (remaining == 0 || buffer.ShouldFlush)
                     await buffer.Flush().ConfigureAwait(false);
             }
         }

@@ -71,7 +71,7 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
             if (!await context.DiskLoop.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false))
                 return AbandonCopy(new RepairResult(Obstacle: RepairContext.NoSpaceMessage));
 
-            var records = reply.AsRecords(context.SharesHistory(donor, copy.End));
+            var records = reply.AsRecords(context.SharesHistory(donor, copy.EndOffset));
             if (await context.DiskLoop.Call(() => copy.AppendFromDonor(records)).ConfigureAwait(false))
                 return null;
             // The records were invalid. This fetch asks the donor to check its segment.

@@ -134,7 +134,7 @@ internal sealed class LogRepair(RepairContext context)
             .ConfigureAwait(false);
         var replies = await FetchFromAllDonors(new Offset(refetchWriter.NextOffset)).ConfigureAwait(false);
         var eligibleDonors = Array.FindAll(replies, reply =>
-            IsHealthy(reply) && reply.HighWatermark.Value >= refetchWriter.End
+            IsHealthy(reply) && reply.HighWatermark.Value >= refetchWriter.EndOffset
         );
         if (eligibleDonors.Length > 0)
         {

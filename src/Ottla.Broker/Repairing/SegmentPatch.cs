@@ -224,7 +224,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
                 .ConfigureAwait(false);
 
             // Wake the waiting fetches of consumers and followers, because the log start offset has changed.
-            context.Partition.WaitingFetches.Wake(FetchSignal.Both);
+            context.Partition.WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
             return segment.IsDeleted ? RepairResult.AttemptFinished : RepairResult.ContinueAtOnce;
         }
 

@@ -62,7 +62,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     public long ConfirmedCheckNumber { get; private set; }
 
     /// <summary>The time since which a leadership check has been waiting for this follower's next fetch.</summary>
-    public long SilentSinceMs { get; private set; } = lastCaughtUpMs;
+    public long CheckPendingSinceMs { get; private set; } = lastCaughtUpMs;
 
     /// <summary>
     /// Records a fetch. If the fetch offset is the leader's log end, the follower is caught up now. If it has reached
@@ -120,7 +120,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     {
         var hasConfirmedEarlierChecks = ConfirmedCheckNumber == check - 1;
         if (hasConfirmedEarlierChecks)
-            SilentSinceMs = nowMs;
+            CheckPendingSinceMs = nowMs;
     }
 
     /// <summary>Records a fetch for the leadership checks.</summary>
@@ -134,7 +134,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     {
         ConfirmedCheckNumber = _checkNumberAtLastFetch;
         _checkNumberAtLastFetch = check;
-        SilentSinceMs = nowMs;
+        CheckPendingSinceMs = nowMs;
     }
 
     public bool IsCaughtUp(Offset leaderEnd, long nowMs, long lagMaxMs) =>

@@ -340,7 +340,7 @@ internal sealed class InSyncReplicas
         if (!follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs))
             return false;
         var hasConfirmedAllChecks = follower.ConfirmedCheckNumber == LeadershipCheckCount;
-        return hasConfirmedAllChecks || nowMs - follower.SilentSinceMs <= lagMaxMs;
+        return hasConfirmedAllChecks || nowMs - follower.CheckPendingSinceMs <= lagMaxMs;
     }
 
     private bool MayJoinIsr(FollowerState follower, BrokerEpoch registeredEpoch) =>

@@ -211,7 +211,7 @@ internal sealed class Partition : IRangeOwner
         _deferredRegistration = null;
         if (hosted is null)
         {
-            Leader.Resign();
+            Leader.ClearLeaderState();
             _registration = registration;
             Leader.FailWaits(ErrorCode.KafkaStorageError);
             return;
@@ -237,7 +237,7 @@ internal sealed class Partition : IRangeOwner
             Leader.CompleteCommittedWaits();
         else
             FailWaitingRequests();
-        WaitingFetches.Wake(FetchSignal.Both);
+        WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
 
         // Requests that hang in a write or flush cannot notice the loss of leadership themselves. The callback fails
         // them.
@@ -301,7 +301,7 @@ internal sealed class Partition : IRangeOwner
         if (!Leader.TryResignBefore(epoch))
             return;
         FailWaitingRequests();
-        WaitingFetches.Wake(FetchSignal.Both);
+        WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
         _context.OnLeadershipAbandoned(this);
     }
 
@@ -315,7 +315,7 @@ internal sealed class Partition : IRangeOwner
             return;
         _isLeadershipSuspended = isSuspended;
         if (isSuspended)
-            WaitingFetches.Wake(FetchSignal.Both);
+            WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
         _context.OnSuspensionChanged(this);
     }
 
@@ -382,13 +382,13 @@ internal sealed class Partition : IRangeOwner
         var leads = IsElectedIn(registration) && !awaitsLogEndRepair;
         _hostedLog = hosted;
         if (!leads)
-            Leader.Resign();
+            Leader.ClearLeaderState();
         _registration = registration;
         _awaitsLogEndRepair = awaitsLogEndRepair;
         if (!leads || Log is not { } log)
             return null;
         var proposal = Leader.BecomeLeader(log, registration);
-        Leader.AdvanceHighWatermark(hosted, log);
+        Leader.AdvanceHighWatermarkUnderWriterLock(hosted, log);
         return proposal;
     }
 
@@ -414,7 +414,7 @@ internal sealed class Partition : IRangeOwner
         if (leads)
             Leader.CheckIsr();
         else
-            Leader.Resign();
+            Leader.ClearLeaderState();
         return true;
     }
 
@@ -464,12 +464,12 @@ internal sealed class Partition : IRangeOwner
         if (!isDetached)
             Detach();
         Leader.FailWaits(error);
-        WaitingFetches.Wake(FetchSignal.Both);
+        WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
 
         void Detach()
         {
             _registration = null;
-            Leader.Resign();
+            Leader.ClearLeaderState();
             _hostedLog = null;
         }
     }
@@ -571,8 +571,8 @@ internal sealed class Partition : IRangeOwner
             needsFlush = log.IsFlushDue;
             if (needsFlush)
                 Leader.AddPendingFlush();
-            highWatermarkAdvanced = Leader.AdvanceHighWatermark(hosted, log);
-            var resumeOnNetworkThread = origin == AppendOrigin.Client && TurnForFetches(hosted) is not null;
+            highWatermarkAdvanced = Leader.AdvanceHighWatermarkUnderWriterLock(hosted, log);
+            var resumeOnNetworkThread = origin == AppendOrigin.Client && PollingRoundForFetches(hosted) is not null;
             // Add the wait under the lock, so that waits are queued in offset order.
             if (wantsAllReplicas)
             {
@@ -584,7 +584,10 @@ internal sealed class Partition : IRangeOwner
 
         if (needsFlush)
             committed = Leader.FlushThenAwaitCommit(hosted, committed);
-        WaitingFetches.Wake(highWatermarkAdvanced ? FetchSignal.Both : FetchSignal.LogEnd, TurnForFetches(hosted));
+        WaitingFetches.Wake(
+            highWatermarkAdvanced ? FetchSignal.LogEndAndHighWatermark : FetchSignal.LogEnd,
+            PollingRoundForFetches(hosted)
+        );
         // A follower's fetch may also have advanced the high watermark just before the wait was added.
         if (highWatermarkAdvanced || !committed.IsCompleted)
             Leader.CompleteCommittedWaits();
@@ -713,7 +716,7 @@ internal sealed class Partition : IRangeOwner
     /// fetches complete at its end without waking another thread. Returns null if that could delay the other sockets:
     /// the last append was large, or reads have stalled.
     /// </summary>
-    public Turn? TurnForFetches(HostedLog hosted) =>
+    public Turn? PollingRoundForFetches(HostedLog hosted) =>
         _lastAppendWasSmall && !hosted.Directory.Reads.HasStalled ? Turn.Current : null;
 
     /// <summary>

@@ -103,7 +103,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             );
         // Consumers that read from this follower see a difference only after a truncation or a new high watermark.
         if (command.Action != FollowerAction.Append || outcome.Position.HighWatermark != highWatermarkBefore.Value)
-            partition.WaitingFetches.Wake(FetchSignal.Both);
+            partition.WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
         return outcome;
     }
 

@@ -123,7 +123,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             var error = isrState.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, context.NowMs);
             if (error != ErrorCode.None)
                 return error;
-            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, isrState);
+            highWatermarkAdvanced = TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
             proposal = isrState.MaybeExpandIsr(
                 fetch.Broker,
                 context.ActiveBrokerEpochOf(context.Self.Value),
@@ -189,7 +189,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             if (_isrState != isrState)
                 return;
             var ownEpoch = context.ActiveBrokerEpochOf(context.Self.Value);
-            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, isrState);
+            highWatermarkAdvanced = TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
             // After an unclean election, the first proposal reports that the leader has recovered (KIP-704).
             proposal = isrState.MaybeProposeRecovered(ownEpoch)
                 ?? isrState.MaybeShrinkIsr(ownEpoch, log.LogEndOffset, context.NowMs, context.LagTimeMaxMs);
@@ -216,7 +216,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             if (_isrState != isrState)
                 return;
             shouldRetry = isrState.HandleAlterPartitionResult(proposal, result);
-            highWatermarkAdvanced = TryAdvanceHighWatermark(hosted, log, isrState);
+            highWatermarkAdvanced = TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
         }
 
         if (shouldRetry)
@@ -284,7 +284,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         }
 
         // Followers learn the new log start offset from their next fetch response.
-        partition.WaitingFetches.Wake(FetchSignal.Both);
+        partition.WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
         return ErrorCode.None;
     }
 
@@ -319,7 +319,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         if (isSoleReplica)
         {
             // A sole replica leads without ISR state.
-            Resign();
+            ClearLeaderState();
             IsSoleReplica = true;
             return null;
         }
@@ -327,7 +327,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         if (TryUpdateWithinEpoch(registration, out var proposal))
             return proposal;
         // Replace the state of any earlier leadership.
-        Resign();
+        ClearLeaderState();
         var isrState = new InSyncReplicas(context.Self, registration, log.LogEndOffset, context.NowMs)
         {
             FollowerHealth = this,
@@ -356,7 +356,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     }
 
     /// <summary>Ends the leadership. For a sole replica, the caller must hold the writer lock.</summary>
-    public void Resign()
+    public void ClearLeaderState()
     {
         IsSoleReplica = false;
         // Every epoch is before this one, so the resignation is unconditional.
@@ -389,12 +389,12 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// If the leadership has ended during a write, the high watermark does not move, because no follower has those
     /// records.
     /// </remarks>
-    public bool AdvanceHighWatermark(HostedLog hosted, PartitionLog log)
+    public bool AdvanceHighWatermarkUnderWriterLock(HostedLog hosted, PartitionLog log)
     {
         if (_isrState is { } isrState)
         {
             lock (isrState)
-                return _isrState == isrState && TryAdvanceHighWatermark(hosted, log, isrState);
+                return _isrState == isrState && TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
         }
 
         if (!IsSoleReplica || hosted.HighWatermark == log.LogEndOffset)
@@ -407,7 +407,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// Acts on the followers' progress: completes the leadership checks that their fetches confirm, and advances the
     /// high watermark. Returns true if it moved. The caller must hold the lock on <paramref name="isrState"/>.
     /// </summary>
-    private bool TryAdvanceHighWatermark(HostedLog hosted, PartitionLog log, InSyncReplicas isrState)
+    private bool TryAdvanceHighWatermarkUnderIsrLock(HostedLog hosted, PartitionLog log, InSyncReplicas isrState)
     {
         _leadershipChecks?.CompleteConfirmed(isrState);
         var before = hosted.HighWatermark;
@@ -445,7 +445,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         CompleteCommittedWaits();
         // If possible, this network thread completes the fetches at the end of its polling round, which saves waking
         // another thread.
-        partition.WaitingFetches.Wake(FetchSignal.HighWatermark, partition.TurnForFetches(hosted));
+        partition.WaitingFetches.Wake(FetchSignal.HighWatermark, partition.PollingRoundForFetches(hosted));
     }
 
     /// <summary>
@@ -523,7 +523,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         using (flushTimer)
         {
             var logAndDirectory = hosted.Place;
-            flushed = await context.Flushes.Flush(logAndDirectory).ConfigureAwait(false);
+            flushed = await context.LogFlusher.Flush(logAndDirectory).ConfigureAwait(false);
         }
         Interlocked.Decrement(ref _pendingFlushes);
         // This also advances the high watermark, which the flush was holding back.

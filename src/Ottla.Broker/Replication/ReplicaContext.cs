@@ -66,7 +66,7 @@ internal sealed class ReplicaContext
     public required IAlterPartitionManager AlterPartitions { get; init; }
 
     /// <summary>Flushes the logs whose records must be on disk before they are acknowledged.</summary>
-    public required LogFlushes Flushes { get; init; }
+    public required LogFlushes LogFlusher { get; init; }
 
     public required DiskThreads Threads { get; init; }
 

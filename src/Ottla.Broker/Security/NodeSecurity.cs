@@ -44,7 +44,7 @@ internal sealed partial class NodeSecurity : IDisposable
         // there is one worker.
         var runsOnThreadPool = host.Loops.LendsThreads;
         var cryptoWorkerCount = runsOnThreadPool ? CryptoWorkers.DefaultCount : 1;
-        _environment = host.SecurityOf(settings) with
+        _environment = host.SecurityEnvironmentFor(settings) with
         {
             Random = host.SecureRandom,
             Workers = new CryptoWorkers(host.Loops, cryptoWorkerCount),
@@ -71,7 +71,7 @@ internal sealed partial class NodeSecurity : IDisposable
 
         // A host whose clock can jump provides a second, steady clock. Controller connections use it, because a false
         // timeout would fence the node.
-        ToControllers = ToBrokers with { Time = host.MembershipTime ?? host.Time };
+        ToControllers = ToBrokers with { Time = host.SteadyClock ?? host.Time };
     }
 
     /// <summary>Null if no authorizer is configured.</summary>
@@ -250,7 +250,7 @@ internal sealed partial class NodeSecurity : IDisposable
                 LogNoRevocation(_log.Authentication, option);
         }
 
-        if (_environment.Revoked is not null)
+        if (_environment.RevokedCertificates is not null)
             Certificates.Watch(new RevocationFile(PropertiesOf("", _config), _log.Authentication));
         foreach (var listener in node.Listeners)
             GetOrCreateListener(listener);
@@ -306,7 +306,7 @@ internal sealed partial class NodeSecurity : IDisposable
 
     private void WarnOfUnusedSettings(NodeSettings node)
     {
-        if (_environment.Revoked is not null && Certificates.TlsByListener.Count == 0)
+        if (_environment.RevokedCertificates is not null && Certificates.TlsByListener.Count == 0)
             LogOnlyOutgoing(_log.Authentication);
         string[] oauthConfigNames =
         [

@@ -85,7 +85,7 @@ internal sealed partial class RevocationFile
         }
 
         var revoked = RevocationList.Combine(_lists);
-        _properties.Environment.Revoked!.Current = revoked;
+        _properties.Environment.RevokedCertificates!.Current = revoked;
         var issuers = string.Join("; ", _lists.Select(list => list.Issuer).Distinct());
         LogLoaded(_log, revoked.Count, issuers);
     }

@@ -171,7 +171,7 @@ internal sealed class MarkerSender(
                 _stopping.Token
             )
             .ConfigureAwait(false);
-        return response.HasMessage ? MarkerQueues.ErrorsOf(response.Message) : null;
+        return response.HasMessage ? MarkerQueues.CreateErrorLookup(response.Message) : null;
     }
 
     private async Task<Func<MarkerCommand, TopicPartition, ErrorCode>?> WriteLocally(MarkerQueues.Batch batch)

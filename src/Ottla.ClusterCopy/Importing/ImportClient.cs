@@ -149,7 +149,8 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         CancellationToken cancellation
     )
     {
-        var positions = await SealAndSendStep(ImportStep.Abort, topics, cancellation).ConfigureAwait(false);
+        var positions = await SealAndSendStep(ImportStep.AbortOpenTransactions, topics, cancellation)
+            .ConfigureAwait(false);
         await PersistLogStartOffsets(cancellation).ConfigureAwait(false);
         // Deleting the two import configs makes a topic writable. The last step waits until each leader has applied
         // that.
@@ -223,7 +224,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
             var requests = metadata.Brokers.Values.Select(async node =>
             {
                 var broker = await Cluster.ConnectToNode(node, ConnectionPurpose.Control, token).ConfigureAwait(false);
-                var results = await Send(broker, ImportStep.StoreStarts, [], token).ConfigureAwait(false);
+                var results = await Send(broker, ImportStep.PersistLogStartOffsets, [], token).ConfigureAwait(false);
                 // This step has no chunks, and returns a single result for the whole broker.
                 var error = results[0].Error;
                 BrokerException.ThrowIf(

@@ -18,13 +18,13 @@ internal enum ImportStep : sbyte
     ConfirmSeal,
 
     /// <summary>Confirms the seal and aborts the open transactions.</summary>
-    Abort,
+    AbortOpenTransactions,
 
     /// <summary>Succeeds once the leader accepts records from producers.</summary>
     ConfirmWritable,
 
     /// <summary>Makes any replica write its log start offsets to disk. It has no chunks, and one result.</summary>
-    StoreStarts,
+    PersistLogStartOffsets,
 }
 
 /// <summary>
@@ -48,7 +48,7 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
     {
         var reader = new MessageReader(bytes);
         var step = (ImportStep)reader.ReadInt8();
-        if (step is < ImportStep.Append or > ImportStep.StoreStarts)
+        if (step is < ImportStep.Append or > ImportStep.PersistLogStartOffsets)
             throw new MalformedMessageException($"an unknown import step {step}");
         var owner = reader.ReadString(flexible: true);
         var timeoutMs = reader.ReadInt32();

@@ -94,7 +94,7 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
     public override bool IsEmpty => State == ClassicState.Empty;
 
     /// <summary>Whether the group only stores offsets, for consumers that assign partitions manually.</summary>
-    public bool IsSimple => State == ClassicState.Empty && ProtocolType is null && PendingMemberIds.Count == 0;
+    public bool OnlyStoresOffsets => State == ClassicState.Empty && ProtocolType is null && PendingMemberIds.Count == 0;
 
     public bool UsesConsumerProtocol => ProtocolType == ConsumerProtocolType;
 

@@ -29,16 +29,16 @@ internal sealed class ClassicGroupManager
     {
         _groups = table;
         _timers = new ClassicTimers(table);
-        Rebalances = new ClassicRebalancer(table, _timers);
-        Joins = new ClassicJoinHandler(table, _timers, Rebalances);
-        Syncs = new ClassicSyncHandler(table, _timers, Rebalances);
+        Rebalancer = new ClassicRebalancer(table, _timers);
+        Joins = new ClassicJoinHandler(table, _timers, Rebalancer);
+        Syncs = new ClassicSyncHandler(table, _timers, Rebalancer);
     }
 
     public ClassicJoinHandler Joins { get; }
 
     public ClassicSyncHandler Syncs { get; }
 
-    public ClassicRebalancer Rebalances { get; }
+    public ClassicRebalancer Rebalancer { get; }
 
     /// <summary>
     /// Applies a group's record. A record with a value is replayed only while the log is loaded, because a live group
@@ -64,7 +64,7 @@ internal sealed class ClassicGroupManager
             _timers.RenewSession(group, member, decision);
         // group.max.size may have been lowered. The rebalance removes the excess members.
         if (group.Members.Count > _groups.Settings.MaxSize)
-            Rebalances.BeginRebalance(group, decision);
+            Rebalancer.BeginRebalance(group, decision);
     }
 
     /// <summary>
@@ -79,7 +79,7 @@ internal sealed class ClassicGroupManager
         foreach (var member in group.Members.Values)
             _timers.RenewSession(group, member, decision);
         if (rebalance)
-            Rebalances.BeginRebalance(group, decision);
+            Rebalancer.BeginRebalance(group, decision);
     }
 
     /// <summary>
@@ -164,7 +164,7 @@ internal sealed class ClassicGroupManager
         if (group.PendingMemberIds.Remove(memberId))
         {
             if (group.State == ClassicState.PreparingRebalance)
-                Rebalances.CompleteJoinIfAllJoined(group, decision);
+                Rebalancer.CompleteJoinPhaseIfAllJoined(group, decision);
             return;
         }
         // A member cannot send heartbeats while it waits for a JoinGroup or SyncGroup response.
@@ -172,7 +172,7 @@ internal sealed class ClassicGroupManager
             return;
         _groups.History?.Record(group.Id, MembershipChange.SessionExpired, member.Identity);
         RemoveMember(group, member, decision);
-        Rebalances.RebalanceAfterLeave(group, decision);
+        Rebalancer.RebalanceAfterLeave(group, decision);
     }
 
     /// <summary>
@@ -197,7 +197,7 @@ internal sealed class ClassicGroupManager
         }
         decision.Respond(reply, new LeaveGroupResponse { Members = responses });
         if (group is not null && responses.Any(static response => response.ErrorCode == ErrorCode.None))
-            Rebalances.RebalanceAfterLeave(group, decision);
+            Rebalancer.RebalanceAfterLeave(group, decision);
     }
 
     private ErrorCode Leave(ClassicGroup group, string memberId, string? instanceId, string? reason, Decision decision)
@@ -237,7 +237,7 @@ internal sealed class ClassicGroupManager
             ClassicResponses.JoinError(ErrorCode.UnknownMemberId, member.Id),
             decision
         );
-        Rebalances.CompletePendingSync(group, member, ClassicResponses.SyncError(ErrorCode.UnknownMemberId), decision);
+        Rebalancer.CompletePendingSync(group, member, ClassicResponses.SyncError(ErrorCode.UnknownMemberId), decision);
         _timers.CancelSessionTimer(group, member.Id);
         group.Remove(member.Id);
     }

@@ -226,7 +226,7 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
         // This fixed timeout replaces the session timeout while the request waits, because the new member cannot send
         // heartbeats yet and a dead connection goes unnoticed.
         timers.StartSessionTimer(group, memberId, Limits.NewMemberJoinTimeoutMs, decision);
-        rebalances.RebalanceOrCompleteJoin(group, decision);
+        rebalances.RebalanceOrCompleteJoinPhase(group, decision);
     }
 
     private void UpdateAndRebalance(ClassicGroup group, ClassicMember member, JoinAttempt join, Decision decision)
@@ -237,7 +237,7 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
         if (member.PendingJoin is { } earlier && !ReferenceEquals(earlier, join.Reply))
             decision.Respond(earlier, ClassicResponses.JoinError(ErrorCode.RebalanceInProgress, member.Id));
         group.Update(member, join.Protocols, join.RebalanceTimeoutMs, join.Request.SessionTimeoutMs, join.Reply);
-        rebalances.RebalanceOrCompleteJoin(group, decision);
+        rebalances.RebalanceOrCompleteJoinPhase(group, decision);
     }
 
     /// <summary>
@@ -269,12 +269,12 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
                 decision.WhenAppended(OnReplacementAppended);
                 break;
             case ClassicState.PreparingRebalance:
-                rebalances.CompleteJoinIfAllJoined(group, decision);
+                rebalances.CompleteJoinPhaseIfAllJoined(group, decision);
                 break;
             default:
                 // A stable group rebalances because its protocol changes. A group in CompletingRebalance does so
                 // because the leader would assign to the old ID, and the new one would get nothing.
-                rebalances.RebalanceOrCompleteJoin(group, decision);
+                rebalances.RebalanceOrCompleteJoinPhase(group, decision);
                 break;
         }
 

@@ -26,7 +26,7 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
             timers.StartJoinTimer(group, nextDelayMs, decision);
             return;
         }
-        CompleteJoin(group, decision);
+        CompleteJoinPhase(group, decision);
     }
 
     /// <summary>Removes the members that did not send SyncGroup within the rebalance timeout.</summary>
@@ -48,10 +48,10 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
         BeginRebalance(group, decision);
     }
 
-    public void RebalanceOrCompleteJoin(ClassicGroup group, Decision decision)
+    public void RebalanceOrCompleteJoinPhase(ClassicGroup group, Decision decision)
     {
         if (group.State == ClassicState.PreparingRebalance)
-            CompleteJoinIfAllJoined(group, decision);
+            CompleteJoinPhaseIfAllJoined(group, decision);
         else
             BeginRebalance(group, decision);
     }
@@ -76,7 +76,7 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
         }
         group.InitialDelay = null;
         if (group.AllHaveJoined)
-            CompleteJoin(group, decision);
+            CompleteJoinPhase(group, decision);
         else
             timers.StartJoinTimer(group, group.RebalanceTimeoutMs, decision);
     }
@@ -84,10 +84,10 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
     /// <summary>
     /// Ends the join phase if all members have rejoined, unless the initial rebalance delay is still running.
     /// </summary>
-    public void CompleteJoinIfAllJoined(ClassicGroup group, Decision decision)
+    public void CompleteJoinPhaseIfAllJoined(ClassicGroup group, Decision decision)
     {
         if (group.InitialDelay is null && group.AllHaveJoined)
-            CompleteJoin(group, decision);
+            CompleteJoinPhase(group, decision);
     }
 
     public void RebalanceAfterLeave(ClassicGroup group, Decision decision)
@@ -100,7 +100,7 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
                 break;
             case ClassicState.PreparingRebalance:
                 // The member that left may have been the last one that the rebalance waited for.
-                CompleteJoinIfAllJoined(group, decision);
+                CompleteJoinPhaseIfAllJoined(group, decision);
                 break;
         }
     }
@@ -149,7 +149,7 @@ internal sealed class ClassicRebalancer(GroupTable table, ClassicTimers timers)
     /// <summary>
     /// Ends the join phase: starts the next generation, sends all JoinGroup responses, and starts the sync timeout.
     /// </summary>
-    private void CompleteJoin(ClassicGroup group, Decision decision)
+    private void CompleteJoinPhase(ClassicGroup group, Decision decision)
     {
         timers.CancelJoinTimer(group);
         group.InitialDelay = null;

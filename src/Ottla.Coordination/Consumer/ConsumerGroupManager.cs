@@ -59,7 +59,7 @@ internal sealed class ConsumerGroupManager
         var status = ConsumerHeartbeatValidator.Check(request, caller.ApiVersion, _table.Settings.ConsumerAssignors);
         var isLeaving = request.MemberEpoch is ConsumerMember.LeaveEpoch or ConsumerMember.LeaveStaticEpoch;
         if (status.Error == ErrorCode.None && isLeaving)
-            status = Departures.Leave(request, reply, decision);
+            status = Departures.HandleLeaveHeartbeat(request, reply, decision);
         else if (status.Error == ErrorCode.None)
             status = HandleMemberHeartbeat(request, caller, reply, decision);
         if (status.Error == ErrorCode.None)

@@ -200,7 +200,7 @@ internal sealed class ConsumerReplay(GroupTable table)
     {
         if (table.TryGet(groupId, out group))
             return true;
-        if (table.TryGet<ClassicGroup>(groupId, out var classic) && !classic.IsSimple)
+        if (table.TryGet<ClassicGroup>(groupId, out var classic) && !classic.OnlyStoresOffsets)
             return false;
         group = new ConsumerGroup(groupId);
         table.Put(group);

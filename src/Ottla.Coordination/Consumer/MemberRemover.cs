@@ -101,7 +101,7 @@ internal sealed class MemberRemover(
     /// Handles a ConsumerGroupHeartbeat with which a member leaves (epoch -1 or -2). On success it adds the response.
     /// On failure the caller responds with the returned error.
     /// </summary>
-    public HeartbeatStatus Leave(
+    public HeartbeatStatus HandleLeaveHeartbeat(
         ConsumerGroupHeartbeatRequest request,
         Reply<ConsumerGroupHeartbeatResponse> reply,
         Decision decision

@@ -22,7 +22,7 @@ internal static class StreamsGroupDescriber
     /// Lists the input partitions that each user endpoint (<c>application.server</c>) serves, so that the application
     /// can route interactive queries. The members of one process share an endpoint.
     /// </summary>
-    public static List<StreamsGroupHeartbeatResponse.EndpointToPartitions> Endpoints(
+    public static List<StreamsGroupHeartbeatResponse.EndpointToPartitions> PartitionsByEndpoint(
         IEnumerable<StreamsMember> members,
         ConfiguredTopology topology
     )

@@ -336,7 +336,7 @@ internal sealed partial class StreamsGroupManager
         var hasStaleEndpoints = heartbeat.Request.EndpointInformationEpoch != group.EndpointEpoch;
         var ownEndpointMayHaveNewTasks = sendsTasks && reconciled.Endpoint is not null;
         if (hasStaleEndpoints || ownEndpointMayHaveNewTasks)
-            response.PartitionsByUserEndpoint = StreamsGroupDescriber.Endpoints(
+            response.PartitionsByUserEndpoint = StreamsGroupDescriber.PartitionsByEndpoint(
                 heartbeat.MembersWith(reconciled),
                 heartbeat.Configured
             );

@@ -406,7 +406,7 @@ internal static class LogAppender
             // Without record timestamps, the segment's age is measured from its last write.
             if (header.MaxTimestamp < 0)
                 segment.UpdateLastWriteTime();
-            if (accepted.Completed is { IsAborted: true } aborted)
+            if (accepted.CompletedTransaction is { IsAborted: true } aborted)
                 segment.AppendAborted(aborted);
             if (accepted.LeaderEpoch > log.Epochs.Latest)
                 log.Epochs.Assign(accepted.LeaderEpoch, new Offset(accepted.BaseOffset));

@@ -73,13 +73,15 @@ internal sealed class StagedAppend
 
     /// <summary>What is needed to index a batch once it is written.</summary>
     /// <param name="Index">The batch's position among all batches of the append, including rejected ones.</param>
-    /// <param name="Completed">The transaction that the batch ends, if it is a commit or abort marker.</param>
+    /// <param name="CompletedTransaction">
+    /// The transaction that the batch ends, if it is a commit or abort marker.
+    /// </param>
     internal readonly record struct AcceptedBatch(
         int Index,
         long BaseOffset,
         long LastOffset,
         LeaderEpoch LeaderEpoch,
-        CompletedTransaction? Completed
+        CompletedTransaction? CompletedTransaction
     );
 }
 

@@ -6,7 +6,7 @@ namespace Ottla.Log.Compaction;
 /// <summary>A log that could be compacted now.</summary>
 /// <param name="Log">The log.</param>
 /// <param name="Segments">Its segments when it was examined.</param>
-/// <param name="Generation">
+/// <param name="TruncationGeneration">
 /// The log's truncation counter, read before the log was examined. If the counter changes, the candidate is invalid.
 /// </param>
 /// <param name="Range">The part to compact.</param>
@@ -14,7 +14,7 @@ namespace Ottla.Log.Compaction;
 internal sealed record CompactionCandidate(
     LogState Log,
     Segment[] Segments,
-    int Generation,
+    int TruncationGeneration,
     CleanableRange Range,
     LogSettings Settings
 )
@@ -23,7 +23,7 @@ internal sealed record CompactionCandidate(
     /// Whether tombstones and markers may be removed: every replica was in sync after the range was chosen, so each has
     /// received them.
     /// </summary>
-    public bool MayRemove { get; init; }
+    public bool MayRemoveTombstones { get; init; }
 
     public bool IsDue => Range.IsDue(Settings) || HasDeferredRemovalDue;
 
@@ -35,7 +35,7 @@ internal sealed record CompactionCandidate(
     {
         get
         {
-            if (!MayRemove)
+            if (!MayRemoveTombstones)
                 return false;
 
             var earliestDeleteHorizonMs = Log.TombstoneRemovalsOrNull?.Deferred?.FirstMs;

@@ -71,10 +71,10 @@ internal sealed class CompactionRun : IDisposable
         _settingsAtStart = candidate.Settings;
         _segments = candidate.Segments;
         _range = candidate.Range;
-        _truncationGeneration = candidate.Generation;
+        _truncationGeneration = candidate.TruncationGeneration;
         _limits = limits;
         _tombstoneRules = new TombstoneRemovalRules(
-            candidate.MayRemove,
+            candidate.MayRemoveTombstones,
             _range.FirstDirty,
             _log.Context.NowMs,
             _settingsAtStart.DeleteRetentionMs

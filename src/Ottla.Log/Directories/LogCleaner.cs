@@ -272,7 +272,7 @@ public sealed class LogCleaner
             var cleanerCheckpoint = directory.CleanerOffsets.Find(log.Partition);
             var candidate = CompactionCandidate.Of(log.State, cleanerCheckpoint?.Value, lastStableOffset.Value);
             var mayRemoveTombstones = AreAllReplicasInSync(log.Partition);
-            return new CleanableLog(hosted, log, candidate with { MayRemove = mayRemoveTombstones });
+            return new CleanableLog(hosted, log, candidate with { MayRemoveTombstones = mayRemoveTombstones });
         }
         catch (IOException fault)
         {

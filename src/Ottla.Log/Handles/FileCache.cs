@@ -120,7 +120,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
 
                 // The file of a deleted segment or a closed log is not cached, because the handle would keep its disk
                 // space allocated.
-                toRelease = slot.IsUncacheable ? opened : AddToCache(slot, opened);
+                toRelease = slot.IsDeletedOrClosed ? opened : AddToCache(slot, opened);
             }
         }
 

@@ -51,7 +51,7 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     /// Whether the file is deleted or its log is closed. Its handle is then not cached, because it would keep the disk
     /// space allocated.
     /// </summary>
-    public bool IsUncacheable => _isDeleted || folder.IsClosed;
+    public bool IsDeletedOrClosed => _isDeleted || folder.IsClosed;
 
     /// <summary>
     /// Whether another file may now have this file's name. The slot must then not be opened again, because it could

@@ -73,10 +73,10 @@ internal static class TimeLookup
     }
 
     /// <summary>Returns the first segment with the log's largest timestamp; null if no segment has records.</summary>
-    private static Segment? FindSegmentWithMaxTimestamp(LogState log, out LatestTimestamp maxTimestamp)
+    private static Segment? FindSegmentWithMaxTimestamp(LogState log, out MaxTimestampAndOffset maxTimestamp)
     {
         Segment? segmentWithMax = null;
-        maxTimestamp = LatestTimestamp.None;
+        maxTimestamp = MaxTimestampAndOffset.None;
         foreach (var segment in log.Segments)
         {
             // Any damaged record could have the largest timestamp, so no segment is too old to matter.
@@ -85,7 +85,9 @@ internal static class TimeLookup
                 continue;
 
             // This is null if the segment was deleted meanwhile.
-            var segmentMax = SearchUnlessDeleted<LatestTimestamp>(segment, static current => current.MaxTimestamp);
+            var segmentMax = SearchUnlessDeleted<MaxTimestampAndOffset>(segment, static current =>
+                current.MaxTimestamp
+            );
             if (segmentMax is null)
                 continue;
 

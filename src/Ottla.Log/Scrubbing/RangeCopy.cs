@@ -48,7 +48,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     public long NextOffset => Math.Max(_processedEndOffset, Math.Max(range.From, logStart));
 
     /// <summary>The size of the batches that were copied so far.</summary>
-    public long Bytes { get; private set; }
+    public long CopiedBytes { get; private set; }
 
     /// <summary>
     /// Whether empty filler batches replace some offsets, because no replica has their records. The copy's size and
@@ -60,7 +60,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// Whether the copy has all offsets of the range, or as many bytes. In a compacted log, the last offsets of the
     /// range may have no batch.
     /// </summary>
-    public bool IsComplete => NextOffset >= range.To || (CanCompareSizes && Bytes >= range.Bytes);
+    public bool IsComplete => NextOffset >= range.To || (CanCompareSizes && CopiedBytes >= range.Bytes);
 
     /// <summary>
     /// Whether the copy is known to equal the lost batches, because it matches their surviving headers or compaction
@@ -79,11 +79,11 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
                 return wasNeverCompacted;
 
             // A larger copy suggests that local compaction had removed records that the donor still has.
-            if (Bytes > range.Bytes)
+            if (CopiedBytes > range.Bytes)
                 return false;
 
             var coversAllOffsets = NextOffset == range.To;
-            if (Bytes == range.Bytes)
+            if (CopiedBytes == range.Bytes)
             {
                 var hasEveryRecord = _isCopyUncompacted && coversAllOffsets;
                 return _matchesLocalHeaders || hasEveryRecord;
@@ -133,7 +133,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     {
         Invariant.That(to > NextOffset && to <= range.To);
         _processedEndOffset = to;
-        Bytes += fillerBytes;
+        CopiedBytes += fillerBytes;
         HasFillerBatches = true;
     }
 
@@ -166,7 +166,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         if (isFillerBatch && !_matchesLocalHeaders)
             HasFillerBatches = true;
         output.Write(batch);
-        Bytes += header.SizeInBytes;
+        CopiedBytes += header.SizeInBytes;
     }
 
     /// <summary>
@@ -197,7 +197,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         if (!CanCompareSizes || !_matchesLocalHeaders)
             return null;
         Span<byte> bytes = stackalloc byte[BatchHeader.Size];
-        var read = damagedFile!.ReadFully(range.Position + Bytes, bytes);
+        var read = damagedFile!.ReadFully(range.Position + CopiedBytes, bytes);
         return BatchHeader.TryRead(bytes[..read], out var header) ? header : null;
     }
 }

@@ -59,7 +59,7 @@ internal sealed class SegmentRefetch : IDisposable
             var copiesAllClosedSegments = MayBeCompacted && damaged != log.ActiveSegment;
             _originals = copiesAllClosedSegments ? log.Segments[..^1] : [damaged];
             _startOffset = Math.Max(_originals[0].BaseOffset, log.LocalLogStartOffset);
-            End = _originals[^1].End.NextOffset;
+            EndOffset = _originals[^1].End.NextOffset;
         }
 
         NextOffset = _startOffset;
@@ -69,9 +69,9 @@ internal sealed class SegmentRefetch : IDisposable
     public long NextOffset { get; private set; }
 
     /// <summary>The offset after the last one that is copied.</summary>
-    public long End { get; }
+    public long EndOffset { get; }
 
-    public bool IsComplete => NextOffset >= End;
+    public bool IsComplete => NextOffset >= EndOffset;
 
     /// <summary>Whether the log has changed in a way that invalidates this copy.</summary>
     public bool IsStale =>
@@ -117,8 +117,8 @@ internal sealed class SegmentRefetch : IDisposable
             return RepairOutcome.Changed;
 
         // The last originals need replacements even if the donor had no batch for them.
-        BeginSegmentsUpTo(End - 1);
-        CompleteLastSegment(End);
+        BeginSegmentsUpTo(EndOffset - 1);
+        CompleteLastSegment(EndOffset);
         // The copy may bring back superseded records, so compaction must start over.
         cleaner.ResetCheckpoint(_hosted);
         using var locked = _hosted.Writer.EnterScope();
@@ -127,7 +127,7 @@ internal sealed class SegmentRefetch : IDisposable
 
         _log.Integrity.Report(
             DamageEventKind.Repaired,
-            $"offsets {_startOffset} to {End - 1} were copied again from {donor}"
+            $"offsets {_startOffset} to {EndOffset - 1} were copied again from {donor}"
         );
         return RepairOutcome.Repaired;
     }
@@ -153,9 +153,9 @@ internal sealed class SegmentRefetch : IDisposable
 
         // A batch beyond the range means that compaction has removed the remaining offsets. The CRC does not cover the
         // base offset, so it is trusted only up to the high watermark.
-        if (header.BaseOffset.Value >= End && header.BaseOffset <= records.HighWatermark)
+        if (header.BaseOffset.Value >= EndOffset && header.BaseOffset <= records.HighWatermark)
         {
-            NextOffset = End;
+            NextOffset = EndOffset;
             return NextStep.KeepReading;
         }
 
@@ -259,7 +259,7 @@ internal sealed class SegmentRefetch : IDisposable
         );
         // The staged segments have no transaction indexes. Block read_committed fetches until those are rebuilt.
         if (hadAborts || _staged.Exists(staged => staged.HasTransactions))
-            integrity.MarkUnindexedAbortRange(_originals[0], End);
+            integrity.MarkUnindexedAbortRange(_originals[0], EndOffset);
         if (!MayBeCompacted)
         {
             // The log's segment list file also stores that block. Save it before the swap, so that a crash cannot leave
@@ -281,7 +281,7 @@ internal sealed class SegmentRefetch : IDisposable
         // The donor's segments may lack tombstones that the originals had. Record that, so that a follower that is
         // partway through copying this log does not continue with the new segments.
         var removals = _log.TombstoneRemovals;
-        removals.RecordRemoval(Math.Min(removedUpTo, End), _truncationGeneration);
+        removals.RecordRemoval(Math.Min(removedUpTo, EndOffset), _truncationGeneration);
 
         // For the same reason, LogMover restarts a move between log directories when this count changes.
         removals.RefetchCount++;

@@ -106,7 +106,7 @@ internal sealed class SegmentRepair : IDisposable
     /// <summary>The first damaged range that is not completely copied yet; null if all are.</summary>
     public RangeCopy? PendingCopy => Array.Find(_rangeCopies, copy => !copy.IsComplete);
 
-    public long CopiedBytes => _rangeCopies.Sum(copy => copy.Bytes);
+    public long CopiedBytes => _rangeCopies.Sum(copy => copy.CopiedBytes);
 
     /// <summary>Whether the log has changed in a way that invalidates this repair.</summary>
     public bool IsStale
@@ -222,7 +222,7 @@ internal sealed class SegmentRepair : IDisposable
     }
 
     private bool HasSizeOfOriginal(RangeCopy copy) =>
-        copy.Bytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasFillerBatches;
+        copy.CopiedBytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasFillerBatches;
 
     private bool FitsIntoSegment() =>
         IntactBytes + CopiedBytes <= int.MaxValue && !_rangeCopies.Any(OverflowsRelativeOffset);
@@ -231,7 +231,7 @@ internal sealed class SegmentRepair : IDisposable
     private bool OverflowsRelativeOffset(RangeCopy copy)
     {
         var lastCopiedOffset = Math.Min(copy.NextOffset, copy.Range.To) - 1;
-        return copy.Bytes > 0 && lastCopiedOffset - _damagedSegment.BaseOffset > int.MaxValue;
+        return copy.CopiedBytes > 0 && lastCopiedOffset - _damagedSegment.BaseOffset > int.MaxValue;
     }
 
     /// <summary>
@@ -271,12 +271,12 @@ internal sealed class SegmentRepair : IDisposable
         foreach (var copy in _rangeCopies)
         {
             yield return new Piece(_damagedFile, position, copy.Range.Position);
-            if (copy.Bytes > 0)
-                yield return new Piece(_spool!, spooled, spooled + copy.Bytes);
+            if (copy.CopiedBytes > 0)
+                yield return new Piece(_spool!, spooled, spooled + copy.CopiedBytes);
             if (!copy.IsComplete)
                 yield break;
 
-            spooled += copy.Bytes;
+            spooled += copy.CopiedBytes;
             position = copy.Range.EndPosition;
         }
 

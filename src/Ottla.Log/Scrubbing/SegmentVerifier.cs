@@ -81,7 +81,7 @@ internal sealed class SegmentVerifier : IDisposable
         _file = new ReadErrorMaskingFile(log, segment, bypassesPageCache);
         _scanner = new VerifyingScanner(_file, segment.BaseOffset, _end, BufferBytes)
         {
-            Epochs = epochs,
+            CheckpointedEpochs = epochs,
             LogStart = log.LocalLogStartOffset,
         };
     }
@@ -268,7 +268,7 @@ internal sealed class SegmentVerifier : IDisposable
             _log.Integrity.SegmentListStore!.ScheduleSave();
         }
 
-        if (_scanner.AreEpochsWrong)
+        if (_scanner.IsEpochCheckpointWrong)
             EpochRepair.ReverifyAllEpochs(_log);
 
         // Incomplete transaction indexes are already awaiting a rebuild.

@@ -16,9 +16,9 @@ internal readonly record struct SegmentEnd(long NextOffset, int Bytes);
 /// <summary>
 /// The latest timestamp of a segment and the last offset of the batch that has it; -1 where no batch has one.
 /// </summary>
-internal readonly record struct LatestTimestamp(long Timestamp, long Offset)
+internal readonly record struct MaxTimestampAndOffset(long Timestamp, long Offset)
 {
-    public static readonly LatestTimestamp None = new(-1, -1);
+    public static readonly MaxTimestampAndOffset None = new(-1, -1);
 }
 
 /// <summary>One segment of a partition's log: a `.log` file and its indexes.</summary>
@@ -232,7 +232,7 @@ internal sealed class Segment
     }
 
     /// <summary>The largest timestamp, loaded from the time index on first use.</summary>
-    public LatestTimestamp MaxTimestamp => GetOrLoadIndexes().MaxTimestamp;
+    public MaxTimestampAndOffset MaxTimestamp => GetOrLoadIndexes().MaxTimestamp;
 
     public FileLease LeaseLogFile() => _context.Handles.Acquire(_logSlot);
 
@@ -777,7 +777,7 @@ internal sealed class Segment
             StageSuffix = stage;
             _logSlot.Suffix = SegmentFiles.Log + stage;
             _transactionIndexSlot.Suffix = SegmentFiles.TransactionIndex + stage;
-            Volatile.Read(ref _indexes)?.SetStage(stage);
+            Volatile.Read(ref _indexes)?.SetStageSuffix(stage);
         }
     }
 
@@ -812,5 +812,5 @@ internal sealed class Segment
     /// Whether an error only means that the segment was deleted, or its log closed, during the operation.
     /// </summary>
     public bool IsCausedByDeletion(IOException fault) =>
-        _logSlot.IsUncacheable && fault is (FileNotFoundException or DirectoryNotFoundException);
+        _logSlot.IsDeletedOrClosed && fault is (FileNotFoundException or DirectoryNotFoundException);
 }

@@ -15,7 +15,7 @@ internal sealed class SegmentIndexes
     private readonly FileSlot _offsetsSlot;
     private readonly FileSlot _timesSlot;
     private readonly Lock _maxTimestampLock = new();
-    private LatestTimestamp _maxTimestamp = LatestTimestamp.None;
+    private MaxTimestampAndOffset _maxTimestamp = MaxTimestampAndOffset.None;
 
     public SegmentIndexes(LogContext context, LogFolder folder, Segment segment)
     {
@@ -37,7 +37,7 @@ internal sealed class SegmentIndexes
     /// <summary>
     /// The segment's largest timestamp, with the last offset of its batch. Both are -1 if no batch has one.
     /// </summary>
-    public LatestTimestamp MaxTimestamp
+    public MaxTimestampAndOffset MaxTimestamp
     {
         get
         {
@@ -57,7 +57,7 @@ internal sealed class SegmentIndexes
         if (!isValid)
             Rebuild(segmentBytes);
         else if (Times.Last() is { } last)
-            _maxTimestamp = new LatestTimestamp(last.Timestamp, last.Offset);
+            _maxTimestamp = new MaxTimestampAndOffset(last.Timestamp, last.Offset);
         _segment.ExistingFiles |= SegmentParts.Indexes;
     }
 
@@ -73,7 +73,7 @@ internal sealed class SegmentIndexes
         lock (_maxTimestampLock)
         {
             if (timestamp > _maxTimestamp.Timestamp)
-                _maxTimestamp = new LatestTimestamp(timestamp, lastOffset);
+                _maxTimestamp = new MaxTimestampAndOffset(timestamp, lastOffset);
         }
     }
 
@@ -102,11 +102,11 @@ internal sealed class SegmentIndexes
         Times.TruncateTo(offset);
         // Recompute the largest timestamp from the last time index entry and the batches after it.
         var end = _segment.End;
-        var latest = LatestTimestamp.None;
+        var latest = MaxTimestampAndOffset.None;
         var scanFromOffset = 0L;
         if (Times.Last() is { } last)
         {
-            latest = new LatestTimestamp(last.Timestamp, last.Offset);
+            latest = new MaxTimestampAndOffset(last.Timestamp, last.Offset);
             scanFromOffset = last.Offset;
         }
 
@@ -122,7 +122,7 @@ internal sealed class SegmentIndexes
             while (scanner.Next())
             {
                 if (scanner.Header.MaxTimestamp > latest.Timestamp)
-                    latest = new LatestTimestamp(scanner.Header.MaxTimestamp, scanner.Header.LastOffset.Value);
+                    latest = new MaxTimestampAndOffset(scanner.Header.MaxTimestamp, scanner.Header.LastOffset.Value);
             }
         }
 
@@ -156,7 +156,7 @@ internal sealed class SegmentIndexes
     /// <param name="stage">
     /// The files' extra suffix during a compaction (`.cleaned` or `.swap`), or an empty string.
     /// </param>
-    public void SetStage(string stage)
+    public void SetStageSuffix(string stage)
     {
         _offsetsSlot.Suffix = SegmentFiles.OffsetIndex + stage;
         _timesSlot.Suffix = SegmentFiles.TimeIndex + stage;

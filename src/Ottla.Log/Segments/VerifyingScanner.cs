@@ -31,7 +31,9 @@ internal sealed class VerifyingScanner(
     private readonly long _segmentBaseOffset = baseOffset;
     private LeaderEpoch _previousEpoch = LeaderEpoch.None;
 
-    /// <summary>The entry of <see cref="Epochs"/> that covers the current batch; -1 before the first entry.</summary>
+    /// <summary>
+    /// The entry of <see cref="CheckpointedEpochs"/> that covers the current batch; -1 before the first entry.
+    /// </summary>
     private int _epochIndex = -1;
 
     /// <summary>The underlying scanner, which is positioned on the current batch.</summary>
@@ -41,7 +43,7 @@ internal sealed class VerifyingScanner(
     /// The entries of the leader epoch checkpoint, with which the batches are compared; empty if they are not to be
     /// trusted.
     /// </summary>
-    public EpochStart[] Epochs { get; init; } = [];
+    public EpochStart[] CheckpointedEpochs { get; init; } = [];
 
     /// <summary>The log start offset. Offset gaps below it are ignored.</summary>
     public long LogStart { get; init; }
@@ -74,8 +76,10 @@ internal sealed class VerifyingScanner(
     /// </summary>
     public bool HasSeenGaps { get; private set; }
 
-    /// <summary>Whether neighboring batches have agreed on an epoch that contradicts <see cref="Epochs"/>.</summary>
-    public bool AreEpochsWrong { get; private set; }
+    /// <summary>
+    /// Whether neighboring batches have agreed on an epoch that contradicts <see cref="CheckpointedEpochs"/>.
+    /// </summary>
+    public bool IsEpochCheckpointWrong { get; private set; }
 
     /// <summary>Moves to the next valid batch, past any damage.</summary>
     public bool NextSkippingDamage()
@@ -195,8 +199,8 @@ internal sealed class VerifyingScanner(
     }
 
     /// <summary>
-    /// Compares the batch's epoch with the checkpoint and its neighbors. It sets <see cref="AreEpochsWrong"/> if the
-    /// checkpoint is the one that is wrong.
+    /// Compares the batch's epoch with the checkpoint and its neighbors. It sets <see cref="IsEpochCheckpointWrong"/>
+    /// if the checkpoint is the one that is wrong.
     /// </summary>
     private bool HasValidEpoch(in BatchHeader header)
     {
@@ -212,7 +216,7 @@ internal sealed class VerifyingScanner(
         // If a neighbor has the same epoch, the checkpoint is wrong and not the batch.
         var neighborHasSameEpoch = epoch == _previousEpoch || epoch == nextEpoch;
         if (neighborHasSameEpoch)
-            AreEpochsWrong = true;
+            IsEpochCheckpointWrong = true;
 
         return neighborHasSameEpoch;
     }
@@ -220,9 +224,9 @@ internal sealed class VerifyingScanner(
     /// <summary>Returns the epoch that the checkpoint has for the offset, or null if no entry covers it.</summary>
     private LeaderEpoch? AdvanceCheckpointTo(Offset offset)
     {
-        while (_epochIndex + 1 < Epochs.Length && Epochs[_epochIndex + 1].StartOffset <= offset)
+        while (_epochIndex + 1 < CheckpointedEpochs.Length && CheckpointedEpochs[_epochIndex + 1].StartOffset <= offset)
             _epochIndex++;
-        return _epochIndex >= 0 ? Epochs[_epochIndex].Epoch : null;
+        return _epochIndex >= 0 ? CheckpointedEpochs[_epochIndex].Epoch : null;
     }
 
     private LeaderEpoch PeekNextEpoch() =>

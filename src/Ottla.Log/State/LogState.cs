@@ -389,7 +389,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     }
 
     /// <summary>Lowers the log end offset to an offset in the last of the <paramref name="kept"/> segments.</summary>
-    public void TruncateTo(Segment[] kept, long end)
+    public void SetTruncatedEnd(Segment[] kept, long end)
     {
         Invariant.That(end <= _logEndOffset && kept.Length > 0 && end >= kept[^1].BaseOffset);
         Volatile.Write(ref _segments, kept);

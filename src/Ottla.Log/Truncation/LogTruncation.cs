@@ -135,7 +135,7 @@ internal static class LogTruncation
         log.NeedsSealOnClose = true;
         log.InvalidatePositionCache();
         // Publish the shorter log to readers before any file changes.
-        log.TruncateTo(kept, offset);
+        log.SetTruncatedEnd(kept, offset);
 
         // Delete the newest first, so that a crash leaves no gap. In a compacted log, recovery would attribute such a
         // gap to compaction.
@@ -145,7 +145,7 @@ internal static class LogTruncation
         // The segment can end before the requested offset, for example if it has corrupt data there.
         if (end < offset)
         {
-            log.TruncateTo(kept, end);
+            log.SetTruncatedEnd(kept, end);
             log.Durability.LowerRecoveryPoint(end);
         }
 

@@ -37,7 +37,7 @@ internal sealed class FailoverGroups(
     /// <summary>
     /// Commits corrected group offsets, unless it is a dry run, and returns the warnings about groups.
     /// </summary>
-    public async Task<List<string>> Run(bool isDryRun, CancellationToken cancellation)
+    public async Task<List<string>> CorrectOffsetsAndListWarnings(bool isDryRun, CancellationToken cancellation)
     {
         if (_readOnlyTopics.Count == 0)
             return [];

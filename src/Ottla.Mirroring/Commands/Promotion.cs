@@ -177,7 +177,9 @@ internal sealed class Promotion(
             session?.Sync.GroupOffsets.LatestCheckpoint,
             destination
         );
-        _warnings.AddRange(await groups.Run(isDryRun: false, cancellation).ConfigureAwait(false));
+        _warnings.AddRange(
+            await groups.CorrectOffsetsAndListWarnings(isDryRun: false, cancellation).ConfigureAwait(false)
+        );
         _warnings.AddRange(session?.Sync.Notices ?? []);
     }
 

@@ -56,7 +56,10 @@ internal sealed class PromotionCheck(
         var highWatermarks = await ReadFinalSourceEnds(cancellation).ConfigureAwait(false);
 
         var reader = new CheckpointReader(mirror, Source, host, cancellation);
-        var checkpoint = await AwaitSourceOrRefuse(reader.TakeStable(highWatermarks.Keys), SourceLostAdvice)
+        var checkpoint = await AwaitSourceOrRefuse(
+                reader.TakeWithStableGroupOffsets(highWatermarks.Keys),
+                SourceLostAdvice
+            )
             .ConfigureAwait(false);
         if (await WaitUntilCaughtUp(checkpoint, cancellation).ConfigureAwait(false) is { } pendingReason)
             return pendingReason;
@@ -236,7 +239,7 @@ internal sealed class PromotionCheck(
         // The mirror never moves a log start offset at the destination beyond the source's, and the destination's
         // offsets were read first. So if the destination's is higher, the records were deleted at the destination only.
         var sourceLogStartOffsets = await AwaitSourceOrRefuse(
-                Source.OffsetReaderWithoutWait(cancellation).ReadLogStartOffsets(localGroups.LogStartOffsets.Keys),
+                Source.CreateFailFastOffsetReader(cancellation).ReadLogStartOffsets(localGroups.LogStartOffsets.Keys),
                 SourceLostAdvice
             )
             .ConfigureAwait(false);

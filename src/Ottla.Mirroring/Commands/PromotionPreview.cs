@@ -53,7 +53,9 @@ internal sealed class PromotionPreview(
             sourceTopics.Except(host.CurrentView().Topics.Keys).Select(topic => $"Topic {topic} is not copied yet.")
         );
         var groups = new FailoverGroups(selection, session?.Sync, _checkpoint, destination);
-        _warnings.AddRange(await groups.Run(isDryRun: true, cancellation).ConfigureAwait(false));
+        _warnings.AddRange(
+            await groups.CorrectOffsetsAndListWarnings(isDryRun: true, cancellation).ConfigureAwait(false)
+        );
         if (selection.Mirror is { Definition.CopiesAcls: false })
             _warnings.Add("The mirror copies no ACLs.");
         if (selection.Mirror is { Definition.CopiesSchemas: false })

@@ -73,7 +73,7 @@ internal sealed class MirrorLeaderPartition(
     /// When the source last returned batches. Fetch requests list partitions in this order, so that one with a large
     /// batch or remote records is not starved.
     /// </summary>
-    public long LastServedAt { get; private set; }
+    public long LastBatchesReceivedAt { get; private set; }
 
     /// <summary>
     /// Applies the topic's stored state: a pause, or a permanent stop of this partition. It first waits for an append
@@ -158,7 +158,7 @@ internal sealed class MirrorLeaderPartition(
     public Task OnFetched(FetchPosition position, SourceResponse response)
     {
         if (!response.Batches.Bytes.IsEmpty)
-            LastServedAt = host.Time.GetTimestamp();
+            LastBatchesReceivedAt = host.Time.GetTimestamp();
         return DecideAndAppend(
             position,
             copy => copy.OnFetched(response, replica.LogStart, host.NowMs),

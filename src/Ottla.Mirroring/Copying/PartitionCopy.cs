@@ -31,7 +31,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// that high watermark. Before Kafka 4.0, compaction can remove a log's last batches, but a single empty response
     /// does not prove that they are gone.
     /// </summary>
-    public const int EmptyResponsesToSkipTail = 5;
+    public const int EmptyResponsesToSkipToHighWatermark = 5;
 
     /// <summary>
     /// A partition counts as caught up only if the source responded within this time, which is several times the wait
@@ -138,7 +138,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         _sourceHighWatermark = response.HighWatermark;
         _consecutiveEmptyResponses = IsEmptyBelowHighWatermark(response) ? _consecutiveEmptyResponses + 1 : 0;
         var isCompacted = response.TombstoneRetentionMs is not null;
-        var skipsToHighWatermark = _consecutiveEmptyResponses >= EmptyResponsesToSkipTail && isCompacted;
+        var skipsToHighWatermark = _consecutiveEmptyResponses >= EmptyResponsesToSkipToHighWatermark && isCompacted;
         var skipsOffsets = response.Batches.HasMissingOffsets || skipsToHighWatermark;
         if (skipsOffsets && !isCopyEmpty && MayHaveMissedTombstone(response.TombstoneRetentionMs, nowMs))
         {

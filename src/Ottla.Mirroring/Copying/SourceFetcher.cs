@@ -124,7 +124,7 @@ internal sealed class SourceFetcher(
         };
         var hasBacklog = Array.Exists(positions, position => position.HasBacklog);
         var positionsToSend = hasBacklog ? positions : _fetchSession.PrepareRequest(request, positions);
-        foreach (var position in positionsToSend.OrderBy(position => position.Partition.LastServedAt))
+        foreach (var position in positionsToSend.OrderBy(position => position.Partition.LastBatchesReceivedAt))
         {
             // To keep this order, a topic may be listed several times. Grouping by topic would let an idle partition
             // pull its topic's busy partitions to the front.
@@ -283,7 +283,7 @@ internal sealed class SourceFetcher(
     {
         refreshMetadata();
         var names = positions.ConvertAll(position => position.Partition.Name);
-        var offsets = source.OffsetReaderWithoutWait(cancellation);
+        var offsets = source.CreateFailFastOffsetReader(cancellation);
         var starts = await offsets.ReadLogStartOffsets(names).ConfigureAwait(false);
         var ends = await offsets.ReadHighWatermarks(names).ConfigureAwait(false);
         foreach (var (position, name) in positions.Zip(names))

@@ -42,7 +42,7 @@ internal sealed class CheckpointReader(
     /// Takes a checkpoint with group offsets for the given partitions only. A group with a pending transactional commit
     /// for them gets an error.
     /// </summary>
-    public Task<Checkpoint> TakeStable(IReadOnlyCollection<TopicPartition> partitions) =>
+    public Task<Checkpoint> TakeWithStableGroupOffsets(IReadOnlyCollection<TopicPartition> partitions) =>
         Read(_ => GroupOffsetCopy.Read(source.Admin, mirror.IncludesGroup, partitions, StableWaitMs, cancellation));
 
     /// <summary>
@@ -57,7 +57,7 @@ internal sealed class CheckpointReader(
         var begunMs = host.NowMs;
         var view = host.CurrentView();
         var mirroredTopics = view.TopicsCopiedBy(mirror).ToList();
-        var orderedReader = new OrderedSourceReader(source.OffsetReaderWithoutWait(cancellation));
+        var orderedReader = new OrderedSourceReader(source.CreateFailFastOffsetReader(cancellation));
         // ReadProgress reads the log start offsets, and then calls back for the group offsets.
         List<GroupListing> listedGroups = [];
         var progress = await orderedReader

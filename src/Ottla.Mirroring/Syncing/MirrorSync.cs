@@ -208,7 +208,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             from partition in TopicSync.PartitionsOf(topic)
             select partition;
         PromotedSourceEnds = await source
-            .OffsetReaderWithoutWait(cancellation)
+            .CreateFailFastOffsetReader(cancellation)
             .ReadHighWatermarks(partitions)
             .ConfigureAwait(false);
     }

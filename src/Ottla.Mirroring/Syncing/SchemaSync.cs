@@ -126,7 +126,7 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
         var isVisible = source.Cluster.Metadata.Partition(_schemasPartition) is not null;
         TopicPartition[] partitions = isVisible ? [_schemasPartition] : [];
         var endOffsets = await source
-            .OffsetReaderWithoutWait(cancellation)
+            .CreateFailFastOffsetReader(cancellation)
             .ReadHighWatermarks(partitions)
             .ConfigureAwait(false);
         return endOffsets.GetValueOrDefault(_schemasPartition);

@@ -251,7 +251,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         if (hasStartOffsets)
             return copy.State with { Partitions = sourcePartitionCount };
         var starts = await source
-            .OffsetReaderWithoutWait(cancellation)
+            .CreateFailFastOffsetReader(cancellation)
             .ReadLogStartOffsets(PartitionsOf(sourceTopic))
             .ConfigureAwait(false);
         if (starts.Count < sourcePartitionCount)

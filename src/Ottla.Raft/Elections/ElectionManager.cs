@@ -41,13 +41,13 @@ internal sealed class ElectionManager(QuorumCore core)
         }
 
         var hasLostPreVote = tally.IsPreVote && tally.IsLost;
-        if (hasLostPreVote || core.CampaignDeadline <= core.NowMs)
+        if (hasLostPreVote || core.CampaignDeadlineMs <= core.NowMs)
         {
             EndFailedCampaign();
             return;
         }
 
-        core.ScheduleWakeup(core.CampaignDeadline);
+        core.ScheduleWakeup(core.CampaignDeadlineMs);
         // A candidate that has lost sends no more requests and waits out its backoff.
         if (tally.IsLost)
             return;
@@ -128,7 +128,10 @@ internal sealed class ElectionManager(QuorumCore core)
         else if (!tally.IsPreVote && tally.IsLost)
         {
             // The election is lost, so retry after a backoff if that ends before the election timeout.
-            core.CampaignDeadline = Math.Min(core.CampaignDeadline, core.NowMs + CountLostElectionAndGetBackoffMs());
+            core.CampaignDeadlineMs = Math.Min(
+                core.CampaignDeadlineMs,
+                core.NowMs + CountLostElectionAndGetBackoffMs()
+            );
         }
     }
 

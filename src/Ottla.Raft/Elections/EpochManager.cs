@@ -134,13 +134,13 @@ internal sealed class EpochManager(QuorumCore core)
     public void PollResigned()
     {
         var haveAllAcknowledged = core.VotersAwaitingEndEpoch.Count == 0;
-        if (core.IsStopping && (haveAllAcknowledged || core.ResignedUntil <= core.NowMs))
+        if (core.IsStopping && (haveAllAcknowledged || core.ResignedUntilMs <= core.NowMs))
         {
             core.FinishShutdown();
             return;
         }
 
-        if (core.IsDueOrScheduleWakeup(core.ResignedUntil))
+        if (core.IsDueOrScheduleWakeup(core.ResignedUntilMs))
         {
             // No other node has taken over, so this node may campaign again.
             core.BecomeUnattached(core.Epoch);

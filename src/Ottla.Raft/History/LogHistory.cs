@@ -178,4 +178,4 @@ internal enum FetchPositionStatus
 /// <summary>
 /// The status of a fetch position, with the end of the last common epoch if the logs diverge, or the snapshot to fetch.
 /// </summary>
-internal readonly record struct FetchPositionValidation(FetchPositionStatus Status, LogPoint Point);
+internal readonly record struct FetchPositionValidation(FetchPositionStatus Status, LogPoint DivergingEpochOrSnapshot);

@@ -203,9 +203,9 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
 
         var validation = core.Log.ValidateFetchPosition(fetch.LogEnd);
         if (validation.Status == FetchPositionStatus.Diverges)
-            return EmptyFetchResponse() with { Diverging = validation.Point };
+            return EmptyFetchResponse() with { Diverging = validation.DivergingEpochOrSnapshot };
         if (validation.Status == FetchPositionStatus.NeedsSnapshot)
-            return EmptyFetchResponse() with { Snapshot = validation.Point };
+            return EmptyFetchResponse() with { Snapshot = validation.DivergingEpochOrSnapshot };
 
         leader.Find(fetch.Replica)!.RecordFetch(fetch.LogEnd.End, core.Log.EndOffset, core.NowMs);
         return null;

@@ -26,10 +26,10 @@ internal sealed partial class QuorumCore
     public long NextCampaignMs { get; set; }
 
     /// <summary>When the current pre-vote or election times out.</summary>
-    public long CampaignDeadline { get; set; }
+    public long CampaignDeadlineMs { get; set; }
 
     /// <summary>When a resigned leader stops waiting for a successor or for acknowledgements.</summary>
-    public long ResignedUntil { get; private set; }
+    public long ResignedUntilMs { get; private set; }
 
     /// <summary>Whether this node knows that the epoch's leader is dead or has resigned.</summary>
     public bool LeaderIsGone { get; private set; }
@@ -148,7 +148,7 @@ internal sealed partial class QuorumCore
         LeaveRole();
         Role = QuorumRole.Prospective;
         VoteTally = new VoteTally(Voters, Local.Key, isPreVote: true);
-        CampaignDeadline = NowMs + RandomElectionTimeoutMs();
+        CampaignDeadlineMs = NowMs + RandomElectionTimeoutMs();
     }
 
     public void BecomeCandidate()
@@ -161,7 +161,7 @@ internal sealed partial class QuorumCore
         VotedFor = Local.Key;
         Role = QuorumRole.Candidate;
         VoteTally = new VoteTally(Voters, Local.Key, isPreVote: false);
-        CampaignDeadline = NowMs + RandomElectionTimeoutMs();
+        CampaignDeadlineMs = NowMs + RandomElectionTimeoutMs();
     }
 
     /// <summary>
@@ -215,7 +215,7 @@ internal sealed partial class QuorumCore
         }
 
         // A stopping node waits only for the acknowledgements. Any other gives a successor time to win an election.
-        ResignedUntil = NowMs + (IsStopping ? Settings.RequestTimeoutMs : RandomElectionTimeoutMs());
+        ResignedUntilMs = NowMs + (IsStopping ? Settings.RequestTimeoutMs : RandomElectionTimeoutMs());
     }
 
     /// <summary>Begins a graceful shutdown. A leader first resigns and notifies the other voters.</summary>
@@ -226,7 +226,7 @@ internal sealed partial class QuorumCore
         if (Role == QuorumRole.Leader && Voters.Count > 1)
             Resign();
         else if (Role == QuorumRole.Resigned)
-            ResignedUntil = Math.Min(ResignedUntil, NowMs + Settings.RequestTimeoutMs);
+            ResignedUntilMs = Math.Min(ResignedUntilMs, NowMs + Settings.RequestTimeoutMs);
         else
             FinishShutdown();
     }

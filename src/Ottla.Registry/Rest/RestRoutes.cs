@@ -69,7 +69,7 @@ internal static class RestRoutes
         try
         {
             RequireKnownParameters(request);
-            request = SubjectResolver.ApplyAlias(state, SubjectResolver.ApplyContext(request), access);
+            request = SubjectResolver.ApplyAlias(state, SubjectResolver.MoveContextFromPathToSubject(request), access);
             // The audit log needs the subject that the request really addresses.
             access.OnResolved?.Invoke(request);
             var handler = FindHandler(request.Method, request.Path);

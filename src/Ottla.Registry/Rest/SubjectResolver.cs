@@ -14,7 +14,7 @@ internal static class SubjectResolver
     /// <summary>
     /// Moves the context of `/contexts/NAME/...` into the subject or the parameter that selects subjects.
     /// </summary>
-    public static RestRequest ApplyContext(RestRequest request)
+    public static RestRequest MoveContextFromPathToSubject(RestRequest request)
     {
         if (request.Path is not ["contexts", var name, _, ..])
             return request;

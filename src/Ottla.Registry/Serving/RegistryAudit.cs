@@ -18,7 +18,7 @@ internal sealed class RegistryAudit(AuditSource source, Action<AuditEvent> write
     /// <param name="response">Null if the request ended without one.</param>
     internal void Record(RestRequest request, RestRequest resolved, RestResponse? response)
     {
-        var path = SubjectResolver.ApplyContext(resolved).Path;
+        var path = SubjectResolver.MoveContextFromPathToSubject(resolved).Path;
 
         if (ActionOf(request.Method, path) is not { } action)
             return;

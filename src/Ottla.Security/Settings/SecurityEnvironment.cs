@@ -23,7 +23,7 @@ public sealed record SecurityEnvironment(IFileSystem Files, TimeProvider Time)
     public bool RequiresAllowedUrls { get; init; } = true;
 
     /// <summary>Null if revocation is not checked.</summary>
-    internal RevokedCertificates? Revoked { get; init; }
+    internal RevokedCertificates? RevokedCertificates { get; init; }
 
     public CryptoWorkers Workers
     {

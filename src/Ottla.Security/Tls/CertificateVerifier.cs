@@ -148,7 +148,7 @@ internal sealed class CertificateVerifier(
             var isSystemRoot = trustsSystem && element == chain.ChainElements[^1];
             if (CertificateStrength.WeaknessOf(certificate, isAnchor || isSystemRoot) is { } weakness)
                 return new(TlsFailure.Untrusted, $"the certificate {certificate.Subject} {weakness}");
-            if (environment.Revoked?.Current.Contains(CertificateId.Of(certificate)) == true)
+            if (environment.RevokedCertificates?.Current.Contains(CertificateId.Of(certificate)) == true)
                 return new(
                     TlsFailure.Untrusted,
                     $"the certificate {certificate.Subject} (serial {certificate.SerialNumber}) is revoked"

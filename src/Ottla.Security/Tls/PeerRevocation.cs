@@ -6,7 +6,7 @@ namespace Ottla.Security.Tls;
 
 /// <summary>
 /// Closes an open TLS connection once a certificate in its peer's chain is revoked. The connection calls
-/// <see cref="Check"/> when it reads or writes, possibly from two threads at once.
+/// <see cref="ThrowIfRevoked"/> when it reads or writes, possibly from two threads at once.
 /// </summary>
 internal sealed class PeerRevocation(RevokedCertificates revoked, IByteStream connection)
 {
@@ -22,7 +22,7 @@ internal sealed class PeerRevocation(RevokedCertificates revoked, IByteStream co
         };
 
     /// <exception cref="ConnectionLostException">The peer is revoked, and the connection was closed.</exception>
-    public void Check()
+    public void ThrowIfRevoked()
     {
         var current = revoked.Current;
         // Skip the lookup while the set of revoked certificates is the same object as at the last check.

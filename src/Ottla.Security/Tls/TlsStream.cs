@@ -141,7 +141,7 @@ public sealed class TlsStream : IByteStream
         try
         {
             var count = await _ssl.ReadAsync(buffer).ConfigureAwait(false);
-            _revocation?.Check();
+            _revocation?.ThrowIfRevoked();
             return count;
         }
         catch (Exception failure) when (ShouldReportAsConnectionLost(failure))
@@ -223,7 +223,7 @@ public sealed class TlsStream : IByteStream
         RemoteCertificateValidationCallback? validate
     )
     {
-        if (validate is null || context.Properties.Environment.Revoked is not { } revoked)
+        if (validate is null || context.Properties.Environment.RevokedCertificates is not { } revoked)
             return validate;
         _revocation = new PeerRevocation(revoked, _connection);
         return _revocation.WithChainCapture(validate);
@@ -252,7 +252,7 @@ public sealed class TlsStream : IByteStream
     {
         if (plaintext.IsEmpty)
             return;
-        _revocation?.Check();
+        _revocation?.ThrowIfRevoked();
         try
         {
             _recordStream.Reserve(plaintext.Length + OverheadBytes);

@@ -133,7 +133,7 @@ internal sealed class EmbeddedNode(
         {
             Loops = new FreezableLoops(process),
             // Broker sessions use real time, so that advancing the test's clock does not fence brokers.
-            MembershipTime = new FreezableTimeProvider(TimeProvider.System, process, ReportUnlessKilled),
+            SteadyClock = new FreezableTimeProvider(TimeProvider.System, process, ReportUnlessKilled),
             IsMeasured = CollectsMetrics,
         };
 

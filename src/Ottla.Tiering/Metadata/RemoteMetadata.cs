@@ -207,7 +207,10 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             (position, lossCount) = ResetIfRecreatedAndGetPosition(topic, partition);
             var hasProgressed = (position, lossCount) != before;
             if (!hasProgressed && !mustVerifyPosition)
-                throw RemoteMetadataTopicClient.Failed(partition, $"returned no records at offset {position.Offset}");
+                throw RemoteMetadataTopicClient.PartitionError(
+                    partition,
+                    $"returned no records at offset {position.Offset}"
+                );
             mustVerifyPosition = false;
         }
 
@@ -223,7 +226,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         lock (_gate)
         {
             if (Topic?.Id != topic.Id)
-                throw RemoteMetadataTopicClient.Failed(partition, "was deleted");
+                throw RemoteMetadataTopicClient.PartitionError(partition, "was deleted");
             if (_state.TopicId != topic.Id)
             {
                 if (!_state.TopicId.IsZero)
@@ -304,7 +307,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             catch (Exception unreadable) when (unreadable is MalformedMessageException or UnsupportedVersionException)
             {
                 // Skipping a record that may describe a segment could cause other segments to be deleted.
-                throw RemoteMetadataTopicClient.Failed(
+                throw RemoteMetadataTopicClient.PartitionError(
                     partition,
                     $"has an unreadable batch at offset {nextOffset}: {unreadable.Message.TrimEnd('.')}"
                 );

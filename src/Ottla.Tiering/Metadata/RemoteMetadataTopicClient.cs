@@ -122,7 +122,7 @@ internal sealed class RemoteMetadataTopicClient(TieringHost host)
         // successor, and fetching from it would look like data loss.
         var epoch = topic.Partition(partition)!.LeaderEpoch;
         if (Image?.Partition(partition)?.LeaderEpoch != epoch)
-            throw Failed(partition, "has a new leader");
+            throw PartitionError(partition, "has a new leader");
         var requestPartition = new FetchRequest.FetchPartition
         {
             Partition = partition,
@@ -148,7 +148,7 @@ internal sealed class RemoteMetadataTopicClient(TieringHost host)
             .ConfigureAwait(false);
         ThrowIfError(partition, response.Message.ErrorCode);
         if (response.Message.Responses is not [{ Partitions: [var result] }])
-            throw Failed(partition, "returned no result");
+            throw PartitionError(partition, "returned no result");
         if (result.ErrorCode == ErrorCode.OffsetOutOfRange || result.DivergingEpoch.Epoch >= 0)
             return null;
         ThrowIfError(partition, result.ErrorCode);
@@ -158,10 +158,10 @@ internal sealed class RemoteMetadataTopicClient(TieringHost host)
     public static void ThrowIfError(int partition, ErrorCode error)
     {
         if (error != ErrorCode.None)
-            throw Failed(partition, $"returned {error.ProtocolName()}");
+            throw PartitionError(partition, $"returned {error.ProtocolName()}");
     }
 
-    public static RemoteStorageException Failed(int partition, string what) =>
+    public static RemoteStorageException PartitionError(int partition, string what) =>
         new($"{TieringHost.MetadataTopicName}-{partition} {what}");
 
     private static async Task<Answer<TResponse>> Send<TRequest, TResponse>(
@@ -179,10 +179,12 @@ internal sealed class RemoteMetadataTopicClient(TieringHost host)
             ? getLinkToBroker(new BrokerId(state.Leader))
             : null;
         if (link is null)
-            throw Failed(partition, "has no leader");
+            throw PartitionError(partition, "has no leader");
         // The local timeout is twice the produce timeout, so that the leader can respond first.
         var response = await link.Send(api, request, 2 * TimeoutMs, cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();
-        return response.HasMessage ? response : throw Failed(partition, $"is unreachable: {response.Error.Text}");
+        return response.HasMessage
+            ? response
+            : throw PartitionError(partition, $"is unreachable: {response.Error.Text}");
     }
 }

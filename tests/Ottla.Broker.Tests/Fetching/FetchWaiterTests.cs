@@ -35,13 +35,13 @@ public sealed class FetchWaiterTests
         var (first, third) = (new PartitionFetchSubscriptions(), new PartitionFetchSubscriptions());
         var (one, three) = (Entry(0), Entry(2));
         first.Add(_watch, one, FetchSignal.HighWatermark);
-        third.Add(_watch, three, FetchSignal.Both);
+        third.Add(_watch, three, FetchSignal.LogEndAndHighWatermark);
         first.Wake(FetchSignal.LogEnd);
         Assert.Empty(_watch.TakeChangedPartitions());
         Assert.False(waiter.IsCompleted);
         third.Wake(FetchSignal.LogEnd);
         third.Wake(FetchSignal.LogEnd);
-        first.Wake(FetchSignal.Both);
+        first.Wake(FetchSignal.LogEndAndHighWatermark);
         Assert.Equal([three, one], _watch.TakeChangedPartitions());
         Assert.Empty(_watch.TakeChangedPartitions());
     }

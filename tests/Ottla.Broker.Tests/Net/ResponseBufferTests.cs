@@ -30,7 +30,7 @@ public sealed class ResponseBufferTests
     {
         using var responses = new ResponseBuffer(new ScriptedStream(), Memory.Of(1));
         responses.Add(1, false, 4, Fetched(new Records(new byte[70_000])));
-        Assert.True(responses.IsFull);
+        Assert.True(responses.ShouldFlush);
     }
 
     [Fact]

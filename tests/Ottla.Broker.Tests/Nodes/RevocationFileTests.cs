@@ -14,7 +14,7 @@ public sealed class RevocationFileTests
     public void A_changed_file_is_loaded_and_a_damaged_or_missing_one_keeps_the_previous_lists()
     {
         var files = new MemoryFileSystem();
-        var environment = new SecurityEnvironment(files, TimeProvider.System) { Revoked = new() };
+        var environment = new SecurityEnvironment(files, TimeProvider.System) { RevokedCertificates = new() };
         var properties = new SecurityProperties(_ => "/crl", environment);
         Assert.Throws<SecurityConfigException>(() => new RevocationFile(properties, NullLogger.Instance));
 
@@ -22,7 +22,7 @@ public sealed class RevocationFileTests
         var (second, secondList) = Revoked("second");
         files.Overwrite("/crl", Convert.FromBase64String(firstList.Split("-----")[2]));
         var file = new RevocationFile(properties, NullLogger.Instance);
-        Assert.Equal([first], environment.Revoked.Current);
+        Assert.Equal([first], environment.RevokedCertificates.Current);
 
         var savedOnWindows = "\uFEFF" + (firstList + secondList).ReplaceLineEndings("\r\n");
         foreach (var text in new[] { savedOnWindows, "", firstList + secondList[..99], null })
@@ -33,7 +33,7 @@ public sealed class RevocationFileTests
                 files.Overwrite("/crl", Encoding.UTF8.GetBytes(text));
             file.Poll();
             file.Poll();
-            Assert.True(environment.Revoked.Current.SetEquals([first, second]), text);
+            Assert.True(environment.RevokedCertificates.Current.SetEquals([first, second]), text);
         }
 
         (CertificateId Id, string List) Revoked(string name)

@@ -78,7 +78,7 @@ public sealed class DemotedReplicaTests
         Assert.Equal(new LeaderEpoch(0), partition.Log!.LatestEpoch);
 
         // A writer that has passed its last check of the leadership makes these two calls.
-        Assert.False(partition.Leader.AdvanceHighWatermark(partition.Hosted!, partition.Log));
+        Assert.False(partition.Leader.AdvanceHighWatermarkUnderWriterLock(partition.Hosted!, partition.Log));
         Assert.Equal(
             ErrorCode.NotLeaderOrFollower,
             await partition.Leader.AddCommitWait(new Offset(2)).WaitAsync(TestWait.Timeout)

@@ -36,7 +36,7 @@ public sealed class FollowerStateMachineTests
         }
 
         Assert.Equal([ErrorCode.CorruptMessage], reported);
-        Assert.Equal((6, true), (machine.Find(Key(0))!.Lag, machine.Find(Key(0))!.HasFailed));
+        Assert.Equal((6, true), (machine.Find(Key(0))!.Lag, machine.Find(Key(0))!.IsFailingPersistently));
     }
 
     [Fact]

@@ -85,7 +85,7 @@ internal sealed class ReplicaFixture : IAlterPartitionManager
             Time = clock,
             LagTimeMaxMs = LagMs,
             AlterPartitions = this,
-            Flushes = _directories.Flushes,
+            LogFlusher = _directories.Flushes,
             Threads = _directories.Threads,
             CachePolicy = cache,
             FollowerHealth = () => _healthStates,

@@ -21,7 +21,7 @@ internal readonly record struct FollowerDirectory(int Broker, Uuid Directory);
 
 /// <summary>How long a group of followers took to fetch new records from this broker since the previous tick.</summary>
 /// <param name="IsInSync">False for replicas outside the ISR, which are catching up or were removed.</param>
-internal readonly record struct FollowerSample(FollowerDirectory Group, bool IsInSync, LatencySample Fetches);
+internal readonly record struct FollowerSample(FollowerDirectory Location, bool IsInSync, LatencySample Fetches);
 
 /// <summary>
 /// What a node measures about its disks and followers at each tick, which is the failure detector's periodic check

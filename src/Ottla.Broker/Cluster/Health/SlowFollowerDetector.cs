@@ -38,7 +38,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     {
         UpdateFollowerList(samples, view);
 
-        var samplesByBroker = samples.ToLookup(sample => sample.Group.Broker);
+        var samplesByBroker = samples.ToLookup(sample => sample.Location.Broker);
         foreach (var follower in _followers)
         {
             // A broker that was never reached has no entry, and gets the default value: no wait and no round-trip time.

@@ -60,7 +60,8 @@ internal sealed class FollowedPartition(FollowKey key)
     public long Lag => Math.Max(0, LeaderHighWatermark - Position.LogEnd);
 
     /// <summary>Whether it is stopped until the metadata changes, or keeps failing.</summary>
-    public bool HasFailed => State == FollowState.Stopped || _consecutiveFailures >= PersistentFailureThreshold;
+    public bool IsFailingPersistently =>
+        State == FollowState.Stopped || _consecutiveFailures >= PersistentFailureThreshold;
 
     public bool MayFetch(long nowMs) => State == FollowState.Fetching && NotBeforeMs <= nowMs;
 
@@ -88,7 +89,7 @@ internal sealed class FollowedPartition(FollowKey key)
 
     public void Stop() => State = FollowState.Stopped;
 
-    public void Pause(long untilMs) => NotBeforeMs = untilMs;
+    public void DelayUntil(long untilMs) => NotBeforeMs = untilMs;
 
     /// <summary>Waits before the next try: twice as long each time, from <paramref name="firstMs"/> up to
     /// <paramref name="maxMs"/>.</summary>

@@ -303,7 +303,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     {
         if (_followed.GetValueOrDefault(command.Key) is not { } partition || partition.Epoch != command.Epoch)
             return;
-        partition.Pause(untilMs);
+        partition.DelayUntil(untilMs);
         MarkChanged(partition);
     }
 
@@ -335,9 +335,9 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 return null;
             default:
                 // Report the error once, when it becomes persistent.
-                var wasFailingPersistently = partition.HasFailed;
+                var wasFailingPersistently = partition.IsFailingPersistently;
                 BackOff(partition, data.ErrorCode, nowMs);
-                if (partition.HasFailed && !wasFailingPersistently)
+                if (partition.IsFailingPersistently && !wasFailingPersistently)
                     OnPersistentError?.Invoke(partition.Key, data.ErrorCode);
                 return null;
         }
@@ -393,7 +393,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         {
             var throttleMs = ThrottledForMs?.Invoke(partition.Key) ?? 0;
             if (throttleMs > 0)
-                partition.Pause(nowMs + throttleMs);
+                partition.DelayUntil(nowMs + throttleMs);
         }
 
         if (!partition.MayFetch(nowMs))

@@ -79,7 +79,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
                 Address,
                 _responseCount,
                 _responseApplier.FetchedBytes,
-                [.. partitions.Select(p => (p.Name, p.Followed.Lag, p.Followed.HasFailed))]
+                [.. partitions.Select(p => (p.Name, p.Followed.Lag, p.Followed.IsFailingPersistently))]
             );
         }
     }

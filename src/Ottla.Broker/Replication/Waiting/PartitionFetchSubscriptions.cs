@@ -15,7 +15,7 @@ internal enum FetchSignal
     /// </summary>
     HighWatermark = 2,
 
-    Both = LogEnd | HighWatermark,
+    LogEndAndHighWatermark = LogEnd | HighWatermark,
 }
 
 /// <summary>

@@ -36,7 +36,7 @@ internal sealed class InFlightRanges(long start)
     /// to <paramref name="last"/> if that comes first.
     /// </summary>
     /// <remarks>Offsets from <see cref="EndOffset"/> on are available.</remarks>
-    public InFlightRange PieceAt(long offset, long last) =>
+    public InFlightRange RangeStartingAt(long offset, long last) =>
         offset >= EndOffset
             ? new InFlightRange(offset, last, DeliveryState.Available, DeliveryCount: 0)
             : _ranges[IndexOf(offset)].Slice(offset, last);

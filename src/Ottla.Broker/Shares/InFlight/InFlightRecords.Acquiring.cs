@@ -155,7 +155,7 @@ internal sealed partial class InFlightRecords
     {
         for (var offset = first; offset <= last; )
         {
-            var range = _ranges.PieceAt(offset, last);
+            var range = _ranges.RangeStartingAt(offset, last);
             offset = range.Last + 1;
             if (range.IsAcquirable && !selection.TakeWithinLimits(range, startsBatch: range.First == first))
                 return false;
@@ -169,7 +169,7 @@ internal sealed partial class InFlightRecords
         var size = (int)(acquired.LastOffset - acquired.FirstOffset + 1);
         for (var offset = acquired.FirstOffset; offset <= acquired.LastOffset; )
         {
-            var range = _ranges.PieceAt(offset, acquired.LastOffset);
+            var range = _ranges.RangeStartingAt(offset, acquired.LastOffset);
             Invariant.That(range.IsAcquirable);
             offset = range.Last + 1;
             Put(

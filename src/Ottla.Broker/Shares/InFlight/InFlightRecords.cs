@@ -92,7 +92,7 @@ internal sealed partial class InFlightRecords
         {
             for (var offset = Math.Max(first, _ranges.StartOffset); offset <= last; )
             {
-                var acquiredRange = _ranges.PieceAt(offset, last);
+                var acquiredRange = _ranges.RangeStartingAt(offset, last);
                 offset = acquiredRange.Last + 1;
                 ApplyAcknowledgement(acquiredRange, type, settings, nowMs);
             }
@@ -221,7 +221,7 @@ internal sealed partial class InFlightRecords
             return (ErrorCode.InvalidRecordState, "Renewing acquisition locks is not enabled for the group.");
         for (var offset = Math.Max(first, _ranges.StartOffset); offset <= last; )
         {
-            var range = _ranges.PieceAt(offset, last);
+            var range = _ranges.RangeStartingAt(offset, last);
             if (range.State != DeliveryState.Acquired)
                 return (
                     ErrorCode.InvalidRecordState,
@@ -305,7 +305,7 @@ internal sealed partial class InFlightRecords
     {
         for (var offset = Math.Max(first, _ranges.StartOffset); offset <= last; )
         {
-            var range = _ranges.PieceAt(offset, last);
+            var range = _ranges.RangeStartingAt(offset, last);
             offset = range.Last + 1;
             if (shouldArchive(range))
                 PutAndMarkChanged(range.WithState(DeliveryState.Archived));

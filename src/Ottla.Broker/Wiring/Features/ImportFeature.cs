@@ -117,7 +117,7 @@ internal sealed class ImportFeature(
                         },
                     DefaultReplicationFactor = DefaultReplicationFactor,
                     Platform = platform,
-                    Security = node.Host.SecurityOf(node.Settings),
+                    Security = node.Host.SecurityEnvironmentFor(node.Settings),
                     ResolveConfigReferences = text =>
                         node.Settings.Config.Static.Providers?.TryResolveDynamicValue(text),
                     Log = node.Logger("Mirror"),

@@ -33,7 +33,7 @@ internal sealed partial class RegistryFeature(
     /// The clock for the registry's timeouts. A test can make the host's main clock jump, which must not time out
     /// requests, so the separate membership clock is used if there is one.
     /// </summary>
-    private TimeProvider Time => node.Host.MembershipTime ?? node.Host.Time;
+    private TimeProvider Time => node.Host.SteadyClock ?? node.Host.Time;
 
     private ILogger Log => node.Logger("SchemaRegistry");
 

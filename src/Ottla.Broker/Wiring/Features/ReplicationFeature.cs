@@ -259,7 +259,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             CachePolicy = CachePolicies.Of(settings.Config.Static)!.Value,
             FollowersServeConsumers = settings.Replication.IsRackAware,
             AlterPartitions = _alterPartitions,
-            Flushes = _storage.Logs.Flushes,
+            LogFlusher = _storage.Logs.Flushes,
             Threads = _storage.Logs.Threads,
             AttachRemote = attachTieredStorage,
         };

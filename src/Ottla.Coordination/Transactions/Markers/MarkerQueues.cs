@@ -341,7 +341,7 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
     /// Returns a lookup of each partition's error code in the response, with REQUEST_TIMED_OUT for a missing partition,
     /// so that its marker is retried.
     /// </summary>
-    public static Func<MarkerCommand, TopicPartition, ErrorCode> ErrorsOf(WriteTxnMarkersResponse response)
+    public static Func<MarkerCommand, TopicPartition, ErrorCode> CreateErrorLookup(WriteTxnMarkersResponse response)
     {
         var errors = new Dictionary<(long ProducerId, TopicPartition Partition), ErrorCode>();
         foreach (var marker in response.Markers)
