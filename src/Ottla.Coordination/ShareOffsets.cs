@@ -48,7 +48,7 @@ internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exc
                     decision.Respond(reply, shard.SharePartitions.BeginAlter(groupId, offsets, decision))
                 )
                 .ConfigureAwait(false);
-            return await Execute(groupId, work, caller).ConfigureAwait(false);
+            return await SendAndRecordWork(groupId, work, caller).ConfigureAwait(false);
         });
 
     /// <summary>
@@ -61,16 +61,19 @@ internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exc
         Caller caller
     ) => _changeSequencer.Run(groupId, async () =>
         {
-            var markedTopics = await RunOnShard<HashSet<Uuid>>(groupId, caller, (shard, decision) =>
+            var topicsPendingDeletion = await RunOnShard<HashSet<Uuid>>(groupId, caller, (shard, decision) =>
                     shard.SharePartitions.BeginDelete(groupId, topicIds, decision)
                 )
                 .ConfigureAwait(false);
-            if (markedTopics.Error is not null)
-                return new GroupResult<Dictionary<Uuid, ShareStateResult>>(markedTopics.Error, Value: null);
+            if (topicsPendingDeletion.Error is not null)
+                return new GroupResult<Dictionary<Uuid, ShareStateResult>>(topicsPendingDeletion.Error, Value: null);
             var failures = await ExecutePendingWork(groupId, caller).ConfigureAwait(false);
             if (failures.Error is not null)
                 return new(failures.Error, Value: null);
-            var results = markedTopics.Value!.ToDictionary(static topic => topic, static _ => ShareStateResult.Success);
+            var results = topicsPendingDeletion.Value!.ToDictionary(
+                static topic => topic,
+                static _ => ShareStateResult.Success
+            );
             // Pending work can include other topics, so report only the failures of the requested ones.
             foreach (var (partition, result) in failures.Value!)
             {
@@ -86,7 +89,7 @@ internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exc
     /// to the node's fault handler.
     /// </summary>
     public void StartPendingWork(string groupId) =>
-        Unawaited.Watch(_changeSequencer.Run(groupId, () => ExecutePendingWork(groupId, default)), fault);
+        Unawaited.Watch(_changeSequencer.Run(groupId, () => ExecutePendingWork(groupId, caller: default)), fault);
 
     private async Task<GroupResult<Dictionary<TopicIdPartition, ShareStateResult>>> ExecutePendingWork(
         string groupId,
@@ -98,13 +101,13 @@ internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exc
                 decision.Respond(reply, shard.SharePartitions.BeginPendingWork(groupId, decision))
             )
             .ConfigureAwait(false);
-        return await Execute(groupId, work, caller).ConfigureAwait(false);
+        return await SendAndRecordWork(groupId, work, caller).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Sends operations to the share coordinators and records their success. Returns the partitions that failed.
     /// </summary>
-    private async Task<GroupResult<Dictionary<TopicIdPartition, ShareStateResult>>> Execute(
+    private async Task<GroupResult<Dictionary<TopicIdPartition, ShareStateResult>>> SendAndRecordWork(
         string groupId,
         ShareStateWork work,
         Caller caller
@@ -133,8 +136,8 @@ internal sealed class ShareOffsets(GroupCoordinator groupCoordinator, Action<Exc
     }
 
     /// <summary>
-    /// Runs a function on the event loop of the group's shard. The task completes with its result once any records that
-    /// it added are committed.
+    /// Runs a function on the event loop of the group's shard. The function adds the records that it wants written to
+    /// the <see cref="Decision"/>. The task completes with the function's result once those records are committed.
     /// </summary>
     private Task<GroupResult<T>> RunOnShard<T>(
         string groupId,

@@ -118,20 +118,23 @@ internal sealed class ShareCoordinator(
             return Task.FromResult(ShareStateResult.Failure(ErrorCode.NotCoordinator));
         if (operation.Action == ShareStateAction.Write)
             Interlocked.Increment(ref _writes);
-        // A lone operation may run on the calling thread. Under load (IsOneOfMany), operations are queued on the
-        // shard's loop, where they share appends.
+        // Running inline, on the calling thread, saves a thread switch. When the caller is handling many requests at
+        // once (IsOneOfMany), the operation is queued on the shard's loop instead, so that several operations share one
+        // append. A null predicate means never inline.
+        var mayRunInline = operation.MayRunInline && !caller.IsOneOfMany;
         return host.Submit<ShareStateResult>(
             new(key),
             caller,
             ShareStateResult.Failure,
             (shard, reply, decision) => decision.Respond(reply, shard.Execute(operation, decision)),
-            canRunInline: operation.MayRunInline && !caller.IsOneOfMany ? static _ => true : null
+            canRunInline: mayRunInline ? static _ => true : null
         );
     }
 
     public async Task<(int Active, int Loading)> CountShards()
     {
-        // Only the result is needed, which says whether the shard is active. All other shards count as loading.
+        // InspectIfActive returns whether the shard is active, so its callback has nothing to do. Every shard that is
+        // not active counts as loading.
         var activeFlags = await Task.WhenAll(Shards.Select(static host => host.InspectIfActive(static _ => { })))
             .ConfigureAwait(false);
         var active = activeFlags.Count(static isActive => isActive);

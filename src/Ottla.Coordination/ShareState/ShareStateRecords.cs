@@ -123,6 +123,7 @@ internal static class ShareStateRecords
             return new(new SharePartitionKey(key.GroupId, key.TopicId, key.Partition), value);
         }
 
+        // An update without a value is ignored too: only a tombstone with the snapshot key deletes state.
         if (type != ShareUpdateKey.RecordKey || record.Value is not { } updateBytes)
             return null;
         var updateKey = StoredRecords.ReadKey<ShareUpdateKey>(record.Key);

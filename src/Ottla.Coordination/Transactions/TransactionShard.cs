@@ -48,6 +48,7 @@ internal sealed class TransactionShard : IShard
 
     public Deadlines Deadlines { get; } = new();
 
+    /// <summary>The transactional IDs. Every <c>key</c> parameter in this class is one of them.</summary>
     public IEnumerable<string> Keys => _table.All.Keys;
 
     public string Summary => $"{_table.All.Count} transactional ids";
@@ -127,7 +128,11 @@ internal sealed class TransactionShard : IShard
     private bool NeedsSweep(DeadlineKind kind, Transaction transaction, long nowMs)
     {
         if (kind == DeadlineKind.TransactionTimeouts)
+        {
+            // A start time in the future comes from a clock that was ahead. It would delay the timeout, so the sweep
+            // resets it to the current time.
             return transaction.IsTimedOut(nowMs) || transaction.StartsInFuture(nowMs);
+        }
 
         return IsIdExpired(transaction, nowMs);
     }
