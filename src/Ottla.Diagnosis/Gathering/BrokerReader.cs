@@ -29,6 +29,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
 
     /// <summary>Every Ottla broker reports this config, so its absence identifies Apache Kafka.</summary>
     private const string OttlaOnlyConfigName = Configuration.Effective.InternalTopicTarget.ConfigName;
+
+    /// <summary>The most groups whose commit history one activity request asks for.</summary>
     private const int LaggingGroupsMax = 5_000;
 
     private static readonly TimeSpan _metricsTimeout = TimeSpan.FromSeconds(3);
@@ -65,10 +67,20 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         "transaction.state.log.replication.factor",
     ];
 
+    /// <summary>
+    /// Checks that the advertised address is reachable, and that this broker of this cluster responds there.
+    /// </summary>
     public Task Probe() => scope.RunRequiredRead($"broker {broker.Id}", RequiredPermission.DescribeCluster, async () =>
         {
-            (string, int)? expected = scope.Cluster.Metadata.ClusterId is { } clusterId ? (clusterId, broker.Id) : null;
-            broker.Probe = await AddressProber.Probe(broker.Node.Address, expected, scope.Platform, scope.Deadline);
+            (string ClusterId, int BrokerId)? expectedIdentity = scope.Cluster.Metadata.ClusterId is { } clusterId
+                ? (clusterId, broker.Id)
+                : null;
+            broker.Probe = await AddressProber.Probe(
+                broker.Node.Address,
+                expectedIdentity,
+                scope.Platform,
+                scope.Deadline
+            );
             if (!broker.IsReachable)
                 scope.SkipCheck(
                     $"the disks, clients and groups of broker {broker.Id}",
@@ -110,6 +122,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         // Do not send the request if earlier reads show that it would fail. Kafka would log an error for the unknown
         // request, and Ottla would write a denial to its audit log.
         var isKafka = !broker.Configs.IsEmpty && broker.Configs.Entry(OttlaOnlyConfigName) is null;
+
+        // When a read is denied, the reason of its skipped check ends with the missing permission.
         var isDenied = scope.Cluster.SkippedChecks.Any(skipped =>
             skipped.Reason.EndsWith(RequiredPermission.DescribeCluster, StringComparison.Ordinal)
         );
@@ -127,11 +141,11 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
     /// </summary>
     public async Task ReadSlowDirectories()
     {
-        if (NodeSite.Of(broker.Configs.Text(OwnConfig.HttpListenerName), broker.Node.Host) is not { } site)
+        if (NodeSite.Of(broker.Configs.Text(OwnConfig.HttpListenerName), broker.Node.Host) is not { } httpListener)
             return;
-        var tls = site.IsHttps ? scope.Platform.Security?.Tls?.Invoke() : null;
+        var tls = httpListener.IsHttps ? scope.Platform.Security?.Tls?.Invoke() : null;
         // Without TLS settings, the access token for the metrics would be sent unencrypted.
-        if (site.IsHttps && tls is null)
+        if (httpListener.IsHttps && tls is null)
             return;
 
         using var timeout = new CancellationTokenSource(_metricsTimeout, scope.Platform.Time);
@@ -140,7 +154,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         {
             var page = await NodePage.Get(
                 scope.Platform.Transport,
-                site.Address,
+                httpListener.Address,
                 "/metrics",
                 MetricSamples.PageBytesMax,
                 tls,
@@ -185,7 +199,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         var body = JsonSerializer.SerializeToUtf8Bytes(request, ActivityJson.Default.ActivityRequest);
         try
         {
-            // A broker without the service closes the connection, so the request must not share one with others.
+            // A broker that does not know this request closes the connection, which would fail other requests in
+            // flight. Each ConnectionPurpose has its own connection, so the request uses Coordination to stay apart.
             var connection = await scope.Admin.Calls.Cluster.ConnectToNode(
                 broker.Id,
                 ConnectionPurpose.Coordination,

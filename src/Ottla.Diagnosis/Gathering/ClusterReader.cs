@@ -21,7 +21,7 @@ internal sealed class ClusterReader(ReadScope scope)
     /// <summary>
     /// The reason shown for skipping <see cref="ReadFeatures"/>, whose requests could wait for the broker that is down.
     /// </summary>
-    private const string BrokerUnreachable = "these checks need every broker";
+    private const string BrokerUnreachableReason = "these checks need every broker";
 
     private ClusterSnapshot Cluster => scope.Cluster;
 
@@ -60,7 +60,7 @@ internal sealed class ClusterReader(ReadScope scope)
     {
         if (!Cluster.Brokers.Values.All(broker => broker.IsReachable))
         {
-            scope.SkipCheck("internal topics, mirrors and dead letters", BrokerUnreachable);
+            scope.SkipCheck("internal topics, mirrors and dead letters", BrokerUnreachableReason);
             return;
         }
 
@@ -84,7 +84,8 @@ internal sealed class ClusterReader(ReadScope scope)
         var receivedMs = scope.Platform.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
         // The leader reports its current time as its own last fetch time. If the clocks agree, that time lies between
-        // the request and the response. The skew is its distance outside that interval.
+        // the request and the response. The skew is its distance outside that interval, and is zero or negative inside
+        // it.
         var leaderMs = quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.LeaderId)?.LastFetchMs ?? -1;
         var skewMs = leaderMs < 0 ? 0 : Math.Max(sentMs - leaderMs, leaderMs - receivedMs);
         Cluster.Quorum = new QuorumSnapshot(quorum, skewMs);
@@ -107,9 +108,13 @@ internal sealed class ClusterReader(ReadScope scope)
             .. described.Where(topic => topic.Error == ErrorCode.UnknownTopicOrPartition).Select(topic => topic.Name),
         ];
 
-        var targets = await InternalTopics.Read(Admin, Cluster.Metadata, scope.Deadline);
-        Cluster.InternalTopicsWithFewReplicas = [.. targets.FindWithLowReplicationFactor(Cluster.Metadata)];
-        Cluster.InternalTopicsWithLowMinIsr = await targets.FindWithLowMinIsr(Admin, Cluster.Metadata, scope.Deadline);
+        var replicationTargets = await InternalTopics.Read(Admin, Cluster.Metadata, scope.Deadline);
+        Cluster.InternalTopicsWithFewReplicas = [.. replicationTargets.FindWithLowReplicationFactor(Cluster.Metadata)];
+        Cluster.InternalTopicsWithLowMinIsr = await replicationTargets.FindWithLowMinIsr(
+            Admin,
+            Cluster.Metadata,
+            scope.Deadline
+        );
     }
 
     private async Task ReadDeadLetterTopics()

@@ -32,20 +32,21 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
     public Task Resample(OffsetSample sample) =>
         scope.RunOptionalRead(SkippedCheck.GroupProgress, RequiredPermission.DescribeGroups, async () =>
         {
-            var known = (await List()).Where(listing => scope.Cluster.Offsets.Groups.ContainsKey(listing.Id));
+            var known = (await ListGroups()).Where(listing => scope.Cluster.Offsets.Groups.ContainsKey(listing.Id));
             foreach (var chunk in known.Chunk(GroupsPerRequest))
                 await ReadOffsets(chunk, sample);
         });
 
     private async Task ReadAll()
     {
-        var listings = await List();
+        var listings = await ListGroups();
         foreach (var listing in listings)
             scope.Cluster.Groups[listing.Id] = new GroupSnapshot(listing, broker);
 
-        // Other protocol types, such as those of Connect's workers and of schema registries, have no offsets.
+        // A group that only commits offsets has an empty protocol type. The types not listed here, such as those of
+        // Connect's workers and of schema registries, have no offsets.
         var consumers = listings.Where(listing =>
-            listing.ProtocolType is "" or "consumer" or "streams" && !deniedGroups.Contains(listing.Id)
+            listing.ProtocolType is ("" or "consumer" or "streams") && !deniedGroups.Contains(listing.Id)
         );
         foreach (var chunk in consumers.Chunk(GroupsPerRequest))
         {
@@ -72,13 +73,13 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
 
         // Before ListGroups v5, brokers report no group type.
         var classicGroups = active.FindAll(group => group.HasType("classic") || group.HasType(""));
-        await DescribeClassic(classicGroups.ConvertAll(group => group.Id));
+        await ReadClassicGroupMembers(classicGroups.ConvertAll(group => group.Id));
 
         var consumerGroups = active.FindAll(group => group.HasType("consumer"));
-        await DescribeConsumer(consumerGroups.ConvertAll(group => group.Id));
+        await ReadConsumerGroupMembers(consumerGroups.ConvertAll(group => group.Id));
     }
 
-    private async Task<List<GroupListing>> List()
+    private async Task<List<GroupListing>> ListGroups()
     {
         var response = await scope.Admin.Calls.Call(
             "listGroups",
@@ -99,6 +100,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
 
     private async Task ReadOffsets(GroupListing[] listings, OffsetSample sample)
     {
+        // A null topic list requests all of the group's offsets.
         var request = new OffsetFetchRequest();
         foreach (var listing in listings)
             request.Groups.Add(new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = listing.Id, Topics = null });
@@ -128,7 +130,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
         }
     }
 
-    private async Task DescribeClassic(List<string> ids)
+    private async Task ReadClassicGroupMembers(List<string> ids)
     {
         if (ids.Count == 0)
             return;
@@ -153,7 +155,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
         }
     }
 
-    private async Task DescribeConsumer(List<string> ids)
+    private async Task ReadConsumerGroupMembers(List<string> ids)
     {
         if (ids.Count == 0)
             return;
@@ -180,6 +182,8 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
         try
         {
             var offsets = await scope.Admin.ShareGroups.Offsets(group.Id, scope.Deadline);
+
+            // An unknown lag is -1, which must not reduce the sum.
             var byTopic = offsets.GroupBy(offset => offset.Key.Topic, offset => Math.Max(0, offset.Value.Lag));
             group.ShareLag = byTopic.ToDictionary(lags => lags.Key, lags => lags.Sum());
         }

@@ -40,7 +40,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
             var records = new RecordReader(scope);
             var readablePositions = positions.Where(position => readable.Contains(position.Partition.Topic));
             foreach (var chunk in readablePositions.Chunk(ConcurrentLookups))
-                await Task.WhenAll(chunk.Select(position => LookUp(records, position)));
+                await Task.WhenAll(chunk.Select(position => LookUpWaitingRecord(records, position)));
         });
 
     /// <summary>Finds the open transactions that hold a partition's last stable offset below its end offset.</summary>
@@ -61,6 +61,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     private List<Position> ChoosePositionsToLookUp()
     {
         // The number of lookups is limited, so every group gets its first lookup before any gets its second.
+        // Index is a position's rank within its group: groups A and B give the order A0, B0, A1, B1.
         var ranked = Cluster.Groups.Values.SelectMany(group => LongestWaitingPositionsOf(group).Index());
         var candidates = ranked.OrderBy(entry => entry.Index).Select(entry => entry.Item).Distinct();
 
@@ -105,6 +106,10 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         return [.. blockers.OrderBy(entry => entry.Producer.LastTimestampMs)];
     }
 
+    /// <summary>
+    /// Whether the producer has the partition's oldest open transaction. <c>TransactionStart</c> is the first offset of
+    /// its open transaction, or -1 if it has none.
+    /// </summary>
     private bool HoldsBackLastStableOffset((TopicPartition Partition, ProducerDescription Producer) entry) =>
         entry.Producer.TransactionStart >= 0
         && entry.Producer.TransactionStart <= Cluster.Offsets.RangeOf(entry.Partition)?.LastStable;
@@ -122,10 +127,12 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     private IEnumerable<Position> LongestWaitingPositionsOf(GroupSnapshot group)
     {
         var lags = PartitionLag.Of(group, Cluster).FindAll(lag => lag.Lag > 0);
+
+        // Half of a group's lookups go to its largest lags.
         var largest = lags.OrderByDescending(lag => lag.Lag).Take(LookupsPerGroupMax / 2);
-        // Prefer the offsets that have not moved for the longest time. Two kinds come last, because they are not
-        // expected to move: partitions that no member is assigned, and a lag of 1, which is often only a transaction
-        // marker.
+        // The other half go to the offsets that have not moved for the longest time. Two kinds come last, because they
+        // are not expected to move: partitions that no member is assigned, and a lag of 1, which is often only a
+        // transaction marker.
         var idlest = lags.OrderBy(lag => lag.Owner is null)
             .ThenBy(lag => lag.Lag == 1)
             .ThenByDescending(lag => lag.CommitHistory?.UnchangedMs)
@@ -147,6 +154,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         if (position.Offset >= Cluster.Offsets.RangeOf(position.Partition)!.LastStable)
             return true;
 
+        // If the topic was recreated since the previous run, the same offset holds a different record.
         var topic = position.Partition.Topic;
         var isSameTopic = previous?.Metadata.Topic(topic)?.Id == Cluster.Metadata.Topic(topic)?.Id;
         if (!isSameTopic)
@@ -159,7 +167,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         return true;
     }
 
-    private async Task LookUp(RecordReader records, Position position)
+    private async Task LookUpWaitingRecord(RecordReader records, Position position)
     {
         if (await records.FindNext(position) is { } next)
             Cluster.WaitingRecords[position] = next;

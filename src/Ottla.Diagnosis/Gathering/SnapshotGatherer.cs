@@ -47,6 +47,10 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     );
 
     private readonly RecentDenials _deniedGroups = new(platform.Time);
+
+    /// <summary>
+    /// The result of the previous run, whose expensive reads the next run can reuse. Null during the first run.
+    /// </summary>
     private ClusterSnapshot? _previous;
     private long _lastExpensiveReadMs;
 
@@ -58,6 +62,8 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     {
         var client = _admin.Calls.Cluster;
         var timeLeftMs = (int)Math.Max(1, startedMs + TimeoutMs - NowMs);
+
+        // A null topic list requests the metadata of all topics.
         var metadata = await client.Retry(
             "describeAll",
             timeLeftMs,
@@ -76,7 +82,8 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     }
 
     /// <summary>
-    /// Waits until consumers have had time to commit, and reads all offsets again, if the deadline allows that.
+    /// Waits until consumers have had time to commit, and reads all offsets again, so that the diagnosis can see which
+    /// groups make progress. If the wait would pass the deadline, the check is skipped.
     /// </summary>
     public async Task SampleAgain(ClusterSnapshot cluster, long startedMs, CancellationToken cancellation)
     {
@@ -144,9 +151,9 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
 
         // The requests that may wait for a hung disk come last, because they hold up the connection.
         await reader.ReadConfigs();
-        var groups = new GroupReader(scope, broker.Id, _deniedGroups).Read();
+        var readingGroups = new GroupReader(scope, broker.Id, _deniedGroups).Read();
         await new OffsetReader(scope, broker.Id).ReadRanges(ledPartitions, scope.Cluster.Offsets);
-        await Task.WhenAll(groups, reader.ReadDirectories());
+        await Task.WhenAll(readingGroups, reader.ReadDirectories());
     }
 
     private async Task ReadSecondRound(ReadScope scope)

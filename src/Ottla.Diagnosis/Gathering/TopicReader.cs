@@ -24,9 +24,12 @@ internal sealed class TopicReader(ReadScope scope)
     private const int CompactedSamplesMax = 20;
 
     /// <summary>
-    /// With these timestamps, ListOffsets finds the first record and the one with the largest timestamp.
+    /// ListOffsets finds the first record for this timestamp. Unlike EARLIEST (-2), it also returns the record's
+    /// timestamp.
     /// </summary>
     private const long FirstRecordTimestamp = 0;
+
+    /// <summary>The ListOffsets sentinel for the record with the largest timestamp (KIP-734).</summary>
     private const long MaxTimestamp = -3;
 
     private static readonly string[] _configNames =
@@ -132,23 +135,24 @@ internal sealed class TopicReader(ReadScope scope)
     private async Task SampleLogs(List<TopicPartition> largest)
     {
         // Tiered topics have other retention rules, and their oldest records are in remote storage.
-        var local = largest.FindAll(partition =>
+        var knownUntiered = largest.FindAll(partition =>
             Cluster.ConfigsOf(partition.Topic) is { IsEmpty: false } configs
             && configs.Text("remote.storage.enable") != "true"
         );
         await Task.WhenAll(
-            local
+            knownUntiered
                 .GroupBy(partition => Cluster.LeaderOf(partition)!.Id)
                 .Select(ofLeader => ReadTimestamps(ofLeader.Key, [.. ofLeader]))
         );
 
-        var compacted = local
+        var compacted = knownUntiered
             .Where(partition => Cluster.ConfigsOf(partition.Topic).HasCleanupPolicy("compact"))
             .Take(CompactedSamplesMax)
             .ToList();
         await SampleKeys(compacted);
     }
 
+    /// <summary>Adds the record and key counts to the samples that <see cref="ReadTimestamps"/> has created.</summary>
     private async Task SampleKeys(List<TopicPartition> compacted)
     {
         var readable = await new TopicPermissions(scope).FilterAuthorized(
@@ -183,5 +187,8 @@ internal sealed class TopicReader(ReadScope scope)
             );
     }
 
+    /// <summary>
+    /// Returns null if the broker found no timestamp (-1), or returned no result for the partition (the default, 0).
+    /// </summary>
     private static long? TimestampOf(FoundOffset found) => found.TimestampMs > 0 ? found.TimestampMs : null;
 }

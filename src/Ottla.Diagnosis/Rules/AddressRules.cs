@@ -87,7 +87,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         };
     }
 
-    private static bool IsLocal(string host) =>
+    private static bool IsLoopback(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
@@ -128,7 +128,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         if (broker.Probe is not { Error: { } error } probe)
             return null;
 
-        var advertise =
+        var defaultRemedy =
             $"Restart broker {broker.Id} if it is down or frozen. Otherwise set its advertised.listeners to a host and port "
             + "that clients can reach, and restart it. "
             + "In containers and clouds, this differs from the listen address.";
@@ -140,7 +140,7 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
         {
             Subjects = [Subject.Broker(broker.Id)],
             Effect = UnreachableBrokerEffect,
-            Remedy = ConnectionAdvice.ForSecurity(probe) ?? advertise,
+            Remedy = ConnectionAdvice.ForSecurity(probe) ?? defaultRemedy,
         };
     }
 
@@ -150,9 +150,11 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
     private Finding? CheckLoopback(BrokerSnapshot broker)
     {
         var bootstrapHosts = BootstrapServers.Parse(cluster.Commands.BootstrapServers).Select(address => address.Host);
+
+        // A development cluster that uses loopback addresses throughout gets no warning.
         var expectsRemoteClients =
-            !bootstrapHosts.Any(IsLocal) || cluster.Brokers.Values.Any(other => !IsLocal(other.Node.Host));
-        if (!IsLocal(broker.Node.Host) || !expectsRemoteClients)
+            !bootstrapHosts.Any(IsLoopback) || cluster.Brokers.Values.Any(other => !IsLoopback(other.Node.Host));
+        if (!IsLoopback(broker.Node.Host) || !expectsRemoteClients)
             return null;
 
         return new Finding(

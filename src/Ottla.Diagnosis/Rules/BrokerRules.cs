@@ -70,6 +70,10 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
         };
     }
 
+    /// <summary>
+    /// Reports a broker's current and past log damage, the limits that it has reached or is near, and a wait after its
+    /// restart. Scrubbing is the broker's check of its logs for damage.
+    /// </summary>
     private IEnumerable<Finding> CheckBroker(BrokerSnapshot broker)
     {
         foreach (var line in broker.Configs.Lines(ScrubSettings.DamageName))

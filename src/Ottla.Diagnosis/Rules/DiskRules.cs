@@ -14,10 +14,14 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
     public const string FullRule = "disk-full";
     public const string SlowRule = "disk-slow";
 
-    /// <summary>About the largest batch that a topic accepts by default.</summary>
+    /// <summary>
+    /// A disk with less free space counts as full. This is about the largest batch that a topic accepts by default.
+    /// </summary>
     private const long FullBelowBytes = 1 << 20;
 
-    /// <summary>One segment of the default size.</summary>
+    /// <summary>
+    /// Less free space than this, one segment of the default size, counts as low however small the logs are.
+    /// </summary>
     private const long LittleSpaceBytes = 1 << 30;
 
     private const double NearlyFullShare = 0.9;
@@ -83,9 +87,10 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
                 .HealthAlerts(cluster)
                 .Any(alert => BrokerRules.ReportsFullDisk(alert, broker, directory.Path));
         // A developer's disk is often mostly full of other files, and still has far more space than the logs need.
-        var isNearlyFull =
-            usedBytes >= directory.TotalBytes * NearlyFullShare
-            && directory.UsableBytes < Math.Max(LittleSpaceBytes, 2 * logBytes);
+        // So a high usage alone is no reason for a warning.
+        var isMostlyUsed = usedBytes >= directory.TotalBytes * NearlyFullShare;
+        var hasLittleSpaceForLogs = directory.UsableBytes < Math.Max(LittleSpaceBytes, 2 * logBytes);
+        var isNearlyFull = isMostlyUsed && hasLittleSpaceForLogs;
         if (!isFull && !isNearlyFull)
             return null;
 

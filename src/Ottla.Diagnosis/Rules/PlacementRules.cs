@@ -15,9 +15,12 @@ namespace Ottla.Diagnosis.Rules;
 /// </summary>
 internal sealed class PlacementRules(ClusterSnapshot cluster)
 {
-    private const string MinIsr = "min.insync.replicas";
+    private const string MinIsrConfigName = "min.insync.replicas";
 
-    /// <summary>With fewer partitions, an idle broker can be chance.</summary>
+    /// <summary>
+    /// Idle brokers are reported only if there are this many partitions per broker. With fewer, a broker may lead none
+    /// by chance.
+    /// </summary>
     private const int PartitionsPerBrokerMin = 2;
 
     public void AddTo(List<Finding> findings)
@@ -104,7 +107,8 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
 
     private Finding? CheckMinIsrMargin()
     {
-        // With two brokers, the only alternative would be to acknowledge a single copy.
+        // Clusters of fewer than three brokers get no warning, because their only remedy would be
+        // min.insync.replicas=1.
         var topics = cluster.UserTopics.Where(NeedsAllReplicas).Select(topic => topic.Name).ToList();
         if (topics.Count == 0 || cluster.Brokers.Count < 3)
             return null;
@@ -112,12 +116,12 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         return new Finding(
             Severity.Warning,
             "min-isr-without-margin",
-            $"{MinIsr} requires all replicas of {Named("topic", topics)}"
+            $"{MinIsrConfigName} requires all replicas of {Named("topic", topics)}"
         )
         {
             Subjects = [.. topics.Select(Subject.Topic)],
             Effect = "Writes with acks=all fail whenever one broker restarts.",
-            Remedy = $"Keep the replication factor above {MinIsr}. The usual values are 3 and 2.",
+            Remedy = $"Keep the replication factor above {MinIsrConfigName}. The usual values are 3 and 2.",
         };
     }
 
@@ -127,7 +131,7 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             return false;
 
         var replicationFactor = topic.Partitions[0].Replicas.Count;
-        return replicationFactor > 1 && cluster.ConfigsOf(topic.Name).Number(MinIsr) >= replicationFactor;
+        return replicationFactor > 1 && cluster.ConfigsOf(topic.Name).Number(MinIsrConfigName) >= replicationFactor;
     }
 
     /// <summary>
@@ -185,6 +189,10 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         };
     }
 
+    /// <summary>
+    /// The brokers known to have a log directory that accepts new replicas. A fully cordoned broker (KIP-1066) may be
+    /// idle on purpose.
+    /// </summary>
     private IEnumerable<int> UncordonedBrokerIds() =>
         cluster
             .Brokers.Values.Where(broker => broker.Directories?.Any(directory => !directory.IsCordoned) == true)
@@ -201,10 +209,12 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         foreach (var target in cluster.InternalTopicsWithLowMinIsr)
             yield return InternalTopicFinding(
                 target.Topic,
-                $"{MinIsr}=1 and should have {target.MinIsr}",
+                $"{MinIsrConfigName}=1 and should have {target.MinIsr}",
                 "It acknowledges writes that only one broker has."
             );
 
+        // An internal topic can meet its target and still have a single replica. It gets the same warning as a user's
+        // topic.
         var unreplicated = InternalTopics
             .CurrentFactors(cluster.Metadata)
             .Where(topic => topic.Value == 1)
@@ -223,22 +233,25 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             Command = cluster.Commands.Of("rebalance", "--execute", "--topics", topic),
         };
 
+    /// <summary>
+    /// Warns if a lower dynamic value overrides the min.insync.replicas in the broker's properties file.
+    /// </summary>
     private Finding? CheckOverriddenMinIsr(BrokerSnapshot broker)
     {
         var inProperties = broker
-            .Configs.Entry(MinIsr)
+            .Configs.Entry(MinIsrConfigName)
             ?.Synonyms.FirstOrDefault(synonym => synonym.Source == ConfigSource.StaticBroker)
             .Value;
         if (!int.TryParse(inProperties, out var configured))
             return null;
 
-        if (broker.Configs.Number(MinIsr) is not { } stored || stored >= configured)
+        if (broker.Configs.Number(MinIsrConfigName) is not { } stored || stored >= configured)
             return null;
 
         return new Finding(
             Severity.Warning,
             "min-isr-overridden",
-            $"{MinIsr}={configured} in the properties of broker {broker.Id} has no effect; the "
+            $"{MinIsrConfigName}={configured} in the properties of broker {broker.Id} has no effect; the "
                 + $"cluster has stored {stored}"
         )
         {
@@ -246,7 +259,7 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             Effect = "Writes with acks=all are acknowledged with fewer copies than intended.",
             Cause = "The controller stores this config at the cluster's first start.",
             Remedy = "Change the stored value.",
-            Command = cluster.Commands.SetBrokerDefault($"{MinIsr}={configured}"),
+            Command = cluster.Commands.SetBrokerDefault($"{MinIsrConfigName}={configured}"),
         };
     }
 }

@@ -17,16 +17,23 @@ namespace Ottla.Diagnosis.Rules;
 /// </remarks>
 internal sealed class TopicUsageRules(ClusterSnapshot cluster)
 {
-    /// <summary>The sticky partitioner sends a whole batch to one partition, so fewer records prove nothing.</summary>
+    /// <summary>
+    /// A topic with fewer records is not checked for skew. The sticky partitioner sends a whole batch to one partition,
+    /// so a small topic is often uneven.
+    /// </summary>
     private const int StoredRecordsMin = 5_000;
 
-    private const int SampledRecordsMin = 20;
+    private const int GrowthRecordsMin = 20;
 
     /// <summary>
     /// A hot partition has this many times the average of the others, and at least half of all records.
     /// </summary>
     private const int HotFactor = 8;
 
+    /// <summary>
+    /// Whether a check needs the growth. A suspected typo does not need it if the consumed topic is empty, which is
+    /// evidence enough.
+    /// </summary>
     public bool NeedSecondSample =>
         cluster.UserTopics.Any(topic => HotPartitionOf(topic) is not null)
         || FindSimilarTopics().Any(pair => RecordsIn(pair.Read) > 0);
@@ -38,7 +45,9 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
     {
         var otherRecords = total - records;
         var otherPartitions = partitions - 1;
-        return records >= otherRecords && records * otherPartitions >= HotFactor * otherRecords;
+        var hasAtLeastHalf = records >= otherRecords;
+        var isFarAboveAverageOfOthers = records * otherPartitions >= HotFactor * otherRecords;
+        return hasAtLeastHalf && isFarAboveAverageOfOthers;
     }
 
     private IEnumerable<TopicPartition> PartitionsOf(string topic) =>
@@ -72,7 +81,7 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
         if (HotPartitionOf(topic) is not { } hot || cluster.GrowthOf(hot) is not { } growth)
             return null;
         var totalGrowth = GrowthOf(topic.Name);
-        if (growth < SampledRecordsMin || !IsHot(growth, totalGrowth, topic.Partitions.Count))
+        if (growth < GrowthRecordsMin || !IsHot(growth, totalGrowth, topic.Partitions.Count))
             return null;
 
         return new Finding(
@@ -105,14 +114,14 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
             .Select(partition => partition.Topic)
             .ToHashSet();
         var names = cluster.UserTopics.Select(topic => topic.Name).ToList();
-        var read = new SimilarNames(names.Where(readers.Contains));
-        foreach (
-            var unread in names.Where(name =>
-                !readers.Contains(name) && !committed.Contains(name) && RecordsIn(name) > 0
-            )
-        )
+        var consumedNames = new SimilarNames(names.Where(readers.Contains));
+        var unreadTopics = names.Where(name =>
+            !readers.Contains(name) && !committed.Contains(name) && RecordsIn(name) > 0
+        );
+
+        foreach (var unread in unreadTopics)
         {
-            if (read.FindTypoOf(unread) is { } similarName)
+            if (consumedNames.FindTypoOf(unread) is { } similarName)
                 yield return new SimilarTopics(
                     unread,
                     similarName,

@@ -40,7 +40,10 @@ internal sealed record LogSample(
     int SampledKeys = 0
 );
 
-/// <summary>Everything that a diagnosis has read from a cluster. The rules work on this alone.</summary>
+/// <summary>
+/// Everything that one run of `ottla doctor` has read from a cluster. The rules, which turn it into findings, send no
+/// requests of their own.
+/// </summary>
 /// <remarks>
 /// Several readers fill it concurrently. What they cannot read stays empty, and is listed in
 /// <see cref="SkippedChecks"/>.
@@ -49,6 +52,7 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
 {
     public DiagnosisOptions Options => options;
 
+    /// <summary>Builds the command lines that findings suggest as remedies.</summary>
     public Commands Commands => options.Commands;
 
     public ClusterMetadata Metadata => metadata;
@@ -66,8 +70,10 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     public IReadOnlyDictionary<TopicPartition, Reassignment> Reassignments { get; set; } =
         new Dictionary<TopicPartition, Reassignment>();
 
+    /// <summary>The status of each mirror, which replicates topics from another cluster.</summary>
     public IReadOnlyList<MirrorStatus> Mirrors { get; set; } = [];
 
+    /// <summary>True only if it is known that ACLs hide no topic from this user.</summary>
     public bool SeesAllTopics { get; set; }
 
     /// <summary>
@@ -91,6 +97,7 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
 
     public ConcurrentQueue<OpenTransaction> OpenTransactions { get; } = [];
 
+    /// <summary>The latest reading of the partitions' offset ranges and the groups' committed offsets.</summary>
     public OffsetSample Offsets { get; set; } = new();
 
     /// <summary>The offsets of some seconds earlier; null if progress was not measured.</summary>

@@ -48,7 +48,8 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     private const int FindingsMax = 50;
 
     /// <summary>
-    /// Adds its findings. Errors that an existing finding explains are added to that finding's effect.
+    /// Adds the findings about clients to those of the other rules. If one of those already explains an error, as a
+    /// full disk explains KAFKA_STORAGE_ERROR, the affected clients are added to that finding's effect instead.
     /// </summary>
     public void AddTo(List<Finding> findings)
     {
@@ -109,6 +110,10 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         findings[index] = findings[index].WithEffect(effect, clients.Subjects);
     }
 
+    /// <summary>
+    /// Whether the incident counts short-lived connections that used a topic, short-lived connections that used none,
+    /// or connections that are held open.
+    /// </summary>
     private static bool IsAboutConnections(ClientIncident incident) =>
         incident.Cause.Kind
             is IncidentKind.ShortTopicConnection
@@ -131,6 +136,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             return (cause.Resource == "" ? cause : cause with { Action = "" }, null);
         if (cause.Kind == IncidentKind.Denial)
             return (cause, incident.Principal);
+        // The three kinds of connection incident share a finding, so one kind stands for all of them in the key.
         if (IsAboutConnections(incident))
             return (cause with { Kind = IncidentKind.ShortConnection }, incident.ClientIds[0]);
         // Anything else, such as a failed login, is grouped by user and by the broker's message or the client ID.
@@ -160,10 +166,10 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         if (incident.ClientIds is ["ottla-console"] && incident.Cause.Kind != IncidentKind.FailedLogin)
             return false;
 
-        var perSecond = incident.Count / (double)Math.Max(1, incident.ActiveSeconds);
+        var eventsPerActiveSecond = incident.Count / (double)Math.Max(1, incident.ActiveSeconds);
 
         var isOngoing = incident.LastAgoMs <= Math.Max(QuietMsMin, 3 * incident.RecentGapMs);
-        var isFrequent = incident.RecentGapMs <= ChurnGapMsMax || perSecond >= ChurnPerSecondMin;
+        var isFrequent = incident.RecentGapMs <= ChurnGapMsMax || eventsPerActiveSecond >= ChurnPerSecondMin;
         var isChurning = isOngoing && incident.UninterruptedMs >= ChurnMsMin && isFrequent;
 
         switch (incident.Cause.Kind)
@@ -174,7 +180,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             case IncidentKind.NewProducer or IncidentKind.ShortTopicConnection:
                 return isChurning;
             case IncidentKind.ShortConnection:
-                return isChurning && perSecond >= ConnectionsWithoutTopicPerSecondMin;
+                return isChurning && eventsPerActiveSecond >= ConnectionsWithoutTopicPerSecondMin;
         }
 
         if (IsTransient(incident.Cause))
@@ -190,7 +196,9 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     private bool IsTransient(IncidentCause cause) =>
         cause.Error switch
         {
+            // If the topic exists now, the client may only have used it before every broker knew it.
             ErrorCode.UnknownTopicOrPartition => cluster.Metadata.Topic(cause.Resource) is not null,
+            // None marks an incident without an error code, such as throttling.
             ErrorCode.None or ErrorCode.NotEnoughReplicas or ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage =>
                 false,
             ErrorCode.UnknownMemberId

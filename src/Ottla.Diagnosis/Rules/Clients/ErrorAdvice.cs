@@ -6,7 +6,10 @@ using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Clients;
 
-/// <param name="Cause">Null if the broker's own message, or the error's standard one, says it all.</param>
+/// <summary>Why an error occurs, how to fix it, and optionally a command that does so.</summary>
+/// <param name="Cause">
+/// Null if the broker's message or the error code's default message already states the cause.
+/// </param>
 internal sealed record Advice(string? Cause, string Remedy, string? Command = null);
 
 /// <summary>

@@ -85,6 +85,7 @@ internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients 
                 Cause = "The application creates clients without closing them, or that address is a proxy.",
                 Remedy = ReuseRemedy,
             },
+            // The remaining kinds are ShortConnection and ShortTopicConnection.
             _ => Warning("client-new-connections", $"short-lived connections keep being opened by {clients.Names}") with
             {
                 Effect = "Each message waits for a new connection and its login.",

@@ -13,7 +13,10 @@ namespace Ottla.Diagnosis.Rules.Groups;
 /// </summary>
 internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot group)
 {
-    /// <summary>During a deployment, a group briefly has surplus members and mixed subscriptions.</summary>
+    /// <summary>
+    /// How long a group must have been stable before it is checked. During a deployment, it briefly has surplus members
+    /// and mixed subscriptions.
+    /// </summary>
     private const int SettledMs = 30_000;
 
     /// <summary>
@@ -58,6 +61,8 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
     private Finding? CheckMissingTopics()
     {
         var missing = SubscribedTopics.FindAll(topic => cluster.Metadata.Topic(topic) is null);
+
+        // If ACLs hide some topics from this user, a topic that is not listed may still exist.
         if (missing.Count == 0 || !cluster.SeesAllTopics)
             return null;
 

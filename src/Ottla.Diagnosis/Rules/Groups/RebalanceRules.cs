@@ -27,9 +27,10 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     private const int TimeoutsForLoopMin = 3;
 
     /// <summary>
-    /// People and scheduled jobs also stop consumers on purpose, so such a loop must be longer and faster.
+    /// This many restarts or rejoins in a row are a loop. It takes more restarts than timeouts, and they must follow
+    /// each other quickly, because people and scheduled jobs also stop consumers on purpose.
     /// </summary>
-    private const int RestartsForLoopMin = 5;
+    private const int RestartsOrRejoinsForLoopMin = 5;
     private const int RestartPeriodMsMax = 45_000;
 
     /// <summary>A loop has ended after this time or two of its periods without a new occurrence.</summary>
@@ -55,7 +56,10 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     private static bool IsDeparture(MemberEvent change) =>
         change.Change is not (MembershipChange.Joined or MembershipChange.Rejoined);
 
-    /// <summary>Java's consumer gives this reason when it leaves because of max.poll.interval.ms.</summary>
+    /// <summary>
+    /// Whether the member exceeded max.poll.interval.ms. Either it did not rejoin in time for a rebalance, or it left
+    /// with a reason that mentions "poll", as Java's consumer does.
+    /// </summary>
     private static bool MissedPoll(MemberEvent departure) =>
         departure.Change == MembershipChange.MissedRebalance
         || departure.Reason.Contains("poll", StringComparison.OrdinalIgnoreCase);
@@ -77,19 +81,19 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     private List<MemberEvent> SuccessiveDepartures()
     {
         List<MemberEvent> departures = [];
-        HashSet<string> joinedSinceLast = [];
+        HashSet<string> joinedSinceLastDeparture = [];
         foreach (var change in group.MembershipEvents)
         {
             if (change.Change == MembershipChange.Joined)
-                joinedSinceLast.Add(change.MemberId);
+                joinedSinceLastDeparture.Add(change.MemberId);
             if (!IsDeparture(change))
                 continue;
 
-            var continuesLoop = departures.Count == 0 || joinedSinceLast.Contains(change.MemberId);
+            var continuesLoop = departures.Count == 0 || joinedSinceLastDeparture.Contains(change.MemberId);
             if (!continuesLoop)
                 continue;
             departures.Add(change);
-            joinedSinceLast.Clear();
+            joinedSinceLastDeparture.Clear();
         }
 
         return departures;
@@ -118,6 +122,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
                     + "Lower its max.poll.records, or raise max.poll.interval.ms."
             );
 
+        // An expired session suggests a crash, so it is reported under the rule for restarts.
         return LoopFinding(
             RestartRule,
             timeouts,
@@ -129,10 +134,11 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
 
     private Finding? CheckRestartLoop(List<MemberEvent> departures)
     {
-        List<MemberEvent> latest = [.. departures.TakeLast(RestartsForLoopMin)];
-        if (latest.Count < RestartsForLoopMin || PeriodMs(latest) > RestartPeriodMsMax || !IsOngoing(latest))
+        List<MemberEvent> latest = [.. departures.TakeLast(RestartsOrRejoinsForLoopMin)];
+        if (latest.Count < RestartsOrRejoinsForLoopMin || PeriodMs(latest) > RestartPeriodMsMax || !IsOngoing(latest))
             return null;
 
+        // Replaced means that another consumer joined with the same group.instance.id.
         if (latest[^1].Change == MembershipChange.Replaced)
             return LoopFinding(
                 LoopRule,
@@ -151,7 +157,8 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
     }
 
     /// <summary>
-    /// Cooperative members rejoin once after each change of the membership, so only the later rejoins count.
+    /// Looks for a long run of rejoins since the last join or departure. Earlier rejoins do not count, because
+    /// cooperative members normally rejoin once after each membership change.
     /// </summary>
     private Finding? CheckRejoinLoop()
     {
@@ -160,7 +167,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
             .TakeWhile(change => change.Change == MembershipChange.Rejoined)
             .Reverse()
             .ToList();
-        if (rejoins.Count < RestartsForLoopMin || !IsOngoing(rejoins))
+        if (rejoins.Count < RestartsOrRejoinsForLoopMin || !IsOngoing(rejoins))
             return null;
 
         return LoopFinding(
