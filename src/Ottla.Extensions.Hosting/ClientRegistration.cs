@@ -98,6 +98,9 @@ internal sealed class ClientRegistration
         }
     }
 
+    /// <summary>
+    /// Creates the time limit for closing that all clients share. It starts when the host begins to stop.
+    /// </summary>
     private static ShutdownBudget CreateShutdownBudget(IServiceProvider provider)
     {
         var budget = new ShutdownBudget(TimeProvider.System);

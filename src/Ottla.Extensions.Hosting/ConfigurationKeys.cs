@@ -50,6 +50,8 @@ internal static class ConfigurationKeys
     /// <exception cref="SettingException">The client would connect without the security that was meant.</exception>
     public static void Bind(IConfiguration configuration, KafkaClientOptions options)
     {
+        // Security keys in Confluent.Kafka's spelling are applied first. Those that took effect are not reported as
+        // unknown.
         var confluent = new ConfluentSecurityKeys(configuration);
         confluent.ApplyTo(options.Security);
         foreach (var child in configuration.GetChildren().Where(key => !confluent.WasApplied(key)))

@@ -27,6 +27,8 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     private readonly ILogger _log = services
         .GetRequiredService<ILoggerFactory>()
         .CreateLogger("Ottla.Extensions.Hosting");
+
+    /// <summary>Collects the errors that have stopped consumers, for the health check.</summary>
     private readonly ConsumerFailures _failures = services.GetClientService<ConsumerFailures>(handler.ClientKey);
     private readonly IHostApplicationLifetime? _lifetime = services.GetService<IHostApplicationLifetime>();
     private readonly KafkaHandlerOptions<TKey, TValue> _options = handler.Options;
@@ -47,7 +49,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         if (_options.RetryTopics.Count > 0)
             _members.Add(CreateRetryConsumer(client));
         if (_options.DeadLetterTopic is not null || _options.RetryTopics.Count > 0)
-            _failedRecordWriter = new(client, handler.GroupId, _log);
+            _failedRecordWriter = new FailedRecordWriter(client, handler.GroupId, _log);
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
         if (handler.Kind != HandlerKind.Queue || client is not KafkaClient kafka)
             return;
@@ -98,11 +100,11 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     {
         try
         {
-            // Current tracks the records that are being handled, so that a retry can detect that a rebalance has
-            // revoked them. It is null for share consumers and custom consumer types.
-            var current = (member.Consumer as KafkaConsumer<TKey, TValue>)?.Current;
-            var waits = new RetryWaiter<TKey, TValue>(
-                current,
+            // A retry uses the records that are being handled to detect that a rebalance has revoked them. Share
+            // consumers and custom consumer types do not track them, so the value is null there.
+            var recordsInProgress = (member.Consumer as KafkaConsumer<TKey, TValue>)?.Current;
+            var retryWaiter = new RetryWaiter<TKey, TValue>(
+                recordsInProgress,
                 services.GetService<TimeProvider>() ?? TimeProvider.System,
                 stopping.Token
             );
@@ -110,7 +112,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
                 services,
                 handler,
                 _failedRecordWriter,
-                waits,
+                retryWaiter,
                 _log,
                 stopping.Token,
                 _handlerCancellation.Token
@@ -222,7 +224,10 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         }
     }
 
-    /// <summary>One member of the group.</summary>
+    /// <summary>
+    /// One member of the group: a consumer, the loop that reads its records until the service stops, and the method
+    /// that closes it.
+    /// </summary>
     private sealed record Member(
         IAsyncDisposable Consumer,
         Func<RecordProcessor<TKey, TValue>, CancellationToken, Task> Read,

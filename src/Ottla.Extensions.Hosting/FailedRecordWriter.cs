@@ -18,7 +18,7 @@ namespace Ottla.Extensions.Hosting;
 /// </remarks>
 internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, ILogger log) : IAsyncDisposable
 {
-    private const int MessageCharsMax = 1_000;
+    private const int ExceptionMessageCharsMax = 1_000;
 
     private static readonly string[] OriginHeaders =
     [
@@ -77,7 +77,8 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
             foreach (var name in OriginHeaders)
                 origin[name] = headers[name];
 
-            // A compacted topic requires a key and keeps only one record per key, so the key must be unique.
+            // A compacted topic requires a key and keeps only one record per key, so the key must be unique. It is the
+            // original's position, such as "orders-0@42".
             var key = Encoding.UTF8.GetBytes(record.ToString());
             await _producer
                 .SendAsync(new(topic, key, Array.Empty<byte>()) { Headers = origin }, cancellationToken)
@@ -109,6 +110,9 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
 
             // The client's raw Kafka properties would otherwise override the options that are set here.
             options.IgnoredProperties = ["acks", "transactional.id", "max.request.size"];
+
+            // The producer checks this limit before it compresses, so the compressing producer leaves the check to the
+            // broker.
             options.MaxRequestSize = compresses ? int.MaxValue : HostedDeadLetters.UncompressedBytesMax;
             if (!compresses)
                 return;
@@ -152,7 +156,9 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
 
         headers[DeadLetterHeaders.Group] = groupId;
         headers[DeadLetterHeaders.ExceptionType] = error.GetType().FullName;
-        headers[DeadLetterHeaders.ExceptionMessage] = error.Message[..Math.Min(error.Message.Length, MessageCharsMax)];
+        headers[DeadLetterHeaders.ExceptionMessage] = error.Message[
+            ..Math.Min(error.Message.Length, ExceptionMessageCharsMax)
+        ];
         return headers;
     }
 }

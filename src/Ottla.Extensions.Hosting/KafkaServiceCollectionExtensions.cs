@@ -177,9 +177,10 @@ public static class KafkaServiceCollectionExtensions
             options.BootstrapServers = connection ?? options.BootstrapServers;
             configure?.Invoke(options);
 
-            var hasAddress = (connection ?? builder.Configuration[$"{section}:BootstrapServers"]) is not null;
+            // Warn if this call names a connection that is not configured, and so silently uses the earlier address.
+            var hasOwnAddress = (connection ?? builder.Configuration[$"{section}:BootstrapServers"]) is not null;
             var keepsInheritedAddress =
-                !hasAddress && !string.IsNullOrEmpty(inherited) && inherited == options.BootstrapServers;
+                !hasOwnAddress && !string.IsNullOrEmpty(inherited) && inherited == options.BootstrapServers;
             if (keepsInheritedAddress)
                 options.Warnings.Add(
                     $"There is no connection string {connectionName}, so the Kafka client keeps the address {inherited}."
