@@ -39,9 +39,9 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
     private readonly Queue<DamageEvent> _recent = new();
     private readonly Dictionary<DamageEventKind, long> _counts = [];
     private int _scrubRequestCount;
-    private bool _isRepairDue;
+    private bool _isRepairRequested;
 
-    /// <summary>Whether another broker may have the partition's records. It must not wait.</summary>
+    /// <summary>Whether another broker may have the partition's records. The callback must not block.</summary>
     public Func<TopicPartition, bool> HasOtherReplicas { get; set; } = static _ => false;
 
     /// <summary>Increases with each scrub request. The scrubbers poll it to learn that they have new work.</summary>
@@ -64,9 +64,10 @@ internal sealed partial class DamageMonitor(ILogger logger, TimeProvider time)
 
     public void NoteScrubRequest() => Interlocked.Increment(ref _scrubRequestCount);
 
-    public void RequestRepair() => Volatile.Write(ref _isRepairDue, true);
+    public void RequestRepair() => Volatile.Write(ref _isRepairRequested, true);
 
-    public bool TakeRepairRequest() => Interlocked.Exchange(ref _isRepairDue, false);
+    /// <summary>Returns whether a repair has been requested since the last call, and clears the request.</summary>
+    public bool TakeRepairRequest() => Interlocked.Exchange(ref _isRepairRequested, false);
 
     public void Report(DamageEventKind kind, TopicPartition partition, string text)
     {

@@ -8,14 +8,16 @@ namespace Ottla.Log;
 /// A file that reserves space in a log directory, so that a node with a full disk can still start and delete data.
 /// </summary>
 /// <remarks>
-/// When an essential operation finds the disk full, it "borrows" space: the reserve file is shortened, and the
-/// operation is retried. Afterwards the file grows back as far as the disk allows. Ordinary appends fail until the file
-/// has its full size again, because producers would otherwise take the freed space first. Thread-safe; blocks on the
-/// disk.
+/// When an operation that the node needs in order to start or to delete data finds the disk full, it "borrows" space:
+/// the reserve file is shortened, and the operation is retried. Afterwards the file grows back as far as the disk
+/// allows. Ordinary appends fail until the file has its full size again, because producers would otherwise take the
+/// freed space first. Thread-safe; blocks on the disk.
 /// </remarks>
 /// <param name="files">The disk.</param>
 /// <param name="directory">The log directory.</param>
-/// <param name="bytesMax">Its size, unless the volume is small.</param>
+/// <param name="bytesMax">
+/// The reserve's maximum size. With the default, the reserve always has the minimum size.
+/// </param>
 internal sealed class DiskReserve(IFileSystem files, string directory, int bytesMax = DiskReserve.BytesMin)
 {
     /// <summary>Enough for a start, some config changes and a few segment rolls.</summary>
@@ -35,7 +37,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
     /// <summary>Whether the reserve is below its full size, because borrowed space could not be restored yet.</summary>
     public bool IsBelowFullSize => _isBelowFullSize;
 
-    private long FullSize => _fullSize ??= ComputeSize();
+    private long FullSize => _fullSize ??= ComputeFullSize();
 
     /// <summary>Creates the file, or takes back as much of the missing space as the disk has.</summary>
     public void Fill()
@@ -88,7 +90,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
         }
     }
 
-    private long ComputeSize()
+    private long ComputeFullSize()
     {
         var volumeShare = files.Space(directory).TotalBytes / VolumeDivisor;
         var blockAlignedBytes = volumeShare / BlockBytes * BlockBytes;
@@ -137,7 +139,7 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
     /// <summary>The space that one operation has borrowed. Owned by that operation.</summary>
     internal sealed class Loan(DiskReserve? reserve, bool isVital) : IDisposable
     {
-        /// <summary>The size of the last extension; 0 until the loan is first used.</summary>
+        /// <summary>How many bytes the last attempt tried to borrow; 0 until the loan is first used.</summary>
         private long _lastBorrowedBytes;
 
         /// <summary>Frees twice as much as the last time. Returns false if the reserve has no more to give.</summary>
@@ -147,8 +149,8 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
                 return false;
             lock (reserve._lock)
             {
-                var isFirstExtension = _lastBorrowedBytes == 0;
-                if (isFirstExtension)
+                var isFirstAttempt = _lastBorrowedBytes == 0;
+                if (isFirstAttempt)
                     reserve._activeLoanCount++;
                 _lastBorrowedBytes = Math.Max(ChunkBytes, 2 * _lastBorrowedBytes);
                 return reserve.TryShrink(_lastBorrowedBytes, isVital);

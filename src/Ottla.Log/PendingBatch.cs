@@ -36,7 +36,9 @@ public enum AppendOrigin
 /// The batch; base offset and leader epoch are patched in place. The caller owns the memory, which is not used after
 /// the append.
 /// </param>
-/// <param name="header">Header of these bytes, as validated (read again where the timestamp was set).</param>
+/// <param name="header">
+/// The batch's validated header. If the caller has changed the timestamp in the bytes, it must parse the header again.
+/// </param>
 public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
 {
     private readonly BatchHeader _header = header;
@@ -47,7 +49,8 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     public readonly ref readonly BatchHeader Header => ref _header;
 
     /// <summary>
-    /// Allows the batch to begin a transaction in this partition. Without it, the batch can only continue an open one.
+    /// Proof that the transaction coordinator has this partition in the producer's transaction (KIP-890). It allows the
+    /// batch to begin a transaction here. Without it, the batch can only continue an open one.
     /// </summary>
     public TransactionVerification? Verification { get; init; }
 
@@ -70,14 +73,14 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     internal bool IsSequenceErrorFatal { get; init; }
 
     /// <summary>
-    /// Whether this is a retry of the first batch of its producer that the partition refused. Producers retry in order,
-    /// so the producer has no earlier batch left to send.
+    /// Whether this batch is a retry of the producer's oldest rejected batch. If sequences 5, 6 and 7 were rejected, it
+    /// is true for the retry of 5. Producers retry in order, so no earlier batch can still arrive.
     /// </summary>
     internal bool IsOldestRetry { get; init; }
 
     /// <summary>
-    /// Set if the batch was refused because the log has never held a record and the batch's sequence is not 0, so that
-    /// an earlier batch may still be on its way.
+    /// The append sets this if it rejected the batch because the log has never held a record and the batch's sequence
+    /// is not 0, so that an earlier batch may still be on its way.
     /// </summary>
     internal bool MayLackPredecessor { get; set; }
 
@@ -86,7 +89,9 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     /// </summary>
     public ErrorCode Error { get; internal set; } = ErrorCode.None;
 
-    /// <summary>Offset of the batch's first record; none where it was refused.</summary>
+    /// <summary>
+    /// The offset of the batch's first record, or <see cref="Offset.None"/> if the batch was rejected.
+    /// </summary>
     public Offset BaseOffset { get; internal set; } = Offset.None;
 
     /// <summary>
@@ -95,7 +100,7 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     /// </summary>
     public long LogAppendTime { get; internal set; } = BatchHeader.NoTimestamp;
 
-    /// <summary>It was sent before; nothing was written.</summary>
+    /// <summary>Whether the batch is a retry that the log already has, so that nothing was written.</summary>
     public bool IsDuplicate { get; internal set; }
 
     /// <summary>The log did not know the batch's producer before.</summary>

@@ -28,7 +28,8 @@ internal static class SegmentRolling
             return false;
         if (active.GetOrLoadIndexes().IsFull(settings.SegmentIndexBytes))
             return true;
-        // As in Kafka, the age is measured in record time. A negative timestamp means that there is none.
+        // As in Kafka, the age is the new batch's timestamp minus the segment's first timestamp. If the segment has no
+        // timestamp (a negative value), the wall clock is used. If only the batch has none, it causes no roll.
         var firstTimestamp = active.FirstTimestamp();
         var ageMs = 0L;
         if (firstTimestamp < 0)
@@ -66,7 +67,10 @@ internal static class SegmentRolling
     private static void SealActiveSegment(LogState log, Segment active, long nextBaseOffset)
     {
         log.EnsureDirectory();
+        // The roll creates files, so the next flush must also fsync the directory.
         log.Durability.MarkDirectoryDirty();
+
+        // A segment that has never been written to may have no files yet.
         var hasLogFile = (active.ExistingFiles & SegmentParts.Log) != 0;
         if (!hasLogFile)
             active.CreateFiles();
@@ -98,6 +102,8 @@ internal static class SegmentRolling
             // A clean shutdown must write the new segment's indexes and the producer state.
             log.NeedsSealOnClose = true;
             log.Producers.TakeSnapshotIfNewer(log, baseOffset);
+
+            // This counts the removed producers that crash recovery would load again. The new snapshot excludes them.
             log.Producers.StateOrNull?.RemovedSinceRoll = 0;
         }
         catch (IOException)

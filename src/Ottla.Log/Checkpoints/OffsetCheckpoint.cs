@@ -62,6 +62,8 @@ public static class OffsetCheckpoint
         if (!CheckpointText.TryOpen(file, out var text, out problem))
             return false;
         entries.EnsureCapacity(text.Count);
+
+        // Each entry is a line with a topic, a partition and an offset, such as "orders 0 4711".
         while (text.NextEntry())
         {
             if (

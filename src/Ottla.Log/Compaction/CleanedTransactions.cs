@@ -21,7 +21,7 @@ internal sealed class CleanedTransactions
     /// <summary>
     /// The aborted transactions that have begun and whose marker has not been read yet, by producer ID.
     /// </summary>
-    private readonly Dictionary<long, OngoingAbort> _aborted = [];
+    private readonly Dictionary<long, OngoingAbort> _ongoingAborts = [];
 
     /// <summary>The producers for which a committed batch was read since their last commit marker.</summary>
     private readonly HashSet<long> _producersWithCommittedBatches = [];
@@ -40,7 +40,7 @@ internal sealed class CleanedTransactions
             return false;
         ActivateAbortedUpTo(header.LastOffset);
         var producer = header.ProducerId.Value;
-        if (!_aborted.TryGetValue(producer, out var aborted))
+        if (!_ongoingAborts.TryGetValue(producer, out var aborted))
         {
             _producersWithCommittedBatches.Add(producer);
             return false;
@@ -52,7 +52,7 @@ internal sealed class CleanedTransactions
 
     /// <summary>
     /// Processes a control batch. Returns true if its transaction has no batches left. For an aborted transaction that
-    /// still has some, <paramref name="kept"/> is the index entry to retain.
+    /// still has some, <paramref name="kept"/> is its entry for the compacted segment's transaction index.
     /// </summary>
     public bool OnControlBatchRead(in BatchHeader header, TransactionMarker? marker, out AbortedTransaction? kept)
     {
@@ -67,8 +67,11 @@ internal sealed class CleanedTransactions
             return false;
         var producer = header.ProducerId.Value;
         if (end.Commits)
-            return !_producersWithCommittedBatches.Remove(producer);
-        if (!_aborted.Remove(producer, out var aborted) || !aborted.HasBatches)
+        {
+            var hasBatches = _producersWithCommittedBatches.Remove(producer);
+            return !hasBatches;
+        }
+        if (!_ongoingAborts.Remove(producer, out var aborted) || !aborted.HasBatches)
             return true;
         kept = aborted.Transaction;
         return false;
@@ -82,7 +85,7 @@ internal sealed class CleanedTransactions
 
             // A transaction that spans several segments is queued more than once. Keep the first entry, which records
             // whether its batches were read.
-            _aborted.TryAdd(next.ProducerId.Value, new OngoingAbort(next));
+            _ongoingAborts.TryAdd(next.ProducerId.Value, new OngoingAbort(next));
         }
     }
 

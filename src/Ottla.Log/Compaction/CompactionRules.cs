@@ -3,7 +3,10 @@ using Ottla.Log.State;
 
 namespace Ottla.Log.Compaction;
 
-/// <summary>Determines which part of a log may be compacted, and whether it is overdue.</summary>
+/// <summary>
+/// Determines which part of a log may be compacted, and whether it is overdue: uncompacted for longer than
+/// `max.compaction.lag.ms`.
+/// </summary>
 /// <remarks>
 /// It has no side effects, but may read segment timestamps from disk if the topic has a minimum or maximum compaction
 /// lag.
@@ -64,7 +67,7 @@ internal static class CompactionRules
             var dirtySegments = segments.AsSpan(firstDirtyIndex, firstUncleanableIndex - firstDirtyIndex);
             overdueMs = OverdueMs(dirtySegments, nowMs - settings.MaxCompactionLagMs);
         }
-        return new(firstDirty, firstUncleanable, cleanBytes, dirtyBytes, overdueMs);
+        return new CleanableRange(firstDirty, firstUncleanable, cleanBytes, dirtyBytes, overdueMs);
     }
 
     /// <summary>
@@ -83,8 +86,8 @@ internal static class CompactionRules
     }
 
     /// <summary>
-    /// How many milliseconds the oldest first record of these segments is before <paramref name="cutoffMs"/>; 0 if none
-    /// is.
+    /// Returns by how many milliseconds the oldest of these segments predates <paramref name="cutoffMs"/>, or 0 if none
+    /// does. A segment is dated by its first timestamp, or by its last write if it has no timestamp.
     /// </summary>
     public static long OverdueMs(ReadOnlySpan<Segment> dirty, long cutoffMs)
     {

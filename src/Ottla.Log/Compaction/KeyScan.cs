@@ -3,7 +3,10 @@ using Ottla.Protocol.Batches;
 
 namespace Ottla.Log.Compaction;
 
-/// <summary>Records the latest offset of each key. Batches must be passed in log order.</summary>
+/// <summary>
+/// Fills the log cleaner's offset map with the latest offset of each key, from the first dirty (not yet compacted)
+/// offset on. Batches must be passed in log order.
+/// </summary>
 /// <remarks>Owned by one compaction; does no I/O. Records of aborted transactions are ignored.</remarks>
 internal sealed class KeyScan(
     OffsetMap map,

@@ -5,8 +5,9 @@ namespace Ottla.Log.Compaction;
 /// <summary>The latest offset of each key in the part of a log that is compacted now.</summary>
 /// <remarks>
 /// Owned by one compaction and discarded with it. An open-addressing table with 24 bytes per key, which starts small
-/// and doubles. The memory limit also holds during a resize. When the map is full, the compaction proceeds with the
-/// keys that it has, and the next one handles the rest.
+/// and doubles. As in Kafka, it stores only a 128-bit hash of each key, and treats keys with equal hashes as equal. The
+/// memory limit also holds during a resize. When the map is full, the compaction proceeds with the keys that it has,
+/// and the next one handles the rest.
 /// </remarks>
 internal sealed class OffsetMap
 {

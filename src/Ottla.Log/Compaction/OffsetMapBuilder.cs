@@ -5,13 +5,16 @@ using Ottla.Log.State;
 namespace Ottla.Log.Compaction;
 
 /// <summary>Builds the offset map from the dirty part of a log. This is the first phase of a compaction.</summary>
-/// <remarks>Runs in steps on one cleaner's loop, and writes nothing.</remarks>
+/// <remarks>
+/// The map holds the latest offset of each key. A log cleaner calls <see cref="Step"/> repeatedly from its event loop,
+/// so that no single call reads much. Nothing is written to disk.
+/// </remarks>
 internal sealed class OffsetMapBuilder : IDisposable
 {
     private readonly LogState _log;
     private readonly Segment[] _segments;
     private readonly CleanableRange _range;
-    private readonly KeyScan _keys;
+    private readonly KeyScan _keyScan;
     private readonly CleanedTransactions _transactions = new();
     private readonly int _bufferBytes;
     private SegmentBatchReader? _reader;
@@ -25,15 +28,16 @@ internal sealed class OffsetMapBuilder : IDisposable
     public OffsetMapBuilder(LogState log, Segment[] segments, in CleanableRange range, OffsetMap map, int bufferBytes)
     {
         (_log, _segments, _range, _bufferBytes) = (log, segments, range, bufferBytes);
-        _keys = new KeyScan(map, _transactions, range.FirstDirty, log.Settings.DecompressedBytesMax);
+        _keyScan = new KeyScan(map, _transactions, range.FirstDirty, log.Settings.DecompressedBytesMax);
         _segmentIndex = LogState.FloorSegmentIndex(segments, range.FirstDirty);
     }
 
     /// <summary>The last offset that the map covers.</summary>
-    public long LatestOffset => _keys.LatestOffset;
+    public long LatestOffset => _keyScan.LatestOffset;
 
     /// <summary>
-    /// Reads about <paramref name="bytes"/> bytes. Returns false once the dirty range is read or the map is full.
+    /// Reads about <paramref name="bytes"/> bytes, and adds the actual number to <paramref name="read"/>. Returns false
+    /// once the dirty range is read or the map is full.
     /// </summary>
     public bool Step(int bytes, ref long read)
     {
@@ -49,14 +53,14 @@ internal sealed class OffsetMapBuilder : IDisposable
                 _segmentIndex++;
                 // The map now covers the whole segment, including any offset gap at its end. A next segment always
                 // exists, because the active segment is never cleanable.
-                _keys.AdvanceTo(_segments[_segmentIndex].BaseOffset - 1);
+                _keyScan.AdvanceTo(_segments[_segmentIndex].BaseOffset - 1);
                 continue;
             }
 
             var size = _reader.Header.SizeInBytes;
             remaining -= size;
             read += size;
-            if (!_keys.TryAddBatch(_reader.Header, _reader.Bytes))
+            if (!_keyScan.TryAddBatch(_reader.Header, _reader.Bytes))
                 return false;
         }
 
@@ -67,6 +71,8 @@ internal sealed class OffsetMapBuilder : IDisposable
 
     private void OpenSegment(Segment segment)
     {
+        // An aborted record must not replace its key's committed value, so the scan needs this segment's aborted
+        // transactions.
         _transactions.AddAborted(
             AbortedLookup.Find(
                 _log,

@@ -31,7 +31,10 @@ internal sealed class TombstoneRemovalRules(
 
     public bool AreAllReplicasInSync => areAllReplicasInSync;
 
-    /// <summary>The delete horizon that this compaction gives to batches that need one.</summary>
+    /// <summary>
+    /// The delete horizon that this compaction gives to batches that need one: now plus `delete.retention.ms`, capped
+    /// to avoid an overflow.
+    /// </summary>
     public long NewDeleteHorizonMs { get; } =
         deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
 
@@ -42,7 +45,7 @@ internal sealed class TombstoneRemovalRules(
     /// Whether the batch's delete horizon has passed. A horizon that another replica set does not count.
     /// </summary>
     public bool IsPastDeleteHorizon(in BatchHeader header) =>
-        header.HasDeleteHorizon && header.BaseTimestamp <= nowMs && !HasReplicatedHorizon(header);
+        header.HasDeleteHorizon && header.BaseTimestamp <= nowMs && !HasHorizonFromOtherReplica(header);
 
     /// <summary>
     /// Records the removal of an expired tombstone or marker, which the caller then drops. Returns false, and records
@@ -62,7 +65,7 @@ internal sealed class TombstoneRemovalRules(
     /// </summary>
     public long? RetainAndGetNewHorizon(in BatchHeader header)
     {
-        var isHorizonFromOtherReplica = HasReplicatedHorizon(header);
+        var isHorizonFromOtherReplica = HasHorizonFromOtherReplica(header);
         var needsNewHorizon = !header.HasDeleteHorizon || isHorizonFromOtherReplica;
         long? newHorizonMs = needsNewHorizon ? NewDeleteHorizonMs : null;
 
@@ -74,10 +77,12 @@ internal sealed class TombstoneRemovalRules(
     }
 
     /// <summary>
-    /// Returns the deferred removals to remember after this compaction, or null if there are none. They are those that
-    /// this compaction has deferred, plus the latest horizon that earlier ones deferred (<paramref name="before"/>) if
-    /// it is still in the future.
+    /// Returns the range of delete horizons for which the log must be compacted again, or null if there are none.
     /// </summary>
+    /// <param name="before">
+    /// The range that earlier compactions deferred. If its latest horizon is still in the future, that horizon is added
+    /// to this compaction's range. Otherwise the earlier range is dropped.
+    /// </param>
     public DeferredRemoval? MergeDeferredRemovals(DeferredRemoval? before) =>
         before?.LastMs > nowMs ? DeferredRemoval.Including(_deferred, before.LastMs) : _deferred;
 
@@ -86,6 +91,6 @@ internal sealed class TombstoneRemovalRules(
     /// horizon although this replica has not compacted it. Such a horizon is renewed: this replica still serves the
     /// key's older values, so its consumers need the full `delete.retention.ms` to reach the tombstone.
     /// </summary>
-    private bool HasReplicatedHorizon(in BatchHeader header) =>
+    private bool HasHorizonFromOtherReplica(in BatchHeader header) =>
         header.HasDeleteHorizon && header.LastOffset.Value >= firstDirtyOffset;
 }

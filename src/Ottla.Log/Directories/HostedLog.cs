@@ -79,9 +79,13 @@ public sealed class HostedLog
     internal Offset HighWatermarkToCheckpoint => Offset.Max(HighWatermark, _lostEnd?.HighWatermark ?? Offset.Zero);
 
     /// <summary>
-    /// Sets <see cref="LostEnd"/> if the log ends below the given offsets, which are its high watermark and flushed
-    /// offset from before the restart. Without another replica to fetch from, the loss is accepted immediately.
+    /// Sets <see cref="LostEnd"/> if the log ends below its high watermark or its flushed offset from before the
+    /// restart. Without another replica to fetch from, the loss is accepted immediately.
     /// </summary>
+    /// <remarks>
+    /// Suppose that the log was flushed up to 80 and its high watermark was 100. If it now ends at 90, a crash has lost
+    /// unflushed records. If it ends at 70, flushed records are missing too, which is damage.
+    /// </remarks>
     internal void DetectLostEnd(Offset highWatermark, Offset flushedEnd)
     {
         var end = Log.LogEndOffset;
@@ -118,6 +122,8 @@ public sealed class HostedLog
                 $"its log matches the other replicas again, up to offset {Log.LogEndOffset}"
             );
         _lostEnd = null;
+
+        // HighWatermarkToCheckpoint may have changed, so the directory must write its checkpoint again.
         Directory.HasNewHighWatermarks = true;
         Directory.HasResolvedLostEnds = true;
     }
@@ -144,6 +150,7 @@ public sealed class HostedLog
         if (Writer.TryEnter())
             return true;
 
+        // Stall (the shorter) and Hang are the durations after which a disk call counts as stalled or as hung.
         var timeout = Directory.IsStalled ? DiskActivity.Stall : DiskActivity.Hang;
         return Writer.TryEnter(timeout);
     }

@@ -10,23 +10,23 @@ namespace Ottla.Log.Directories;
 /// </remarks>
 internal sealed class HostedLogs
 {
-    private readonly SharedTable<TopicPartition, HostedLog> _logs = new(new StablePartitionHash());
+    private readonly SharedTable<TopicPartition, HostedLog> _byName = new(new StablePartitionHash());
     private readonly SharedTable<(Uuid TopicId, int Partition), HostedLog> _byId = new();
     private readonly SharedTable<TopicPartition, LogDirectory> _offline = new();
 
-    public int Count => _logs.Count;
+    public int Count => _byName.Count;
 
     /// <summary>The current logs of all online directories. The order is deterministic across processes.</summary>
     public IEnumerable<HostedLog> All
     {
         get
         {
-            foreach (var (_, hosted) in _logs)
+            foreach (var (_, hosted) in _byName)
                 yield return hosted;
         }
     }
 
-    public HostedLog? Find(TopicPartition partition) => _logs.GetValueOrDefault(partition);
+    public HostedLog? Find(TopicPartition partition) => _byName.GetValueOrDefault(partition);
 
     public HostedLog? Find(Uuid topicId, int partition) => _byId.GetValueOrDefault((topicId, partition));
 
@@ -37,10 +37,12 @@ internal sealed class HostedLogs
     public void Register(HostedLog hosted)
     {
         var partition = hosted.Partition;
-        var added = _logs.TryAdd(partition, hosted);
+        var added = _byName.TryAdd(partition, hosted);
         Invariant.That(added);
         IndexByTopicId(hosted);
         hosted.Directory.AdjustPartitionCount(+1);
+
+        // The directory's high watermark checkpoint must be rewritten to include this log.
         hosted.Directory.HasNewHighWatermarks = true;
         // The directory can fail concurrently, and its failure handling may have missed this log.
         if (!hosted.Directory.IsOnline)
@@ -54,12 +56,13 @@ internal sealed class HostedLogs
     }
 
     /// <summary>
-    /// Removes a log from the lookups, and returns false if it was not there. This is the first half of
-    /// <see cref="Unregister"/>, and needs no writer lock.
+    /// Removes a log from the lookups, and returns false if it was not there. This first half of
+    /// <see cref="Unregister"/> does not need the log's writer lock, so a deletion can take effect even while a stalled
+    /// disk blocks that lock.
     /// </summary>
     public bool TryRemove(HostedLog hosted)
     {
-        if (!_logs.TryRemove(KeyValuePair.Create(hosted.Partition, hosted)))
+        if (!_byName.TryRemove(KeyValuePair.Create(hosted.Partition, hosted)))
             return false;
         _byId.TryRemove((hosted.TopicId, hosted.Partition.Partition), out _);
         return true;
@@ -75,6 +78,7 @@ internal sealed class HostedLogs
         hosted.Directory.MarkLogRemoved(hosted.Partition);
     }
 
+    /// <summary>Adds a log to the lookup by topic ID, unless the log has no topic ID yet.</summary>
     public void IndexByTopicId(HostedLog hosted)
     {
         if (!hosted.TopicId.IsZero)
@@ -84,7 +88,7 @@ internal sealed class HostedLogs
     public void MarkOffline(HostedLog hosted)
     {
         _offline[hosted.Partition] = hosted.Directory;
-        _logs.TryRemove(KeyValuePair.Create(hosted.Partition, hosted));
+        _byName.TryRemove(KeyValuePair.Create(hosted.Partition, hosted));
         _byId.TryRemove((hosted.TopicId, hosted.Partition.Partition), out _);
     }
 }

@@ -47,6 +47,8 @@ public sealed class LogCleaning : IDisposable
     public long Step()
     {
         Invariant.That(!IsDone);
+
+        // A run is stale if the log has changed, for example by a truncation, so that its results no longer apply.
         if (!_cleaner.IsOnlineAndNotMoving(_hosted, _log) || _run.IsStale)
         {
             IsDone = true;
@@ -65,7 +67,7 @@ public sealed class LogCleaning : IDisposable
 
             // Retention, a truncation or a deletion may have removed the files meanwhile.
             var isFileMissing = fault is FileNotFoundException or DirectoryNotFoundException;
-            var wereFilesDeleted = isFileMissing && HasLogChanged();
+            var wereFilesDeleted = isFileMissing && HasLogChangedConcurrently();
             if (!wereFilesDeleted && _cleaner.IsOnlineAndNotMoving(_hosted, _log))
                 _directory.Report(fault, $"compacting {_log.Partition}", _log);
             return 0;
@@ -73,7 +75,7 @@ public sealed class LogCleaning : IDisposable
         catch (Exception corruption) when (corruption is CorruptBatchException or MalformedMessageException)
         {
             IsDone = true;
-            if (!HasLogChanged())
+            if (!HasLogChangedConcurrently())
                 _cleaner.MarkUncleanable(_log, corruption.Message);
             return 0;
         }
@@ -108,7 +110,7 @@ public sealed class LogCleaning : IDisposable
         lock (_hosted.Writer)
         {
             // Remove tombstones and markers only if all replicas are still in sync. A replica that was added meanwhile
-            // could miss them and would have to restart its copy.
+            // could miss them and would have to fetch the log again from its start.
             var isRemovalUnsafe = _run.RemovesTombstonesOrMarkers && !_cleaner.AreAllReplicasInSync(Partition);
             if (isRemovalUnsafe || !_cleaner.IsOnlineAndNotMoving(_hosted, _log))
             {
@@ -156,6 +158,6 @@ public sealed class LogCleaning : IDisposable
     /// Whether a concurrent change to the log can explain a failed read, which is then neither a disk failure nor
     /// corruption.
     /// </summary>
-    private bool HasLogChanged() =>
+    private bool HasLogChangedConcurrently() =>
         _run.IsStale || _run.HasDeletedSegments || !_cleaner.IsOnlineAndNotMoving(_hosted, _log);
 }

@@ -3,13 +3,14 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Log.Directories;
 
 /// <summary>
-/// Takes logs out of service, and renames their folders for deletion. On a stalled disk, the rename follows later.
+/// Takes logs out of service, and renames their folders to `topic-0.ID-delete`. A folder holds one partition, and a
+/// directory is an entry of `log.dirs`. If the disk is stalled (its calls are not returning), the rename follows later.
 /// </summary>
 /// <remarks>
 /// Thread-safe. The pending set is bounded by the number of logs on the stalled disk. After a crash, startup finds them
 /// as stray logs.
 /// </remarks>
-internal sealed class LogDeletion(HostedDirectories directories, LogMover moving)
+internal sealed class LogDeletion(HostedDirectories directories, LogMover mover)
 {
     /// <summary>The logs that are out of service, but whose folders are not renamed yet.</summary>
     private readonly HashSet<HostedLog> _awaitingRename = [];
@@ -69,7 +70,7 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMover moving
 
     private bool IsOnStalledDisk(HostedLog log) =>
         directories.ShouldSkipAsStalled(log.Directory)
-        || (log.Future is { } copy && directories.ShouldSkipAsStalled(copy.Directory));
+        || (log.Future is { } futureReplica && directories.ShouldSkipAsStalled(futureReplica.Directory));
 
     private HostedLog[] PendingIn(LogDirectory directory)
     {
@@ -91,8 +92,10 @@ internal sealed class LogDeletion(HostedDirectories directories, LogMover moving
         }
 
         HostedLogs.DetachFromDirectory(log);
-        moving.Cancel(log);
+        mover.Cancel(log);
         var error = directories.CloseAndRename(log.Place, DirectoryKind.Deleted);
+        // The log stays pending until after the rename, so that TryFreeFolderName does not report its name as free too
+        // early.
         lock (_awaitingRename)
             _awaitingRename.Remove(log);
         return error;

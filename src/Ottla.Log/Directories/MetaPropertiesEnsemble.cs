@@ -83,7 +83,9 @@ public sealed class MetaPropertiesEnsemble
             if (properties.DirectoryId is not null && properties.Version == MetaProperties.CurrentVersion)
                 continue;
             var id = properties.DirectoryId ?? NewDirectoryId(random);
-            Rewrite(files, directory, new(properties.ClusterId ?? ClusterId, properties.NodeId ?? NodeId, id));
+            // A version 0 file may lack the cluster ID or the node ID, which then comes from the other directories.
+            var upgraded = new MetaProperties(properties.ClusterId ?? ClusterId, properties.NodeId ?? NodeId, id);
+            Rewrite(files, directory, upgraded);
         }
     }
 

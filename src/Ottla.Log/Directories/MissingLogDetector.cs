@@ -23,19 +23,21 @@ internal static class MissingLogDetector
 
         void Check(LogDirectory directory)
         {
-            // The state of each partition's folder, as recorded at the clean shutdown.
+            // A clean shutdown records the state of each partition's folder. That record is kept on the log directory,
+            // because opening the logs needs it again.
             directory.FoldersAtShutdown = directory.ReadFoldersAtShutdown();
             var folders = directory.FoldersAtShutdown.ToList();
             if (folders.Count == 0)
                 return;
-            // Check the folders in parallel, and wait for all of them.
+            // Share is a parallel for loop, which returns when all folders are checked. Its workers only ever set
+            // hasLostEnds to true, so they need no lock.
             directories.Options.Loops.Share(folders.Count, directories.Options.Workers, index =>
             {
                 var (name, folder) = folders[index];
                 var files = directories.Context.Files;
                 var path = directory.PathOf(name);
 
-                // The result is kept in the folder's state, for when the log is opened.
+                // Remember the result, so that opening the log does not repeat the comparison.
                 var isUnchanged = folder.IsUnchanged(files, path);
                 folder.IsKnownUnchanged = isUnchanged;
                 if (isUnchanged)
@@ -65,6 +67,7 @@ internal static class MissingLogDetector
             return false;
         foreach (var directory in directories.All)
             HostedDirectories.TryRun(directory, "listing it", online => RemovePresent(online, expected));
+        // The names that remain were found in no log directory.
         foreach (var name in expected)
             DirectoryMessages.Missing(directories.Context.Logger, name);
         return expected.Count > 0;

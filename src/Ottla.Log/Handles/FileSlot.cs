@@ -24,12 +24,14 @@ internal sealed class LogFolder(string path)
 }
 
 /// <summary>
-/// A <see cref="FileCache"/> entry for a file that may be open. The path is built only when it is needed.
+/// One segment file's entry in the <see cref="FileCache"/>, which limits the number of open files. The slot remains
+/// when the cache closes the file, so that the file can be opened again.
 /// </summary>
+/// <remarks>The path is built on demand, because the folder and the suffix can change.</remarks>
 internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
 {
     // The cache's bookkeeping: the handle (null unless cached), the neighbors in its eviction list, whether the file
-    // was used since the last sweep, and how often it was opened.
+    // was used since the cache last considered evicting it, and how often it was opened.
     internal OpenFile? CachedHandle;
     internal FileSlot? Newer;
     internal FileSlot? Older;

@@ -17,7 +17,10 @@ namespace Ottla.Log.Importing;
 /// </remarks>
 internal static class ImportBatches
 {
-    /// <summary>A controller that allocates 100,000 IDs a second reaches this after 89 years.</summary>
+    /// <summary>
+    /// The start of the ID range for imported producers. A controller that allocates 100,000 IDs a second reaches this
+    /// after 89 years.
+    /// </summary>
     public const long FirstProducerId = 1L << 48;
 
     /// <summary>
@@ -45,7 +48,10 @@ internal static class ImportBatches
     /// </summary>
     public static LeaderEpoch SourceEpochOf(in BatchHeader stored) => new(Math.Max(stored.BaseSequence, 0) - 1);
 
-    /// <summary>A batch without records that occupies offsets.</summary>
+    /// <summary>
+    /// Creates a batch without records that fills an offset gap of the source, such as compaction leaves, so that later
+    /// records keep their offsets.
+    /// </summary>
     public static byte[] CreateGapBatch(int offsetCount, LeaderEpoch sourceEpoch)
     {
         Invariant.That(offsetCount > 0);
@@ -64,7 +70,10 @@ internal static class ImportBatches
         return batch;
     }
 
-    /// <summary>Builds a batch of the records from one offset up to another. Null if there are none.</summary>
+    /// <summary>
+    /// Builds a batch of the records from <paramref name="from"/> up to, but not including, <paramref name="upTo"/>.
+    /// Null if there are none.
+    /// </summary>
     /// <exception cref="MalformedMessageException">
     /// The batch cannot be cut, because its records are invalid or decompress to more than the limit.
     /// </exception>
@@ -110,7 +119,8 @@ internal static class ImportBatches
     /// <summary>
     /// Returns the offset at which a copy of these batches must begin so that it has every record from the log start
     /// offset on. That is the log start offset itself, unless it lies inside a batch that cannot be cut. Such a batch
-    /// is copied whole, as the source has it.
+    /// is copied whole, as the source has it. For example, if the log starts at 15 and the batch 10-19 cannot be
+    /// decompressed, the result is 10.
     /// </summary>
     public static Offset FirstOffsetToCopy(ReadOnlySpan<byte> batches, Offset logStart)
     {

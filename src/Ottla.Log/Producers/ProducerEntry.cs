@@ -49,7 +49,8 @@ internal sealed class ProducerEntry(long producerId)
     public bool HasOpenTransaction => TransactionFirstOffset >= 0;
 
     /// <summary>
-    /// The id of the last append that saved a copy of this entry for rollback, so that each append saves it only once.
+    /// An append copies an entry before changing it, so that a failed write can be rolled back. This is the ID of the
+    /// last append that did so, which keeps an append of several batches from copying the entry twice.
     /// </summary>
     public long LastUndoAppendId { get; set; }
 
@@ -68,9 +69,9 @@ internal sealed class ProducerEntry(long producerId)
     public int BatchCount { get; private set; }
 
     /// <summary>
-    /// How many batch headers were read from the log, during <see cref="DuplicateSearchLeaderEpoch"/>, to recognize
-    /// retries that are older than the five batches in this entry. It bounds the disk reads that one producer can
-    /// cause.
+    /// A retry that is older than this entry's five batches can only be recognized by searching the log. This counts
+    /// the batch headers that such searches have read in <see cref="DuplicateSearchLeaderEpoch"/>, to limit the disk
+    /// reads that one producer can cause.
     /// </summary>
     public int DuplicateSearchHeadersRead { get; set; }
 
@@ -113,7 +114,10 @@ internal sealed class ProducerEntry(long producerId)
         _batches[BatchCount++] = batch;
     }
 
-    /// <summary>How many of its batches end in a range of offsets.</summary>
+    /// <summary>
+    /// Counts the remembered batches whose last offset is at least <paramref name="start"/> and below
+    /// <paramref name="end"/>.
+    /// </summary>
     public int CountBatchesIn(long start, long end)
     {
         var count = 0;

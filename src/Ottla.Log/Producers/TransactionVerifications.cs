@@ -53,10 +53,11 @@ internal sealed class TransactionVerifications
     /// <summary>Removes the verification once the transaction's first batch is in the log.</summary>
     public void Remove(long producerId) => _verifications.Remove(producerId);
 
-    /// <summary>
-    /// Invalidates the verification of a transaction that has ended. With transaction version 2, one with the marker's
-    /// epoch is kept: it belongs to the next transaction, which may be waiting for this marker.
-    /// </summary>
+    /// <summary>Invalidates the verification of the transaction that a marker ends.</summary>
+    /// <remarks>
+    /// With transaction version 2, a transaction at epoch 5 ends with a marker at epoch 6, and the next transaction
+    /// also uses epoch 6. A verification with the marker's epoch is therefore kept.
+    /// </remarks>
     public void ApplyMarker(long producerId, short markerEpoch)
     {
         if (!_verifications.TryGetValue(producerId, out var known))
@@ -84,8 +85,8 @@ internal sealed class TransactionVerifications
             return ErrorCode.None;
         if (!IsStillRegistered(verification) || verification.Epoch != header.ProducerEpoch)
             return ErrorCode.InvalidTxnState;
-        // The caller has already checked the sequence if the producer has earlier batches. A coordinator's batch has
-        // none.
+        // The caller has already checked the sequence if the producer has earlier batches. A coordinator's batch has no
+        // sequence to check.
         if (entry is { BatchCount: > 0 } || header.BaseSequence == BatchHeader.None)
             return ErrorCode.None;
         // The log has no batch of this producer to compare with. The first batch must not overtake one that still waits

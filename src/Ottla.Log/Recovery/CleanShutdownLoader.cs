@@ -13,12 +13,16 @@ namespace Ottla.Log.Recovery;
 internal static class CleanShutdownLoader
 {
     /// <summary>
-    /// Sets the log end offset and loads the producer state. Returns the recovery work, which is normally none.
+    /// Sets the log end offset and loads the producer state. Returns a report of what had to be recovered, which is
+    /// normally empty.
     /// </summary>
     public static LogRecovery Load(LogState log, in LogCheckpointState checkpointed)
     {
         var active = log.ActiveSegment;
         var latestSnapshotOffset = log.Producers.LatestSnapshotOffset;
+
+        // A clean shutdown flushes everything, so the recovery point was the log end offset. A snapshot at the active
+        // segment's base offset may date from the roll, and so proves nothing about the end.
         var hasEndSnapshot =
             latestSnapshotOffset == checkpointed.RecoveryPoint && latestSnapshotOffset > active.BaseOffset;
         // -1 is below every log end offset, so no loss is reported if there is no snapshot.
@@ -43,7 +47,8 @@ internal static class CleanShutdownLoader
 
     private static LogRecovery RecoverActiveSegment(LogState log, long snapshotEnd, long flushedEnd)
     {
-        // Only the active segment is recovered, and no offset gap counts as a loss.
+        // These arguments restrict recovery to the active segment. They also declare the whole log as compacted
+        // (cleanedUpTo), so that no offset gap counts as a loss.
         var recovery = CrashRecovery.Run(
             log,
             recoveryPoint: log.ActiveSegment.BaseOffset,
@@ -93,7 +98,7 @@ internal static class CleanShutdownLoader
             }
         }
 
-        active.PublishEnd(new(nextOffset, end.Bytes));
+        active.PublishEnd(new SegmentEnd(nextOffset, end.Bytes));
         log.SetRecoveredEnd(log.Segments, nextOffset);
         return validBytes == end.Bytes;
     }

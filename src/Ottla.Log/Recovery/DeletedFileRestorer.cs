@@ -28,6 +28,8 @@ internal static class DeletedFileRestorer
     /// </remarks>
     public static void RestoreBeforeClosing(LogState log)
     {
+        // There is nothing to do if closing will write nothing, if the log is already closed, or if damage is not
+        // tracked for this log.
         if (!log.NeedsSealOnClose || log.Folder.IsClosed || log.Context.DamageMonitor is null)
             return;
 
@@ -51,7 +53,7 @@ internal static class DeletedFileRestorer
             RestoreRecords(log, segment);
         foreach (var segment in affected)
             RestoreIndexes(log, segment);
-        // The leader epoch checkpoint was lost with the folder, so force the save below to write it.
+        // If the folder was lost, so was the leader epoch checkpoint. Force the save below to write it.
         if (lacksFolder)
             log.LoadedEpochs?.MarkUnflushed();
         log.LoadedEpochs?.Save(log.Context, log.Folder, durable: true);
@@ -103,6 +105,8 @@ internal static class DeletedFileRestorer
         // With this flag cleared, storing the topic id creates the directory again.
         log.HasDirectory = false;
         LogOpening.AssignTopicId(log, log.TopicId);
+
+        // The files that record which segments the log should have were lost with the folder.
         log.Integrity.SegmentListStore!.Reset();
     }
 

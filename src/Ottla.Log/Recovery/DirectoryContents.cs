@@ -13,6 +13,9 @@ namespace Ottla.Log.Recovery;
 /// </remarks>
 internal sealed class DirectoryContents
 {
+    /// <summary>
+    /// Collects the files by base offset during a listing. The result is copied to <see cref="Segments"/>.
+    /// </summary>
     private readonly SortedDictionary<long, SegmentFile> _segments = [];
 
     public IReadOnlyList<SegmentFile> Segments { get; set; } = [];
@@ -25,21 +28,25 @@ internal sealed class DirectoryContents
     public bool HasPartitionMetadata { get; set; }
 
     /// <summary>
-    /// Whether the file exists that makes the log reject unknown producers for a while, after producers that could
-    /// still retry were evicted.
+    /// Whether there is a producer fence file. It is written when producers that could still retry are evicted, and
+    /// makes the log reject unknown producers for a while.
     /// </summary>
     public bool HasProducerFenceFile { get; private set; }
 
-    /// <summary>Whether the file exists in which compaction records its removals of tombstones and markers.</summary>
+    /// <summary>
+    /// Whether there is a removal file, in which compaction records that it has removed tombstones or markers.
+    /// </summary>
     public bool HasRemovalFile { get; private set; }
 
     /// <summary>
-    /// The base offset that the first segment should have, from the name of the start file; null if there is no such
-    /// file.
+    /// The offset in the name of the start file, or null if there is none. That file records the first segment's base
+    /// offset, so that the loss of that segment is not mistaken for retention.
     /// </summary>
     public long? StartFileOffset { get; set; }
 
-    /// <summary>Whether the file exists that lists the segments which the log should have.</summary>
+    /// <summary>
+    /// Whether there is a segment list file. It names the log's segments, so that a lost one is noticed.
+    /// </summary>
     public bool HasSegmentList { get; private set; }
 
     public static DirectoryContents ListAndCleanUp(LogContext context, string directory)

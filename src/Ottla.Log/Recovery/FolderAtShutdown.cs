@@ -81,6 +81,8 @@ internal sealed record FolderAtShutdown(long ChangedAt, Uuid TopicId, DirectoryC
         if (Contents.Segments is not [.., var last])
             return false;
 
+        // A missing file has length -1, so even an empty last segment can count as shortened. That matters only if the
+        // log has ever had records.
         var hadRecords = last.BaseOffset > 0 || ActiveSegmentBytes > 0;
         return hadRecords && LastSegmentFileLength(files, directory) < ActiveSegmentBytes;
     }

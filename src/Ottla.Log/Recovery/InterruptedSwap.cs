@@ -26,7 +26,8 @@ internal static class InterruptedSwap
         var firstCleaned = cleaned.Count == 0 ? long.MaxValue : cleaned.Min(entry => OffsetOf(entry.Name));
         foreach (var entry in swaps.Where(entry => OffsetOf(entry.Name) >= firstCleaned))
             context.Files.DeleteFile(Path.Combine(directory, entry.Name));
-        // Delete these last: after another crash, only they show that those swap files are incomplete.
+        // Delete the `.cleaned` files after the `.swap` files. Otherwise another crash could leave an incomplete set of
+        // `.swap` files that looks complete.
         foreach (var entry in cleaned)
             context.Files.DeleteFile(Path.Combine(directory, entry.Name));
 
@@ -85,6 +86,10 @@ internal static class InterruptedSwap
         }
     }
 
+    /// <summary>
+    /// The base offset in a file name. An invalid name gives the maximum, so that such a `.swap` file is always
+    /// discarded.
+    /// </summary>
     private static long OffsetOf(string name) =>
         SegmentFiles.TryParse(name, out var offset, out _) ? offset : long.MaxValue;
 }

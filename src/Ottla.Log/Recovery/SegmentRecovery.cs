@@ -6,8 +6,13 @@ using Ottla.Protocol.Batches;
 namespace Ottla.Log.Recovery;
 
 /// <summary>
-/// Reads a whole segment, rebuilds its indexes, and cuts it at the first invalid batch that a crash can explain.
+/// Reads a whole segment, rebuilds its indexes, and truncates it at the first invalid batch that a crash can explain.
 /// </summary>
+/// <remarks>
+/// A crash can tear only unflushed data. If the log was flushed up to offset 100, an invalid batch at 120 is a torn
+/// write, and the segment is cut there. An invalid batch at 80 is damage to the disk: its range is recorded for repair
+/// from another replica, and the scan continues after it.
+/// </remarks>
 internal static class SegmentRecovery
 {
     /// <summary>
@@ -50,7 +55,7 @@ internal static class SegmentRecovery
             }
         } while (TrySkipFlushedDamage(scan, flushedEnd));
 
-        segment.PublishEnd(new(scan.NextOffset, scan.Position));
+        segment.PublishEnd(new SegmentEnd(scan.NextOffset, scan.Position));
         RecordDamage(log, segment, scan);
         if (scan.IsAtEnd)
             return BatchesEnd.Whole;

@@ -40,6 +40,8 @@ internal static class TransactionIndexRebuilder
         {
             if (BuildIndexes(log, segments, unindexedRange) is not { } indexes)
                 return false;
+            // The lock is reentrant, so this also works if it is already held. Every truncation increments the
+            // generation.
             lock (writerLock)
             {
                 var hasLogChanged =
@@ -63,8 +65,9 @@ internal static class TransactionIndexRebuilder
         UnindexedAbortRange unindexedRange
     )
     {
-        // The range names the first segment whose index is incomplete. Its From offset can be earlier, because an index
-        // entry is stored with the abort marker, and the transaction may have begun in an earlier segment.
+        // Start at FirstSegmentBaseOffset, the first segment whose index is incomplete. The blocked offsets may begin
+        // earlier, because an aborted transaction is indexed in the segment of its marker, but may have records in
+        // earlier ones.
         var firstAffected = LogState.FloorSegmentIndex(segments, unindexedRange.FirstSegmentBaseOffset);
         // Replay from the nearest segment that has a producer snapshot.
         var replayStart = firstAffected;

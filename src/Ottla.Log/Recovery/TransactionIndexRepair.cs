@@ -8,7 +8,8 @@ using Ottla.Runtime.Platform;
 namespace Ottla.Log.Recovery;
 
 /// <summary>
-/// Rebuilds transaction indexes that were deleted with the other indexes. Without them, aborted records look committed.
+/// At startup, rebuilds transaction indexes that were deleted along with a segment's other index files. Without them,
+/// aborted records look committed. Repairs at run time also use this class to build and replace a single index.
 /// </summary>
 /// <remarks>
 /// A missing transaction index proves nothing, because most segments have none. But every non-empty segment has an
@@ -38,7 +39,7 @@ internal static class TransactionIndexRepair
             if (!MayHaveLostIndex(segment))
                 continue;
             ReplaceIndexFile(log, segment, entries);
-            RebuildOtherIndexes(segment);
+            RebuildOffsetAndTimeIndexes(segment);
         }
     }
 
@@ -46,6 +47,8 @@ internal static class TransactionIndexRepair
     public static ProducerState ProducersBefore(LogState log, Segment[] segments, int index)
     {
         var producers = new ProducerState();
+
+        // SnapshotBefore returns the state as the bytes of a valid snapshot, so parsing cannot fail.
         var snapshot = ProducerStateManager.SnapshotBefore(log, segments, index);
         ProducerSnapshot.Parse(snapshot, out _)!.ForEach(producers.Load);
         return producers;
@@ -108,7 +111,8 @@ internal static class TransactionIndexRepair
             if (!batch.Header.IsTransactional)
                 continue;
 
-            // Replay returns a transaction only for the marker that completes it.
+            // Replay returns a transaction only for the marker that completes it. The time does not matter, because
+            // this producer state is temporary.
             var replayResult = ProducerStateManager.Replay(batch, producers, nowMs: 0);
             if (replayResult is not { } completed)
                 continue;
@@ -130,7 +134,7 @@ internal static class TransactionIndexRepair
     /// <summary>
     /// Rebuilds the offset and time indexes now, because otherwise every startup would scan the segment again.
     /// </summary>
-    private static void RebuildOtherIndexes(Segment segment)
+    private static void RebuildOffsetAndTimeIndexes(Segment segment)
     {
         try
         {

@@ -58,7 +58,8 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
     }
 
     /// <summary>
-    /// Writes empty batches for the lost offsets, and puts the transaction markers at the last of them.
+    /// Writes empty batches for the lost offsets, and puts the transaction markers at the last of them. If offsets
+    /// 10-19 are lost with two markers, an empty batch covers 10-17, and the markers get 18 and 19.
     /// </summary>
     /// <param name="producers">The state at the first lost offset.</param>
     public LostOffsetRange Write(ProducerState producers, IBufferWriter<byte> output)
@@ -69,6 +70,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         WriteEmptyBatches(markerOffset, output);
         foreach (var (producer, outcome) in ended)
         {
+            // An unknown coordinator epoch or timestamp is -1, and is written as 0.
             var marker = ControlRecord.EndTransactionMarker(
                 committed: outcome == Outcome.Committed,
                 new(producer.ProducerId),
@@ -81,7 +83,8 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
             output.Write(marker);
         }
 
-        return new(gapStart, gapEnd, ended.Count(transaction => transaction.Outcome == Outcome.Unknown));
+        var assumedAborts = ended.Count(transaction => transaction.Outcome == Outcome.Unknown);
+        return new LostOffsetRange(gapStart, gapEnd, assumedAborts);
     }
 
     /// <summary>
@@ -93,10 +96,10 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         var epochStarts = log.Epochs.Entries.Select(entry => entry.StartOffset.Value).ToList();
         for (var first = gapStart; first < end; )
         {
-            var nextEpoch = epochStarts.FirstOrDefault(offset => offset > first, long.MaxValue);
+            var nextEpochStart = epochStarts.FirstOrDefault(offset => offset > first, long.MaxValue);
 
             // A batch stores its last offset as a 32-bit delta, which limits how many offsets it can span.
-            var next = Math.Min(Math.Min(end, nextEpoch), first + int.MaxValue);
+            var next = Math.Min(Math.Min(end, nextEpochStart), first + int.MaxValue);
             output.Write(GapBatch.Create(first, next, log.Epochs.EpochAt(new(first))));
             first = next;
         }
@@ -151,6 +154,8 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
     /// </summary>
     private LaterSnapshot? FindLaterSnapshot()
     {
+        // UnindexedAbortRange holds the offsets whose aborts may be missing from the transaction indexes. It has no end
+        // if the producer state was rebuilt without the damaged batches.
         var isProducerStateIncomplete = log.Integrity.UnindexedAbortRange?.To == long.MaxValue;
         if (isProducerStateIncomplete)
             return null;

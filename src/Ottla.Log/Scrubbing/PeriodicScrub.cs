@@ -51,7 +51,10 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         }
     }
 
-    /// <summary>Continues or starts a pass if one is due. Returns the bytes of the budget that it used.</summary>
+    /// <summary>
+    /// Continues or starts a pass if one is due. It verifies about <paramref name="budgetBytes"/> bytes, which limits
+    /// the read rate, and returns the amount used.
+    /// </summary>
     public long ContinueIfDue(long budgetBytes)
     {
         if (!IsDue)
@@ -78,7 +81,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         // The pass has ended. It counts as completed only if it skipped no segment.
         var lastPosition = _position!;
         var completedMs = _pass.SkippedSegmentCount == 0 ? directory.Context.NowMs : lastPosition.CompletedMs;
-        _position = new(lastPosition.StartedMs, completedMs);
+        _position = new ScrubPosition(lastPosition.StartedMs, completedMs);
         _pass = null;
         SavePosition();
         return used;
@@ -103,7 +106,7 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
             stored = ScrubPosition.Read(directory)
         );
         // Without a stored position, pretend that a pass began one interval ago, so that the first is due now.
-        _position = stored ?? new(directory.Context.NowMs - intervalMs, CompletedMs: 0);
+        _position = stored ?? new ScrubPosition(directory.Context.NowMs - intervalMs, CompletedMs: 0);
     }
 
     private ScrubPass BeginOrResumePass(ScrubPosition position)
@@ -116,7 +119,8 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
             .Where(hosted => string.CompareOrdinal(NameOf(hosted), position.Partition) >= 0)
             .OrderBy(NameOf, StringComparer.Ordinal)
             .Select(UncheckedPartOf);
-        return new(targets, directory, fromDisk: true);
+        // Bypass the page cache, which could hide corruption on the disk.
+        return new ScrubPass(targets, directory, fromDisk: true);
 
         ScrubTarget UncheckedPartOf(HostedLog hosted)
         {

@@ -4,7 +4,11 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Log.Scrubbing;
 
-/// <summary>The offsets of one log that a pass checks.</summary>
+/// <summary>The offsets of one log that a pass checks. The end is exclusive.</summary>
+/// <param name="Log">
+/// The partition's log when the pass began. A move to another directory closes it, and gives <paramref name="Hosted"/>
+/// a new one.
+/// </param>
 internal sealed record ScrubTarget(HostedLog Hosted, PartitionLog Log, long From, long To)
 {
     /// <summary>Covers the log up to its current end. A pass does not check records that are appended later.</summary>
@@ -88,7 +92,7 @@ internal sealed class ScrubPass(IEnumerable<ScrubTarget> targets, LogDirectory d
             return 0;
         }
 
-        _segmentVerifier = new(target.Hosted, log, segment, fromDisk);
+        _segmentVerifier = new SegmentVerifier(target.Hosted, log, segment, fromDisk);
         return SegmentOpenCostBytes;
     }
 

@@ -26,7 +26,8 @@ internal sealed class StagedSegment : IDisposable
     {
         _hosted = hosted;
         _log = log;
-        Segment = new(log.Context, log.Folder, baseOffset, new(baseOffset, 0), SegmentParts.None, SegmentFiles.Cleaned);
+        var emptyEnd = new SegmentEnd(baseOffset, 0);
+        Segment = new Segment(log.Context, log.Folder, baseOffset, emptyEnd, SegmentParts.None, SegmentFiles.Cleaned);
         // Delete any files that an earlier attempt left under the same name.
         Segment.Discard();
         Segment.CreateFiles();
@@ -38,7 +39,7 @@ internal sealed class StagedSegment : IDisposable
     public bool HasTransactions { get; private set; }
 
     /// <summary>Whether a repair may write more. It must never be what fills a disk.</summary>
-    /// <param name="heldBytes">What the repair has written already.</param>
+    /// <param name="heldBytes">The size of the staged files that the repair has already written.</param>
     public static bool HasSpace(HostedLog hosted, long neededBytes, long heldBytes)
     {
         var headroomBytes = Math.Min(heldBytes + neededBytes, HeadroomBytesMax);
@@ -62,7 +63,8 @@ internal sealed class StagedSegment : IDisposable
         }
         catch (IOException fault)
         {
-            // Only startup recovery can complete the renaming.
+            // Some files may be renamed and others not. Only startup recovery can complete that, so take the log
+            // directory offline.
             hosted.Directory.Fail(fault);
             throw;
         }
@@ -103,6 +105,9 @@ internal sealed class StagedSegment : IDisposable
                     header.SizeInBytes,
                     interval
                 );
+
+                // The digest, a checksum over the batches' offsets and CRCs, can prove that this segment equals the
+                // lost one.
                 Segment.Digest = Segment.Digest.With(header);
                 HasTransactions |= header.IsTransactional;
             }

@@ -70,6 +70,9 @@ internal sealed class BatchScanner(
             return Stop(BatchesEnd.Incomplete);
         if (!BatchHeader.TryRead(bytes, out _header))
             return Stop(bytes.Length < BatchHeader.Size ? BatchesEnd.Incomplete : BatchesEnd.Malformed);
+
+        // BatchLength excludes the base offset and length fields (OverheadBytes). Subtracting avoids an overflow if the
+        // length is corrupt.
         if (_header.BatchLength > remaining - BatchHeader.OverheadBytes)
             return Stop(BatchesEnd.Incomplete);
         if (checkCrc && _header.SizeInBytes > UncheckedBytesMax && !HasValidCrcInFile())
@@ -117,6 +120,7 @@ internal sealed class BatchScanner(
             return true;
         // Invalidate the buffered bytes, because the buffer is reused for the chunks.
         Seek(NextPosition);
+        // The CRC covers everything from the attributes field to the end of the batch.
         var crc = 0u;
         for (var positionInBatch = BatchHeader.AttributesPosition; positionInBatch < _header.SizeInBytes; )
         {

@@ -39,7 +39,8 @@ internal sealed class OffsetIndex(IndexFile file, long baseOffset)
     }
 
     /// <summary>
-    /// Start of the last indexed batch that begins at <paramref name="position"/> or before; 0 where none does.
+    /// Returns the file position of the last indexed batch that begins at or before <paramref name="position"/>, or 0
+    /// if there is none.
     /// </summary>
     public int BatchStartBefore(int position)
     {

@@ -12,12 +12,13 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
     public const int EntryBytes = 12;
 
     private const int OffsetPosition = 8;
+    private const long NotCached = long.MinValue;
 
     /// <summary>
-    /// The cached timestamp of the last entry: -1 if the index is empty, and <see cref="long.MinValue"/> if it has not
+    /// The cached timestamp of the last entry: -1 if the index is empty, and <see cref="NotCached"/> if it has not
     /// been read yet.
     /// </summary>
-    private long _lastTimestamp = long.MinValue;
+    private long _lastTimestamp = NotCached;
 
     public IndexFile File => file;
 
@@ -26,7 +27,7 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
     /// <summary>Adds an entry if the timestamp is larger than that of the last one.</summary>
     public void Append(long timestamp, long offset)
     {
-        if (_lastTimestamp == long.MinValue)
+        if (_lastTimestamp == NotCached)
             _lastTimestamp = Last()?.Timestamp ?? -1;
         if (timestamp <= _lastTimestamp)
             return;
@@ -40,8 +41,8 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
     }
 
     /// <summary>
-    /// Offset up to which all timestamps are at most <paramref name="timestamp"/>: where to begin to look for a later
-    /// one.
+    /// Returns the offset at which a search for a timestamp begins: that of the last entry whose timestamp is at most
+    /// <paramref name="timestamp"/>, or the base offset if there is no such entry.
     /// </summary>
     public long OffsetBefore(long timestamp)
     {
@@ -60,7 +61,7 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
             stackalloc byte[EntryBytes]
         );
         file.Truncate(lastKeptIndex + 1);
-        _lastTimestamp = long.MinValue;
+        _lastTimestamp = NotCached;
     }
 
     /// <summary>The largest timestamp and the last offset of its batch; null if the index is empty.</summary>

@@ -31,7 +31,10 @@ internal sealed class TransactionIndex(FileCache cache, FileSlot slot)
 {
     public const int EntryBytes = 34;
 
-    /// <summary>The entries in one page of the page cache, within which a binary search saves nothing.</summary>
+    /// <summary>
+    /// How many entries are read at once. They fill about one 4 KiB page, within which a binary search would save no
+    /// disk read.
+    /// </summary>
     private const int BlockEntries = 120;
 
     private const short Version = 0;
@@ -88,6 +91,8 @@ internal sealed class TransactionIndex(FileCache cache, FileSlot slot)
         using var lease = cache.Acquire(slot);
         Span<byte> block = stackalloc byte[BlockEntries * EntryBytes];
         var count = lease.File.Length / EntryBytes;
+
+        // The search ends less than one block before the first entry to drop, so one read is enough to find that entry.
         var kept = FindScanStartIndex(lease.File, count, offset);
         var read = lease.File.ReadFully(kept * EntryBytes, block) / EntryBytes;
         for (var i = 0; i < read && Read(block[(i * EntryBytes)..]).LastOffset.Value < offset; i++)

@@ -3,7 +3,8 @@ using Ottla.Log.Segments;
 namespace Ottla.Log.State;
 
 /// <summary>
-/// Caches where recent reads ended, so that a sequential reader needs no index lookup or header scan.
+/// Caches the file positions at which recent reads ended and recent appends began, so that a sequential reader needs no
+/// index lookup or header scan.
 /// </summary>
 /// <remarks>
 /// Thread-safe. A hint is the file position of a batch. A truncation clears all hints, and those from reads that began
@@ -16,7 +17,10 @@ internal sealed class BatchPositionCache
     /// </summary>
     private const int ReadSlotCount = 6;
 
-    /// <summary>Followers and consumers at the tail are a few appends behind at most.</summary>
+    /// <summary>
+    /// The number of recent appends that keep a hint. Followers and consumers at the tail are a few appends behind at
+    /// most.
+    /// </summary>
     private const int AppendSlotCount = 8;
 
     private readonly Lock _lock = new();
@@ -67,6 +71,7 @@ internal sealed class BatchPositionCache
             var slot = _nextReadSlot;
             for (var i = 0; i < ReadSlotCount; i++)
             {
+                // Another read has already stored this hint.
                 if (_hints[i].Segment == segment && _hints[i].Offset == offset)
                     return;
                 if (_hints[i].Segment == segment && _hints[i].Offset == from)

@@ -21,6 +21,9 @@ internal static class FollowerProducerEviction
     /// </summary>
     private const int ProducersKeptMin = 32;
 
+    /// <summary>Evicting fewer producers is not worth the segment roll that follows.</summary>
+    private const int ProducersEvictedMin = 32;
+
     private const int MultipleOfLimit = 2;
 
     /// <summary>
@@ -40,6 +43,8 @@ internal static class FollowerProducerEviction
     public static bool EvictIfOverThreshold(LogState log)
     {
         var producers = log.Producers.StateOrNull;
+
+        // An eviction removes at least half of the producers, and must leave the minimum.
         if (producers is null || producers.Count <= 2 * ProducersKeptMin)
             return false;
         if (log.Context.ProducerLimit is not { } limit)
@@ -56,8 +61,7 @@ internal static class FollowerProducerEviction
         var evictable = producers.Entries.Where(entry => !entry.HasOpenTransaction);
         var oldest = evictable.OrderBy(entry => entry.LastBatch?.LastOffset ?? -1).Take(count).ToHashSet();
 
-        // So few producers are not worth a segment roll.
-        if (oldest.Count < ProducersKeptMin)
+        if (oldest.Count < ProducersEvictedMin)
             return false;
 
         FenceProducers(log, oldest);

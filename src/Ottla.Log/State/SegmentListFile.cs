@@ -15,16 +15,24 @@ internal sealed record ListedSegment(long BaseOffset, SegmentEnd End, int Transa
     public DamagedRange[] Damage { get; init; } = [];
 }
 
-/// <summary>
-/// An offset range in which read_committed fetches are refused, because damage may have removed aborted transactions
-/// from the transaction indexes. The affected indexes start with that of the segment whose base offset is
-/// `FirstSegmentBaseOffset`, and end at the offset `To`.
-/// </summary>
+/// <summary>Describes where damage may have removed aborted transactions from the transaction indexes.</summary>
+/// <remarks>
+/// <para>
+/// It holds two ranges that share an end. The indexes from <c>FirstSegmentBaseOffset</c> up to <c>To</c> must be
+/// rebuilt. Until then, read_committed fetches from <c>From</c> up to <c>To</c> are refused.
+/// </para>
+/// <para>
+/// For example, the segment with offsets 100-199 loses its index, and a transaction that began at 90 was still open at
+/// 100. Its abort may have been in that index, so the values are 90, 100 and 200.
+/// </para>
+/// </remarks>
 /// <param name="From">
 /// The first offset of the earliest transaction that may have ended in the affected segments.
 /// </param>
+/// <param name="FirstSegmentBaseOffset">The base offset of the first segment whose index may be incomplete.</param>
 /// <param name="To">
-/// <see cref="long.MaxValue"/> if the producer state is incomplete too, which affects all later indexes.
+/// The exclusive end of both ranges. It is <see cref="long.MaxValue"/> if the producer state is incomplete too, which
+/// affects all later indexes.
 /// </param>
 internal sealed record UnindexedAbortRange(long From, long FirstSegmentBaseOffset, long To);
 
@@ -41,7 +49,7 @@ internal sealed record SegmentListFile(
 {
     public const string Name = "ottla-segments";
 
-    /// <summary>More than a million segments.</summary>
+    /// <summary>The size limit for reading the file. It is enough for more than a million segments.</summary>
     public const int BytesMax = 64 << 20;
 
     private const byte Version = 1;
@@ -55,10 +63,15 @@ internal sealed record SegmentListFile(
             return null;
         if (Crc32C.Compute(bytes.AsSpan(..^sizeof(uint))) != ChecksumOf(bytes))
             return null;
+        // Start after the version byte.
         using var reader = new BinaryReader(new MemoryStream(bytes, 1, bytes.Length - 1));
         var hasGaps = reader.ReadBoolean();
         var unindexedRange = reader.ReadBoolean()
-            ? new UnindexedAbortRange(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64())
+            ? new UnindexedAbortRange(
+                From: reader.ReadInt64(),
+                FirstSegmentBaseOffset: reader.ReadInt64(),
+                To: reader.ReadInt64()
+            )
             : null;
         var segments = new ListedSegment[reader.ReadInt32()];
         for (var i = 0; i < segments.Length; i++)

@@ -22,6 +22,11 @@ internal readonly record struct LeaderLogVersion(LeaderEpoch Epoch, int Version)
 internal sealed class TombstoneRemovalHistory(LogState log)
 {
     private readonly Lock _lock = new();
+
+    /// <summary>
+    /// The persisted state: the offset below which removals have happened (<c>UpTo</c>), the leader epoch in which that
+    /// offset was stored, and the postponed removals.
+    /// </summary>
     private volatile RemovalFile _stored = RemovalFile.Empty;
     private int _version;
 
@@ -32,7 +37,8 @@ internal sealed class TombstoneRemovalHistory(LogState log)
     public int Version => Volatile.Read(ref _version);
 
     /// <summary>
-    /// The delete horizons of tombstones and markers whose removal was postponed; null if there are none.
+    /// The delete horizons (KIP-534) of tombstones and markers whose removal was postponed, for example because a
+    /// replica was out of sync. The cleaner revisits the log for them. Null if there are none.
     /// </summary>
     public DeferredRemoval? Deferred => _stored.Deferred;
 
@@ -54,6 +60,7 @@ internal sealed class TombstoneRemovalHistory(LogState log)
             // The result is capped at the end of the leader epoch in which the removal was stored. For example, offset
             // 80 is stored in epoch 3. The log is then truncated to 50, and epoch 4 writes new records from there.
             // Nothing was removed from those, so the result is 50.
+            // The lookup returns an epoch's end as the start offset of the next epoch.
             var epochEnd = log.Epochs.EndOffsetFor(stored.Epoch, new(log.LogEndOffset)).StartOffset;
             return Math.Min(stored.UpTo, epochEnd == Offset.None ? log.LogEndOffset : epochEnd.Value);
         }
@@ -113,7 +120,7 @@ internal sealed class TombstoneRemovalHistory(LogState log)
         Invariant.That(log.LocalLogStartOffset >= log.LogEndOffset);
         log.EnsureDirectory();
         lock (_lock)
-            Store(new(upTo, source.Epoch, Deferred: null));
+            Store(new RemovalFile(upTo, source.Epoch, Deferred: null));
         RefetchedFrom = source;
         RefetchCount++;
     }

@@ -10,7 +10,8 @@ namespace Ottla.Log.Tiering;
 /// A segment that no longer grows, opened to be copied to remote storage. It holds a file handle until it is disposed.
 /// </summary>
 /// <remarks>
-/// Any thread; blocks on the disk. The bytes change only if the log is truncated, which a leader's log never is.
+/// It may be used on any thread. The constructor reads the indexes and the producer snapshot into memory, and so blocks
+/// on the disk. The bytes change only if the log is truncated, which a leader's log never is.
 /// </remarks>
 internal sealed class ClosedSegment : IDisposable
 {
@@ -24,6 +25,7 @@ internal sealed class ClosedSegment : IDisposable
     {
         var segment = segments[index];
         // Do not upload a segment with corrupt or missing records, or one whose transaction index may be incomplete.
+        // UnindexedAbortRange names the first segment with such an index, and is null if there is none.
         if (
             log.Integrity.AwaitsRepair(segment)
             || log.Integrity.UnindexedAbortRange?.FirstSegmentBaseOffset <= segment.BaseOffset

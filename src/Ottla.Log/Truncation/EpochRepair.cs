@@ -7,8 +7,9 @@ namespace Ottla.Log.Truncation;
 
 /// <summary>Verifies `leader-epoch-checkpoint` against the batches, because the file has no checksum.</summary>
 /// <remarks>
-/// A wrong epoch or offset shows in a batch next to a recorded epoch boundary. After a mismatch, all epochs are rebuilt
-/// from the batches. The caller must hold the writer lock.
+/// Checking the epoch boundaries is enough: if the file says that epoch 5 follows epoch 3 at offset 100, offset 99 must
+/// have epoch 3, and offset 100 epoch 5. After a mismatch, all epochs are rebuilt from the batches. The caller must
+/// hold the writer lock.
 /// </remarks>
 internal static class EpochRepair
 {
@@ -49,12 +50,14 @@ internal static class EpochRepair
         IEnumerable<long> offsetsToCheck = end == Offset.None ? [log.LogEndOffset - 1] : [end.Value - 1, end.Value];
         if (RepairIfMismatched(log, offsetsToCheck))
             return true;
+        // Further requests for this epoch can then skip the disk reads.
         log.Epochs.LastVerifiedEpoch = foundEpoch;
         return false;
     }
 
     /// <summary>
-    /// Checks all boundaries again. A leader keeps its epoch, although it may have written no batch in it yet.
+    /// Checks all boundaries again, even if they were verified before. Scrubs and repairs call it. A leader keeps its
+    /// epoch, although it may have written no batch in it yet.
     /// </summary>
     public static void ReverifyAllEpochs(LogState log)
     {
@@ -88,6 +91,8 @@ internal static class EpochRepair
                 .. log.Epochs.Entries.TakeWhile(entry => entry.StartOffset.Value < log.LocalLogStartOffset),
             ]);
         rebuilt.RebuildFrom(log.Segments, log.LogStartOffset);
+
+        // If the batches give the same epochs, the file was not the cause of the mismatch.
         if (rebuilt.Entries.AsSpan().SequenceEqual(log.Epochs.Entries))
             return false;
         LogMessages.FileSetAside(log.Context.Logger, log.Folder.Path, LeaderEpochCheckpoint.FileName, mismatch);

@@ -7,10 +7,19 @@ namespace Ottla.Log.Truncation;
 
 /// <summary>Removes records from the end of a log. The caller must hold the writer lock.</summary>
 /// <remarks>
-/// Readers keep the segments that they hold. The cached file positions of batches are invalidated both before and
-/// after, because one added in between could point to removed bytes. A flush that began earlier does not raise the
-/// recovery point (<see cref="LogDurability"/>). A truncation is durable when it returns, because recovery could not
-/// recognize truncated records that a crash brings back.
+/// <para>
+/// Readers are not blocked, and keep the segments that they hold. They cache the file positions of batches, so that
+/// cache is cleared both before and after a truncation: a position that was cached in between could point to removed
+/// bytes.
+/// </para>
+/// <para>
+/// Each truncation is announced to <see cref="LogDurability"/>. Otherwise a flush that began earlier could raise the
+/// recovery point over offsets that have since been rewritten.
+/// </para>
+/// <para>
+/// A truncation is on disk when it returns. If a crash brought truncated records back, recovery could not tell them
+/// from valid ones.
+/// </para>
 /// </remarks>
 internal static class LogTruncation
 {
@@ -31,11 +40,12 @@ internal static class LogTruncation
 
         if (offset < log.Segments[0].BaseOffset)
         {
-            // The offset is below all local segments, so the log restarts empty. A tiered log restarts no later than
-            // its log start offset. Otherwise its start would rise above records in remote storage, which this replica
-            // would delete if it became the leader.
+            // The offset is below all local segments, so the log restarts empty. A tiered log must not raise its log
+            // start offset. Suppose that it starts at 0, has local segments from 100, and is truncated to 60. It
+            // restarts at 0, because with a start of 60, this replica would delete 0-59 from remote storage if it
+            // became the leader.
             var restartOffset = log.Settings.IsTiered ? Math.Min(offset, log.LogStartOffset) : offset;
-            TruncateFully(log, restartOffset, restartOffset);
+            TruncateFully(log, baseOffset: restartOffset, localStartOffset: restartOffset);
             return true;
         }
 
@@ -64,7 +74,10 @@ internal static class LogTruncation
     /// <summary>Deletes all segments and restarts the log with an empty one.</summary>
     /// <param name="log">The log.</param>
     /// <param name="baseOffset">Base offset of the new segment.</param>
-    /// <param name="localStartOffset">First offset to serve locally.</param>
+    /// <param name="localStartOffset">
+    /// The first offset to serve locally. It can be above the base offset: a log that starts at 15 needs the base
+    /// offset 10 to store the batch 10-19.
+    /// </param>
     /// <param name="prefix">What remote storage holds before that segment; null if nothing.</param>
     public static void TruncateFully(
         LogState log,
@@ -78,8 +91,8 @@ internal static class LogTruncation
         {
             log.InvalidatePositionCache();
             log.Integrity.Clear();
-            // Record first that the closed segments are deleted on purpose, so that they do not look lost after a
-            // crash.
+            // The start file names the first segment that startup expects to find. Move it past the closed segments
+            // before they are deleted, so that they do not look lost after a crash.
             if (log.Segments.Length > 1)
                 log.Integrity.SegmentListStore?.UpdateStartFile(log.ActiveSegment.BaseOffset);
             foreach (var segment in log.Segments)
@@ -87,7 +100,10 @@ internal static class LogTruncation
             log.Producers.Clear(log);
             log.Epochs.Clear();
             if (prefix is not null)
+            {
+                // Take over the leader epochs and the producer state of the records in remote storage.
                 LogRestart.WriteState(log, prefix);
+            }
             log.StartEmptyAt(baseOffset, localStartOffset);
             if (prefix is null)
                 log.SetRemoteLogStartOffset(LogState.NoRemoteStart);
@@ -117,7 +133,7 @@ internal static class LogTruncation
     public static void LowerBaseOffsetOfEmptyLog(LogState log, long offset)
     {
         Invariant.That(log.IsEmpty && offset < log.LocalLogStartOffset);
-        TruncateFully(log, offset, log.LocalLogStartOffset);
+        TruncateFully(log, baseOffset: offset, localStartOffset: log.LocalLogStartOffset);
     }
 
     /// <summary>Makes the truncation of the last segment, and the removal of later ones, durable.</summary>
