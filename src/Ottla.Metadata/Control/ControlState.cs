@@ -22,7 +22,7 @@ namespace Ottla.Metadata.Control;
 internal sealed class ControlState(ControllerSettings settings, MetadataImage image, SharedLists lists, Random random)
 {
     private BrokerSessions? _sessions;
-    private MutationQuotas? _mutations;
+    private MutationQuotas? _mutationQuotas;
 
     public ControllerSettings Settings => settings;
 
@@ -34,7 +34,9 @@ internal sealed class ControlState(ControllerSettings settings, MetadataImage im
 
     public MetadataImage Image { get; set; } = image;
 
-    /// <summary>The time of the decision that is being made, as <see cref="Controller.NowMs"/>.</summary>
+    /// <summary>
+    /// The monotonic time of the current decision, for timeouts. <see cref="UnixMs"/> is its wall-clock time.
+    /// </summary>
     public long NowMs { get; set; }
 
     /// <summary>
@@ -57,7 +59,7 @@ internal sealed class ControlState(ControllerSettings settings, MetadataImage im
     /// <summary>The time of the decision in milliseconds since 1970.</summary>
     public long UnixMs { get; set; }
 
-    public MutationQuotas MutationQuotas => _mutations ??= new MutationQuotas(this);
+    public MutationQuotas MutationQuotas => _mutationQuotas ??= new MutationQuotas(this);
 
     public MetadataLimitControl Limits => field ??= new MetadataLimitControl(this);
 
@@ -87,7 +89,8 @@ internal sealed class ControlState(ControllerSettings settings, MetadataImage im
     public bool IsElrEnabled => Image.Features.IsElrEnabled && Version.HasEligibleLeaderReplicas;
 
     /// <summary>
-    /// `min.insync.replicas` of a topic, which with eligible leader replicas is the same on all brokers.
+    /// Returns a topic's `min.insync.replicas` from its own config or the cluster-wide default. Per-broker values are
+    /// ignored, because they do not apply when eligible leader replicas are enabled.
     /// </summary>
     public int MinIsrOf(TopicImage topic)
     {
@@ -109,6 +112,7 @@ internal sealed class ControlState(ControllerSettings settings, MetadataImage im
     /// </summary>
     public ElectionKind DefaultElectionKind(TopicImage topic)
     {
+        // Internal topics have some fixed configs, which override the stored ones.
         var topicConfigs = InternalTopicConfigs.Enforce(topic.Name, Image.Configs.Of(ConfigResource.Topic(topic.Name)));
         return GetEffectiveConfig().TopicValueOf("unclean.leader.election.enable", topicConfigs).AsBoolean()
             ? ElectionKind.Unclean

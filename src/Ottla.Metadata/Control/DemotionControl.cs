@@ -34,8 +34,8 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         var isNewDemotion = state.Demotions.Of(broker.Id.Value)?.ConfigValue != demotion.ConfigValue;
         if (isNewDemotion)
             records.Add(RecordOf(demotion));
-        // A demotion lasts for a while after the fault is gone, and then no longer marks the broker as unhealthy. Such
-        // a demotion is only stored. The same holds for a broker that is already fenced or shutting down.
+        // No partition needs to change in two cases. Either the fault is gone, and the demotion only remains for a
+        // while as a precaution (it is not IsUnhealthy), or the broker is already fenced or shutting down.
         if (!demotion.IsUnhealthy || !broker.IsActive)
             return MetadataDecision.NonAtomic(records, Done.Instance);
 
@@ -81,8 +81,8 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
             )
                 continue;
 
-            // Remove the broker as a follower only when the demotion is new. A leader that does not support demotions
-            // adds the follower to the ISR again, so repeated removals would make the ISR flap.
+            // Remove the broker as a follower only when the demotion is new. A leader on an older version, which
+            // ignores demotions, adds the follower to the ISR again, so repeated removals would make the ISR flap.
             var isLeader = partition.Leader == id;
             if (!isLeader && !isNewDemotion && !shouldFence)
                 continue;
@@ -92,14 +92,18 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
             var leavesIsr = mayShrinkIsr && otherHealthyCount >= requiredIsrSize;
             // A broker is fenced only if every ISR can do without it.
             Invariant.That(leavesIsr || !shouldFence);
-            if (otherHealthyCount > 0 && (leavesIsr || isLeader))
+            var hasRoleToGiveUp = leavesIsr || isLeader;
+            if (otherHealthyCount > 0 && hasRoleToGiveUp)
                 AddDemotionChange(topic, partitionIndex, partition, id, leavesIsr, records);
         }
     }
 
-    /// <summary>Whether one of the broker's partitions has no leader, or too few in-sync replicas without it.</summary>
+    /// <summary>
+    /// Whether one of the broker's partitions would, without it, have fewer healthy ISR members than the ISR floor:
+    /// `min.insync.replicas`, and at least two.
+    /// </summary>
     /// <remarks>
-    /// A fenced broker cannot be in an ISR, so such a broker is neither fenced early nor kept fenced.
+    /// A fenced broker cannot be in an ISR, so a demotion neither fences such a broker nor keeps it fenced.
     /// </remarks>
     public bool IsNeededForAvailability(int broker)
     {

@@ -19,7 +19,8 @@ namespace Ottla.Metadata.Control;
 internal sealed class MetadataLimitControl(ControlState state)
 {
     /// <summary>
-    /// A topic config value up to this length does not count against the limit. Only lists are longer.
+    /// A topic config value up to this length does not count against the limit. Only list values, such as the throttled
+    /// replicas, are longer.
     /// </summary>
     private const int ShortValueChars = 64;
 
@@ -83,8 +84,8 @@ internal sealed class MetadataLimitControl(ControlState state)
         Dictionary<StateKind, long> added = [];
         foreach (var record in records)
         {
-            if (LimitedGrowthOf(record.Record) is var (kind, bytes))
-                added[kind] = added.GetValueOrDefault(kind) + bytes;
+            if (LimitedGrowthOf(record.Record) is { } growth)
+                added[growth.Kind] = added.GetValueOrDefault(growth.Kind) + growth.Bytes;
         }
 
         foreach (var (kind, bytes) in added)
@@ -153,7 +154,8 @@ internal sealed class MetadataLimitControl(ControlState state)
     private long GrowthOf(ConfigRecord config)
     {
         var resource = new ConfigResource((ConfigResourceType)config.ResourceType, config.ResourceName);
-        if (resource.Type == ConfigResourceType.Topic && config.Value is not { Length: > ShortValueChars })
+        var isShortOrDeleted = config.Value is null || config.Value.Length <= ShortValueChars;
+        if (resource.Type == ConfigResourceType.Topic && isShortOrDeleted)
             return 0;
         if (resource.Type == ConfigResourceType.Broker && BrokerConfigs.Catalog.TryGet(config.Name, out _))
             return 0;

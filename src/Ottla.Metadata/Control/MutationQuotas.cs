@@ -27,8 +27,10 @@ internal sealed class MutationQuotas(ControlState state)
     /// </param>
     public MutationCharge BeginRequest(bool isStrict)
     {
+        // The node's own requests have no client to charge.
         if (state.QuotaClient is not { } payer)
             return MutationCharge.Unlimited();
+        // Images are immutable, so the lookup table needs rebuilding only for a new instance.
         if (!ReferenceEquals(_imageOfTable, state.Image.Quotas))
         {
             _imageOfTable = state.Image.Quotas;
@@ -37,11 +39,13 @@ internal sealed class MutationQuotas(ControlState state)
 
         if (_table.Find(QuotaKind.Mutations, payer.User, payer.ClientId) is not { } limit)
             return MutationCharge.Unlimited();
-        _buckets ??= new(_window.TotalMs, () => new TokenBucket(_window))
+        // Each subject (the user, the client ID or both, depending on the quota) has its own token bucket.
+        _buckets ??= new QuotaMeters<QuotaSubject, TokenBucket>(_window.TotalMs, () => new TokenBucket(_window))
         {
+            // A long client ID takes more memory, so its bucket counts for more against the table's size limit.
             ClientIdLength = subject => subject.ClientId?.Length ?? 0,
         };
-        return new(_buckets.Of(limit.Subject, state.NowMs), limit.PerSecond, state.NowMs, isStrict);
+        return new MutationCharge(_buckets.Of(limit.Subject, state.NowMs), limit.PerSecond, state.NowMs, isStrict);
     }
 
     private static QuotaWindow WindowOf(ControlState state)

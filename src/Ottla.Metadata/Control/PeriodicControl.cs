@@ -55,8 +55,8 @@ public sealed class PeriodicControl
     private long NextBalancerMs => _balancer.NextTickMs;
 
     /// <summary>
-    /// Never, unless `auto.leader.rebalance.enable` is set. That setting is unrelated to the balancer, which moves
-    /// replicas.
+    /// When preferred leaders are next elected, or never if `auto.leader.rebalance.enable` is off. That setting is
+    /// unrelated to the balancer, which moves replicas when brokers join or leave.
     /// </summary>
     private long NextPreferredElectionMs => _state.Settings.RebalanceEnable ? _nextPreferredElectionMs : long.MaxValue;
 
@@ -66,6 +66,9 @@ public sealed class PeriodicControl
     /// </summary>
     private long MinUptimeToLeadMs => Math.Min(MinUptimeToLeadCapMs, _state.Settings.ImbalanceCheckIntervalMs / 5);
 
+    /// <summary>
+    /// When an idle metadata log gets its next no-op record, which shows that the quorum is available (KIP-835).
+    /// </summary>
     private long NextNoOpMs =>
         _state.Settings.IdleIntervalMs > 0 ? _state.LastAppendMs + _state.Settings.IdleIntervalMs : long.MaxValue;
 
@@ -146,10 +149,8 @@ public sealed class PeriodicControl
             {
                 if (topic.Partition(partitionIndex) is not { } partition || !needsElection(topic, partition))
                     continue;
-                new PartitionChangeBuilder(_state, topic, partitionIndex, partition) { Election = kind }.BuildAndAddTo(
-                    records,
-                    out _
-                );
+                var change = new PartitionChangeBuilder(_state, topic, partitionIndex, partition) { Election = kind };
+                change.BuildAndAddTo(records, out _);
                 if (records.Count < ElectionsPerTickMax)
                     continue;
                 // The limit is reached, so the next tick is due immediately and handles the rest.

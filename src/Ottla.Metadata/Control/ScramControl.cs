@@ -102,6 +102,8 @@ public sealed class ScramControl
                 ErrorCode.UnacceptableCredential,
                 $"Salt and salted password may have {CredentialBytesMax} bytes at most"
             );
+
+        // Deriving the stored keys needs .NET's hash functions, which on Linux come from the system's OpenSSL.
         if (OpenSsl.IsMissing)
             return new(ErrorCode.UnsupportedSaslMechanism, OpenSsl.Advice);
         return _state.Version.HasScram

@@ -28,9 +28,12 @@ internal sealed class TopicPolicyControl(ControlState state)
     /// </summary>
     private TopicRules? _rules;
 
+    /// <summary>Stores the topic defaults that an Ottla broker sends in a tagged field of its heartbeat.</summary>
     public void RecordBrokerDefaults(BrokerId broker, IReadOnlyList<UnknownTag>? tags) =>
         _reportedDefaults[broker] = TopicDefaultsTag.Read(tags);
 
+    /// <summary>Checks a new topic's name, partition count, replication factor and configs.</summary>
+    /// <param name="partitions">The replicas of each partition.</param>
     public Verdict CheckNewTopic(
         string topic,
         IReadOnlyList<int[]> partitions,
@@ -53,13 +56,18 @@ internal sealed class TopicPolicyControl(ControlState state)
     }
 
     public Verdict CheckPartitionCount(string topic, int count) =>
-        CheckForEachBroker(topic, ConfigsOf(topic), _ => new() { Partitions = count });
+        CheckForEachBroker(topic, ConfigsOf(topic), _ => new TopicPolicyInput { Partitions = count });
 
     public Verdict CheckReplicationFactor(string topic, int before, int after) =>
         before == after
             ? Verdict.Ok
-            : CheckForEachBroker(topic, ConfigsOf(topic), _ => new() { ReplicationFactor = after });
+            : CheckForEachBroker(topic, ConfigsOf(topic), _ => new TopicPolicyInput { ReplicationFactor = after });
 
+    /// <summary>
+    /// Returns the first violation under any broker's defaults. If no broker's defaults are known, this node's are
+    /// used.
+    /// </summary>
+    /// <param name="configs">The topic's configs, which only decide whether the topic is exempt.</param>
     /// <param name="valuesToCheck">Returns the values to validate, given a broker's configs.</param>
     private Verdict CheckForEachBroker(
         string topic,

@@ -104,6 +104,9 @@ public static class OrphanedData
                 + "data. Nothing was changed. Set metadata.log.dir to the right log, or restore it; to discard the data, remove the partition directories.";
     }
 
+    /// <summary>
+    /// The name of any partition directory, or null. An unreadable one counts, because it may hold data too.
+    /// </summary>
     private static string? FirstPartition(IFileSystem files, string directory) =>
         PartitionDirectoryNames(files, directory, withUnreadable: true).FirstOrDefault();
 

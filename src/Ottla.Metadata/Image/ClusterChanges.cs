@@ -45,7 +45,8 @@ internal static class ClusterChanges
     private static BrokerRegistration NewRegistration(ClusterImage cluster, RegisterBrokerRecord record)
     {
         var previous = cluster.Broker(new(record.BrokerId));
-        // Remember the epoch that the broker had before its current process (incarnation) first registered.
+        // Remember the epoch that the broker had before its current process (incarnation) first registered. A log
+        // directory that was closed in an older epoch may have been restored from an outdated copy.
         var previousEpoch = previous?.EpochBeforeIncarnation(record.IncarnationId) ?? BrokerEpoch.None;
         return BrokerRegistration.From(record) with { PreviousEpoch = previousEpoch };
     }

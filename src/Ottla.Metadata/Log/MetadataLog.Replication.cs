@@ -34,15 +34,15 @@ public sealed partial class MetadataLog
             if (error is not null)
                 break;
             // PendingBatch requires writable memory, but a follower's append does not change the bytes.
-            accepted.Add(
-                new(MemoryMarshal.AsMemory(fetched.Slice(batches.CurrentPosition, header.SizeInBytes)), header)
-            );
+            var batchBytes = MemoryMarshal.AsMemory(fetched.Slice(batches.CurrentPosition, header.SizeInBytes));
+            accepted.Add(new PendingBatch(batchBytes, header));
             BytesSinceSnapshot += header.SizeInBytes;
             acceptedEnd = new(header.NextOffset, header.PartitionLeaderEpoch);
         }
 
         AppendInOneWrite(accepted, acceptedEnd);
-        return batches.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc
+        var stoppedAtCorruptBytes = batches.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc;
+        return stoppedAtCorruptBytes
             ? $"the bytes for offset {LogEndOffset} are not a record batch ({batches.End})"
             : error;
     }
@@ -76,7 +76,10 @@ public sealed partial class MetadataLog
     public LogSlice Read(Offset from, int maxBytes, Offset upTo) =>
         _log.Read(from, maxBytes, new HighWatermark(upTo), atLeastOneBatch: true);
 
-    /// <summary>Opens a snapshot for FetchSnapshot, or returns null if it does not exist.</summary>
+    /// <summary>
+    /// Opens a snapshot for FetchSnapshot, or returns null if it does not exist. The bootstrap snapshot, which
+    /// formatting writes, is never served.
+    /// </summary>
     public SnapshotSource? OpenSnapshot(OffsetAndEpoch id) =>
         _snapshotList.Exists(file => file.Id == id) && id != SnapshotName.Bootstrap ? _snapshotFiles.Open(id) : null;
 
@@ -89,6 +92,7 @@ public sealed partial class MetadataLog
     /// <exception cref="MalformedMessageException">The snapshot is incomplete or corrupt.</exception>
     public void Install(SnapshotDownload download)
     {
+        // The snapshot replaces the whole log, so it must not be behind the log in both offset and epoch.
         Invariant.That(download.Id.EndOffset >= LogEndOffset || download.Id.Epoch >= LatestEpoch);
         var bytes = download.Bytes;
         _snapshotFiles.FinishDownload(download);

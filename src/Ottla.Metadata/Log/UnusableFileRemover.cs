@@ -30,6 +30,7 @@ internal sealed class UnusableFileRemover(IFileSystem files, string directory, b
         }
     }
 
+    /// <summary>Deletes a file, or renames it to a backup if backups are kept.</summary>
     public void Remove(string path)
     {
         _hasRemovedData = true;
@@ -42,6 +43,7 @@ internal sealed class UnusableFileRemover(IFileSystem files, string directory, b
     /// <summary>Leaves only the usable range of the segments.</summary>
     public void KeepOnlyUsableRange(SegmentScan scan)
     {
+        // Cut the end first, so that the copy below includes no unusable bytes.
         var usable = scan.UsableRange;
         if (usable is not null)
             TruncateEnd(usable.End, scan.SegmentSizesByBaseOffset[usable.End.SegmentBaseOffset]);

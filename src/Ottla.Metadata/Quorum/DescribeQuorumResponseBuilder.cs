@@ -14,7 +14,9 @@ internal static class DescribeQuorumResponseBuilder
     /// <param name="description">The leader's view of the quorum, or null if this node is not the leader.</param>
     /// <param name="leader">The leader known to this node.</param>
     /// <param name="image">Provides the controllers' endpoints.</param>
-    /// <param name="unixOffsetMs">The offset from the quorum's clock to Unix time.</param>
+    /// <param name="unixOffsetMs">
+    /// The milliseconds to add to a time of the quorum's monotonic clock to get Unix time.
+    /// </param>
     public static DescribeQuorumResponse BuildResponse(
         DescribeQuorumRequest request,
         QuorumDescription? description,

@@ -18,13 +18,15 @@ namespace Ottla.Metadata.Quorum;
 internal static class FetchedBatchReader
 {
     /// <summary>
-    /// The largest batch that is accepted. Kafka's controllers write at most 8 MiB plus the header into a batch, which
-    /// fits into a log segment.
+    /// The largest batch that is accepted. Kafka's controllers put at most 8 MiB into a batch, and the extra 4 KiB is a
+    /// margin for its header. Such a batch still fits into a log segment.
     /// </summary>
     private const int BatchBytesMax = BatchEncoder.BatchBytesMax + 4096;
 
     /// <summary>Parses the records of a Fetch response.</summary>
-    /// <returns>Null if the records are invalid. A partial batch at the end is ignored.</returns>
+    /// <returns>
+    /// Null if the records are invalid or contain no complete batch. A partial batch at the end is ignored.
+    /// </returns>
     public static FetchedBatches? Read(ReadOnlyMemory<byte> records)
     {
         var epochs = new List<EpochStart>();
@@ -42,6 +44,8 @@ internal static class FetchedBatchReader
                     || header.SizeInBytes > BatchBytesMax
                 )
                     return null;
+
+                // Each batch after the first must begin where the previous one ended.
                 if (nextOffset != Offset.None && header.BaseOffset != nextOffset)
                     return null;
                 if (baseOffset == Offset.None)
@@ -50,7 +54,7 @@ internal static class FetchedBatchReader
                     epochs.Add(new EpochStart(header.PartitionLeaderEpoch, header.BaseOffset));
                 nextOffset = header.NextOffset;
                 if (header.IsControl)
-                    AddVoterChange(voterChanges, batches.Current, nextOffset - 1);
+                    AddVoterChange(voterChanges, batches.Current, lastOffset: nextOffset - 1);
             }
         }
         catch (MalformedMessageException)

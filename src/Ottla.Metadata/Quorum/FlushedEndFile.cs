@@ -34,6 +34,9 @@ internal sealed class FlushedEndFile
     {
         _files = files;
         _reserve = reserve;
+
+        // OwnerFile gives it a name that Apache Kafka deletes at startup, so that no stale value remains after Kafka
+        // has used the directory.
         _path = Path.Combine(directory, OwnerFile.Name("flushed"));
         if (files.Status(_path) is not { } status)
             return;
@@ -52,6 +55,7 @@ internal sealed class FlushedEndFile
 
     public bool Exists { get; private set; }
 
+    /// <summary>The end offset of the flushed records, and the leader epoch of the last one.</summary>
     public LogPoint FlushedEnd { get; private set; } = LogPoint.Start;
 
     /// <summary>

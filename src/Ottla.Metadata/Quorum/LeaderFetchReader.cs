@@ -7,7 +7,11 @@ using WireRecords = Ottla.Protocol.Wire.Records;
 
 namespace Ottla.Metadata.Quorum;
 
-/// <summary>Reads log batches and snapshot parts for the leader's responses. It never returns damaged data.</summary>
+/// <summary>
+/// Reads the data for the KRaft leader's Fetch and FetchSnapshot responses. The quorum's state machine does no I/O, so
+/// its response only names the offsets or the snapshot position to send. This class reads and verifies those bytes, so
+/// that disk corruption does not spread to followers.
+/// </summary>
 /// <remarks>
 /// Runs on the metadata loop and copies the data, because the log may be truncated or a snapshot deleted while the
 /// response is being sent. Most reads are of data that was just written.

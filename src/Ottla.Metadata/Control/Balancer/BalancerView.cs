@@ -31,11 +31,17 @@ internal sealed class BalancerView(MetadataImage image)
     public int[] DrainedBrokers =>
         field ??= [.. StateConfigs.Drain.BrokersIn(image.Configs.Of(ConfigResource.DefaultBroker).Keys).Order()];
 
-    /// <summary>
-    /// The uncordoned brokers, except fenced ones that have no replicas and were not in the last rebalance. A change in
-    /// this set starts a rebalance. A drained broker stays in the set, because <c>ottla rebalance --drain</c> does the
-    /// moves itself.
-    /// </summary>
+    /// <summary>The brokers whose joining or leaving starts a rebalance.</summary>
+    /// <remarks>
+    /// <para>
+    /// Cordoned brokers, which accept no new replicas, are left out. A fenced broker is included only if it has
+    /// replicas or was in the last rebalance.
+    /// </para>
+    /// <para>
+    /// Unlike <see cref="TargetBrokers"/>, this set includes drained brokers. A drain must not start a rebalance,
+    /// because <c>ottla rebalance --drain</c> does the moves itself.
+    /// </para>
+    /// </remarks>
     public int[] EligibleBrokers =>
         field ??= [
             .. image
@@ -78,12 +84,15 @@ internal sealed class BalancerView(MetadataImage image)
         BrokerLayout LayoutOf(int id)
         {
             var rack = image.Cluster.Broker(new BrokerId(id))?.Rack;
-            var isDrained = !TargetBrokers.Contains(id);
-            return new BrokerLayout(id, rack, isDrained);
+            var mustBeEmptied = !TargetBrokers.Contains(id);
+            return new BrokerLayout(id, rack, mustBeEmptied);
         }
     }
 
-    /// <summary>The reassignments in progress that have the balancer's throttle.</summary>
+    /// <summary>
+    /// The balancer's reassignments in progress. The metadata does not record who started a reassignment, so they are
+    /// recognized by their throttle configs.
+    /// </summary>
     public List<PartitionMove> RunningBalancerMoves()
     {
         var throttles = Throttles();
