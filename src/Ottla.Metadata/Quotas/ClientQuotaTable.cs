@@ -115,19 +115,27 @@ public sealed class ClientQuotaTable
         double limit;
         // In order of precedence: this user, the default user, then no user. Within each: this client ID, the default
         // client ID, then no client ID.
-        if (limits.TryGetValue(userAndClient, out limit) || limits.TryGetValue(new(user, DefaultEntity), out limit))
-            return new(userAndClient, limit);
-        if (limits.TryGetValue(userOnly, out limit))
-            return new(userOnly, limit);
         if (
-            limits.TryGetValue(new(DefaultEntity, clientId), out limit)
-            || limits.TryGetValue(new(DefaultEntity, DefaultEntity), out limit)
+            limits.TryGetValue(userAndClient, out limit)
+            || limits.TryGetValue(new QuotaSubject(user, DefaultEntity), out limit)
         )
-            return new(userAndClient, limit);
-        if (limits.TryGetValue(new(DefaultEntity, null), out limit))
-            return new(userOnly, limit);
-        if (limits.TryGetValue(clientOnly, out limit) || limits.TryGetValue(new(null, DefaultEntity), out limit))
-            return new(clientOnly, limit);
+            return new QuotaLimit(userAndClient, limit);
+        if (limits.TryGetValue(userOnly, out limit))
+            return new QuotaLimit(userOnly, limit);
+
+        if (
+            limits.TryGetValue(new QuotaSubject(DefaultEntity, clientId), out limit)
+            || limits.TryGetValue(new QuotaSubject(DefaultEntity, DefaultEntity), out limit)
+        )
+            return new QuotaLimit(userAndClient, limit);
+        if (limits.TryGetValue(new QuotaSubject(DefaultEntity, ClientId: null), out limit))
+            return new QuotaLimit(userOnly, limit);
+
+        if (
+            limits.TryGetValue(clientOnly, out limit)
+            || limits.TryGetValue(new QuotaSubject(User: null, DefaultEntity), out limit)
+        )
+            return new QuotaLimit(clientOnly, limit);
         return null;
     }
 

@@ -4,8 +4,9 @@ namespace Ottla.Metadata.Quotas;
 /// The usage meters of the clients that have a quota. A meter is created on first use and removed after it expires.
 /// </summary>
 /// <remarks>
-/// A client could use a new client ID for each request. Beyond <see cref="CountMax"/>, new clients therefore share one
-/// meter and are throttled together. Not thread-safe.
+/// A client could use a new client ID for each request. Each meter has a weight, which estimates its memory. Once the
+/// total weight reaches <see cref="CountMax"/>, new clients share one meter and are throttled together. Not
+/// thread-safe.
 /// </remarks>
 /// <param name="lastsMs">The idle time after which a meter is equivalent to a new one and expires.</param>
 /// <param name="make">Creates a meter.</param>
@@ -28,6 +29,8 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
 
     /// <summary>The total weight of all meters.</summary>
     private int _totalWeight;
+
+    /// <summary>The total weight that triggers the next sweep, which removes the expired meters.</summary>
     private int _sweepAtWeight = SweepWeightMin;
     private long _lastSweepMs;
     private TMeter? _overflowMeter;
@@ -62,7 +65,7 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
         // At the limit, every unknown key would trigger a sweep, so sweep only once per expiry period.
         var isFullAndRecentlySwept = _totalWeight >= CountMax && nowMs - _lastSweepMs < lastsMs;
         if (_totalWeight >= _sweepAtWeight && !isFullAndRecentlySwept)
-            Sweep(nowMs);
+            RemoveExpiredMeters(nowMs);
         if (_totalWeight >= CountMax)
             return _overflowMeter ??= make();
         var meter = make();
@@ -77,7 +80,7 @@ public sealed class QuotaMeters<TKey, TMeter>(long lastsMs, Func<TMeter> make)
     /// Removes expired meters. To amortize the cost, it runs when the total weight has doubled or, at the limit, once
     /// per expiry period.
     /// </summary>
-    private void Sweep(long nowMs)
+    private void RemoveExpiredMeters(long nowMs)
     {
         foreach (var (key, (_, usedMs)) in _meters)
         {

@@ -11,6 +11,7 @@ internal static class MetadataRecordWriter
 {
     public static void Write(MessageWriter writer, VersionedRecord record)
     {
+        // The cases look identical, but each calls the generic overload with a different record type.
         switch (record.Record)
         {
             case PartitionRecord r:

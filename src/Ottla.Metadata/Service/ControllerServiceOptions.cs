@@ -66,6 +66,7 @@ public sealed record ControllerServiceOptions
         if (node.Voters.Count == 0)
             return VoterSet.Empty;
 
+        // A static quorum is kraft.version 0, in which voters have no directory IDs (KIP-853).
         var voters = node.Voters.Select(voter => new Voter(
             voter.Id,
             DirectoryId: Uuid.Zero,

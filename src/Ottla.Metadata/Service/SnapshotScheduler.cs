@@ -19,7 +19,7 @@ internal sealed class SnapshotScheduler
 
     private readonly ControllerServiceOptions _options;
     private readonly MetadataLog _log;
-    private readonly EventLoop _loop;
+    private readonly EventLoop _metadataLoop;
     private readonly EventLoop _writerLoop;
     private readonly Func<Offset, VoterSet?> _votersAt;
     private readonly Action _onWritten;
@@ -30,6 +30,8 @@ internal sealed class SnapshotScheduler
     private bool _isWriting;
     private bool _isInDiskFullBackoff;
     private MetadataImage _latestImage = MetadataImage.Empty;
+
+    /// <summary>The callback that was passed to <see cref="Stop"/>. Null until then.</summary>
     private Action? _whenStopped;
 
     public SnapshotScheduler(
@@ -42,7 +44,7 @@ internal sealed class SnapshotScheduler
     {
         _options = options;
         _log = log;
-        _loop = loop;
+        _metadataLoop = loop;
         _votersAt = votersAt;
         _onWritten = onWritten;
         _writerLoop = new EventLoop("metadata-snapshots", options.Fault, options.Loops);
@@ -56,6 +58,9 @@ internal sealed class SnapshotScheduler
     public (long Bytes, long AgeMs) LastSnapshot => (_lastSnapshotBytes, NowMs() - _lastSnapshotMs);
 
     /// <summary>Writes a snapshot of the committed image if one is due, and otherwise sets the timer.</summary>
+    /// <remarks>
+    /// An image's `Provenance` is the log end offset and epoch that it covers, which become the snapshot's ID.
+    /// </remarks>
     public void MaybeWriteSnapshot(MetadataImage image)
     {
         _latestImage = image;
@@ -80,7 +85,7 @@ internal sealed class SnapshotScheduler
         else if (_timer is null && waitMs != long.MaxValue)
         {
             _timer = _options.Context.Time.CreateTimer(
-                _ => _loop.Post(OnTimer),
+                _ => _metadataLoop.Post(OnTimer),
                 null,
                 TimerWait.OfMs(waitMs),
                 Timeout.InfiniteTimeSpan
@@ -119,11 +124,11 @@ internal sealed class SnapshotScheduler
             }
             catch (IOException full) when (DiskFault.IsFull(full))
             {
-                _loop.Post(() => OnDiskFull(full));
+                _metadataLoop.Post(() => OnDiskFull(full));
                 return;
             }
 
-            _loop.Post(() => OnWritten(image.Provenance, bytes, coveredLogBytes));
+            _metadataLoop.Post(() => OnWritten(image.Provenance, bytes, coveredLogBytes));
         });
     }
 
@@ -154,7 +159,7 @@ internal sealed class SnapshotScheduler
 
         _isInDiskFullBackoff = true;
         _timer = _options.Context.Time.CreateTimer(
-            _ => _loop.Post(OnTimer),
+            _ => _metadataLoop.Post(OnTimer),
             null,
             DiskFullRetryDelay,
             Timeout.InfiniteTimeSpan
