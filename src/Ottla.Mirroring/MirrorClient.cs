@@ -11,7 +11,9 @@ using StateConfigs = Ottla.Configuration.Effective.StateConfigs;
 namespace Ottla.Mirroring;
 
 /// <summary>
-/// Sends commands to the mirrors of a destination cluster. Thread-safe. Failures are <see cref="BrokerException"/>s.
+/// Sends commands to the mirrors of a cluster. A mirror copies topics from another cluster into that cluster, the
+/// destination. Commands and responses are JSON, which a <see cref="ServiceEnvelope"/> carries over a Kafka connection.
+/// Thread-safe. Failures are <see cref="BrokerException"/>s.
 /// </summary>
 internal sealed class MirrorClient(AdminClient admin)
 {
@@ -32,8 +34,9 @@ internal sealed class MirrorClient(AdminClient admin)
 
     private Cluster Cluster => admin.Calls.Cluster;
 
+    /// <summary>Describes the named mirror, or all mirrors if the name is null.</summary>
     public async Task<IReadOnlyList<MirrorStatus>> Describe(string? name, CancellationToken cancellation) =>
-        (await Send(new(MirrorAction.Describe, name), cancellation).ConfigureAwait(false)).Mirrors ?? [];
+        (await Send(new MirrorRequest(MirrorAction.Describe, name), cancellation).ConfigureAwait(false)).Mirrors ?? [];
 
     /// <summary>
     /// Describes all mirrors, but sends the request only if the cluster-wide broker configs contain a mirror
@@ -110,7 +113,8 @@ internal sealed class MirrorClient(AdminClient admin)
         var connection = await Cluster
             .ConnectToNode(broker, ConnectionPurpose.Data, cancellation)
             .ConfigureAwait(false);
-        var response = await Exchange(connection, new(MirrorAction.Status, name), cancellation).ConfigureAwait(false);
+        var response = await Exchange(connection, new MirrorRequest(MirrorAction.Status, name), cancellation)
+            .ConfigureAwait(false);
         return response.Partitions ?? [];
     }
 

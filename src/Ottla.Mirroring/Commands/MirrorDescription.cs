@@ -40,10 +40,10 @@ internal static class MirrorDescription
                 )
             );
             problems.AddRange(DescribeGaps(topic));
-            var count = uncopiedCounts.GetValueOrDefault(topic.Name);
-            if (count > 0)
+            var uncopiedCount = uncopiedCounts.GetValueOrDefault(topic.Name);
+            if (uncopiedCount > 0)
                 problems.Add(
-                    $"Topic {topic.Name}: the source has {count} offset(s) that were not copied before the promotion."
+                    $"Topic {topic.Name}: the source has {uncopiedCount} offset(s) that were not copied before the promotion."
                 );
         }
 
@@ -60,7 +60,7 @@ internal static class MirrorDescription
         // The mirror shows one state for all partitions. MirrorState is declared in order of precedence, so the lowest
         // wins.
         var overallState = states.DefaultIfEmpty(MirrorState.Promoted).Min();
-        return new(
+        return new MirrorStatus(
             name,
             overallState,
             definition?.Source.GetValueOrDefault("bootstrap.servers"),
@@ -86,7 +86,7 @@ internal static class MirrorDescription
         long CountUncopied(MirroredTopic topic)
         {
             // For a topic with very many partitions, PromotedEnds has a single element: the sum of the end offsets.
-            var storesOnlySum = EndOffsetAtPromotion(topic, 0) is null;
+            var storesOnlySum = EndOffsetAtPromotion(topic, partition: 0) is null;
             var sourceEnds = sourceEndsByTopic[topic.Name];
             if (storesOnlySum)
                 return Math.Max(sourceEnds.Sum(end => end.Value) - topic.State.PromotedEnds!.Sum(), 0);
@@ -115,7 +115,7 @@ internal static class MirrorDescription
     /// </summary>
     public static PartitionStatus ReportedStatus(TopicPartition partition, LeaderReports reports) =>
         reports.Partitions.GetValueOrDefault(partition)
-        ?? new(partition.Topic, partition.Partition, MirrorState.Waiting)
+        ?? new PartitionStatus(partition.Topic, partition.Partition, MirrorState.Waiting)
         {
             Reason = "No broker of the destination is copying the partition. It is new, or its leader is unavailable.",
         };
@@ -133,6 +133,7 @@ internal static class MirrorDescription
     private static PartitionStatus StatusAfterCopying(MirroredTopic topic, TopicPartition partition, MirrorSync? sync)
     {
         var status = new PartitionStatus(topic.Name, partition.Partition, MirrorState.Promoted);
+        // The topic would still accept copied batches, but its mirror no longer sends any.
         if (topic.Import.IsOpen)
             return status with { State = MirrorState.Detached, Reason = DetachedMessage };
         if (topic.Import.IsSealed)

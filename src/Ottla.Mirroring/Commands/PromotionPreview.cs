@@ -25,7 +25,7 @@ internal sealed class PromotionPreview(
     /// A snapshot of the source's end offsets and group offsets. <see cref="TryCompareWithSource"/> replaces it with a
     /// current one.
     /// </summary>
-    private Checkpoint? _checkpoint = session?.Sync.GroupOffsets.LatestCheckpoint;
+    private Checkpoint? _sourceSnapshot = session?.Sync.GroupOffsets.LatestCheckpoint;
 
     public async Task<MirrorResponse> Run(bool isForced, CancellationToken cancellation)
     {
@@ -37,6 +37,7 @@ internal sealed class PromotionPreview(
             _warnings.Add(
                 "This is the state at the last contact with the source. Newer records, groups, ACLs and schemas are missing."
             );
+            // Notices are the differences from the source that the last sync found and that may be intended.
             _warnings.AddRange(session?.Sync.Notices ?? []);
         }
 
@@ -46,13 +47,13 @@ internal sealed class PromotionPreview(
 
         // A gap is a range of offsets that the source deleted before they were copied.
         _warnings.AddRange(readOnlyTopics.SelectMany(MirrorDescription.DescribeGaps));
-        var sourceTopics = (_checkpoint?.Ends.Offsets.Keys ?? [])
+        var sourceTopics = (_sourceSnapshot?.Ends.Offsets.Keys ?? [])
             .Select(partition => partition.Topic)
             .Where(selection.Matches);
-        _warnings.AddRange(
-            sourceTopics.Except(host.CurrentView().Topics.Keys).Select(topic => $"Topic {topic} is not copied yet.")
-        );
-        var groups = new FailoverGroups(selection, session?.Sync, _checkpoint, destination);
+        var uncopiedTopics = sourceTopics.Except(host.CurrentView().Topics.Keys);
+        _warnings.AddRange(uncopiedTopics.Select(topic => $"Topic {topic} is not copied yet."));
+        // In a dry run, this only lists the warnings about consumer groups, and corrects no offsets.
+        var groups = new FailoverGroups(selection, session?.Sync, _sourceSnapshot, destination);
         _warnings.AddRange(
             await groups.CorrectOffsetsAndListWarnings(isDryRun: true, cancellation).ConfigureAwait(false)
         );
@@ -77,10 +78,10 @@ internal sealed class PromotionPreview(
         if (status.EndOffset is not { } copiedEnd || status.Stop is not null)
             return $"{partition}: {status.Reason}";
         const long unknown = -1;
-        var checkpointEnd = _checkpoint?.Ends.Offsets.GetValueOrDefault(partition, unknown) ?? unknown;
+        var snapshotEnd = _sourceSnapshot?.Ends.Offsets.GetValueOrDefault(partition, unknown) ?? unknown;
         // The partition's leader and the snapshot have read the source's end offset at different times. Use the higher
         // one.
-        var sourceEnd = Math.Max(status.SourceEndOffset ?? unknown, checkpointEnd);
+        var sourceEnd = Math.Max(status.SourceEndOffset ?? unknown, snapshotEnd);
         if (sourceEnd < 0)
             return $"{partition}: records from offset {copiedEnd} on may be missing.";
         if (sourceEnd > copiedEnd)
@@ -102,16 +103,16 @@ internal sealed class PromotionPreview(
         try
         {
             var metadata = await source.FetchMetadata(null, cancellation).ConfigureAwait(false);
-            _checkpoint = await new CheckpointReader(mirror, source, host, cancellation)
+            _sourceSnapshot = await new CheckpointReader(mirror, source, host, cancellation)
                 .Take(knownGroups: [])
                 .ConfigureAwait(false);
             _warnings.AddRange([
-                .. UnmirroredResources.DescribeMissingAtSource(mirror, metadata, _checkpoint),
-                .. GroupReport.DescribeUncopiedShareGroups(_checkpoint),
+                .. UnmirroredResources.DescribeMissingAtSource(mirror, metadata, _sourceSnapshot),
+                .. GroupReport.DescribeUncopiedShareGroups(_sourceSnapshot),
             ]);
             if (mirror.Definition.CopiesAcls)
             {
-                var scope = AclSync.CreateFilter(mirror, metadata, host.CurrentView(), _checkpoint);
+                var scope = AclSync.CreateFilter(mirror, metadata, host.CurrentView(), _sourceSnapshot);
                 var acls = await AclSync
                     .Compare(scope, source.Admin, destination.Admin, cancellation)
                     .ConfigureAwait(false);

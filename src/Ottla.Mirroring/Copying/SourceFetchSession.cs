@@ -64,14 +64,18 @@ internal sealed class SourceFetchSession
         // partitions. In all these cases _nextEpoch stays 0, so the next fetch starts a new session.
         if (_sessionId == 0 || response.ErrorCode != ErrorCode.None || response.ThrottleTimeMs > 0)
             return;
-        var hasFailure = partitions.Values.Any(data =>
+        var hasErrorOrDivergence = partitions.Values.Any(data =>
             data.ErrorCode != ErrorCode.None || data.DivergingEpoch.EndOffset >= 0
         );
         foreach (var (name, data) in partitions)
-            _lastOffsets[name] = new() { HighWatermark = data.HighWatermark, LogStartOffset = data.LogStartOffset };
+            _lastOffsets[name] = new FetchResponse.PartitionData
+            {
+                HighWatermark = data.HighWatermark,
+                LogStartOffset = data.LogStartOffset,
+            };
         foreach (var (name, data) in _lastOffsets)
             partitions.TryAdd(name, data);
-        if (!hasFailure && request.SessionEpoch < int.MaxValue)
+        if (!hasErrorOrDivergence && request.SessionEpoch < int.MaxValue)
             _nextEpoch = request.SessionEpoch + 1;
     }
 

@@ -20,8 +20,8 @@ internal sealed class TombstoneRetention(SourceCluster source, TimeProvider time
 {
     private const int CacheMs = 1_000;
 
-    private readonly Dictionary<string, long?> _sourceRetentions = [];
-    private Deadline _expiry = Deadline.In(time, 0);
+    private readonly Dictionary<string, long?> _cachedSourceRetentions = [];
+    private Deadline _cacheExpiry = Deadline.In(time, 0);
 
     /// <summary>
     /// Returns `delete.retention.ms` from a topic's configs, or null if the topic is not compacted. A missing value
@@ -52,10 +52,10 @@ internal sealed class TombstoneRetention(SourceCluster source, TimeProvider time
             return earlier;
 
         // Turning compaction off (null) counts as raising the retention.
-        var isSameOrLower = Of(next) <= current;
+        var isSameOrLower = Of(next) is { } nextRetention && nextRetention <= current;
         if (isSameOrLower)
             return earlier;
-        return new(Math.Min(current, earlier?.RetentionMs ?? current), nowMs);
+        return new EarlierRetention(Math.Min(current, earlier?.RetentionMs ?? current), nowMs);
     }
 
     /// <summary>
@@ -65,13 +65,13 @@ internal sealed class TombstoneRetention(SourceCluster source, TimeProvider time
     /// <exception cref="BrokerException">The source's configs cannot be read.</exception>
     public async Task<long?> Find(MirroredTopic topic, CancellationToken cancellation)
     {
-        if (_expiry.Passed)
+        if (_cacheExpiry.Passed)
         {
-            _sourceRetentions.Clear();
-            _expiry = Deadline.In(time, CacheMs);
+            _cachedSourceRetentions.Clear();
+            _cacheExpiry = Deadline.In(time, CacheMs);
         }
 
-        if (!_sourceRetentions.TryGetValue(topic.Name, out var current))
+        if (!_cachedSourceRetentions.TryGetValue(topic.Name, out var current))
         {
             var configsByTopic = await TopicConfigCopy
                 .Read(source.Admin, [topic.Name], cancellation)
@@ -81,9 +81,10 @@ internal sealed class TombstoneRetention(SourceCluster source, TimeProvider time
                 configs.Error,
                 $"The source does not return the topic's configs: {configs.Error.ProtocolName()}."
             );
-            _sourceRetentions[topic.Name] = current = Of(configs.Values);
+            _cachedSourceRetentions[topic.Name] = current = Of(configs.Values);
         }
 
+        // Min ignores null elements.
         return new[] { current, Of(topic.Configs), topic.State.EarlierRetention?.RetentionMs }.Min();
     }
 }

@@ -5,6 +5,7 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Mirroring.Model;
 
+/// <summary>An operation on a mirror, which copies topics from another cluster (the source) into this one.</summary>
 internal enum MirrorAction
 {
     Describe,
@@ -33,8 +34,10 @@ internal enum MirrorAction
 /// <summary>A command of `ottla mirror`. Null keeps a setting or its default. Every command can be repeated.</summary>
 internal sealed record MirrorRequest(MirrorAction Action, string? Name = null)
 {
+    /// <summary>A regular expression that selects topics.</summary>
     public string? Topics { get; init; }
 
+    /// <summary>A regular expression that selects the groups whose offsets are copied.</summary>
     public string? Groups { get; init; }
 
     /// <summary>The client properties for the cluster that is mirrored.</summary>

@@ -36,7 +36,11 @@ internal enum StopKind
 
     /// <summary>Compaction may have removed a tombstone or a marker before it was copied.</summary>
     Compacted,
+
+    /// <summary>The source's topic was deleted and created again.</summary>
     Recreated,
+
+    /// <summary>The source's topic was deleted.</summary>
     Deleted,
 
     /// <summary>The source's log starts after the copy's end.</summary>
@@ -112,13 +116,13 @@ internal sealed record PartitionStatus(string Topic, int Partition, MirrorState 
 /// </summary>
 /// <param name="Name">The mirror's name.</param>
 /// <param name="State">The first state, in their order, that any partition has.</param>
-/// <param name="Source">Null for a deleted mirror whose topics remain.</param>
+/// <param name="Source">The source's bootstrap servers. Null for a deleted mirror whose topics remain.</param>
 /// <param name="Topics">The topic pattern.</param>
 /// <param name="Groups">The group pattern.</param>
 /// <param name="ThrottleBytesPerSecond">0 for no limit.</param>
 /// <param name="GroupOffsetsAgeMs">The age of the source's group offsets that were last copied.</param>
 /// <param name="Problems">The problems that are not part of a single partition's state.</param>
-/// <param name="Partitions">By topic and number.</param>
+/// <param name="Partitions">The partitions, sorted by topic and partition number.</param>
 internal sealed record MirrorStatus(
     string Name,
     MirrorState State,

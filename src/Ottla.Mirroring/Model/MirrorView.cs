@@ -51,7 +51,7 @@ internal sealed record MirroredTopic(
         if (configs.GetValueOrDefault(ImportState.MirrorStateName)?.Split(':', 2) is not [_, var json])
             return null;
         var state = MirrorJson.TryRead(Encoding.UTF8.GetBytes(json), MirrorJson.Default.TopicState);
-        return state is null ? null : new(name, id, partitions, configs, state);
+        return state is null ? null : new MirroredTopic(name, id, partitions, configs, state);
     }
 
     public static string FormatStateConfig(long version, TopicState state) =>
@@ -69,12 +69,17 @@ internal sealed record MirroredTopic(
 /// <exception cref="ArgumentException">A pattern is invalid.</exception>
 internal sealed class Mirror(string name, MirrorDefinition definition)
 {
-    private readonly JavaPattern _topics = new(definition.Topics);
-    private readonly JavaPattern _groups = new(definition.Groups);
-    private readonly JavaPattern[] _promotedPatterns = Compile(definition.Promoted ?? []);
+    private readonly JavaPattern _topicPattern = new(definition.Topics);
+    private readonly JavaPattern _groupPattern = new(definition.Groups);
+    private readonly JavaPattern[] _promotedPatterns = CompileExclusions(definition.Promoted ?? []);
 
-    /// <summary>The patterns of topics that left the mirror without a promotion. `Excluded` lists both kinds.</summary>
-    private readonly JavaPattern[] _removedPatterns = Compile(definition.Excluded.Except(definition.Promoted ?? []));
+    /// <summary>
+    /// The patterns of topics that left the mirror without a promotion. `Excluded` holds these and the promoted
+    /// patterns.
+    /// </summary>
+    private readonly JavaPattern[] _removedPatterns = CompileExclusions(
+        definition.Excluded.Except(definition.Promoted ?? [])
+    );
 
     /// <summary>
     /// Topics that were added back, and are copied although a promoted or removed pattern matches them.
@@ -96,7 +101,7 @@ internal sealed class Mirror(string name, MirrorDefinition definition)
         try
         {
             return MirrorJson.TryRead(Encoding.UTF8.GetBytes(text), MirrorJson.Default.MirrorDefinition) is { } read
-                ? new(name, read)
+                ? new Mirror(name, read)
                 : null;
         }
         catch (ArgumentException)
@@ -122,9 +127,9 @@ internal sealed class Mirror(string name, MirrorDefinition definition)
     /// Whether the topic pattern matches. Internal topics never match, because the destination has its own.
     /// </summary>
     public bool MatchesTopicPattern(string topic) =>
-        !topic.StartsWith("__", StringComparison.Ordinal) && topic != "_schemas" && _topics.Matches(topic);
+        !topic.StartsWith("__", StringComparison.Ordinal) && topic != "_schemas" && _topicPattern.Matches(topic);
 
-    public bool IncludesGroup(string group) => _groups.Matches(group);
+    public bool IncludesGroup(string group) => _groupPattern.Matches(group);
 
     /// <summary>
     /// Whether this mirror copies into the existing local topic, paused or not: the topic accepts copied batches,
@@ -136,7 +141,7 @@ internal sealed class Mirror(string name, MirrorDefinition definition)
     /// <summary>
     /// Leaves out the pattern for all topics, which marks the whole mirror as promoted and is checked separately.
     /// </summary>
-    private static JavaPattern[] Compile(IEnumerable<string> patterns) =>
+    private static JavaPattern[] CompileExclusions(IEnumerable<string> patterns) =>
         [.. patterns.Where(pattern => pattern != MirrorDefinition.All).Select(pattern => new JavaPattern(pattern))];
 
     private bool IsExcludedBy(JavaPattern[] patterns, string topic) =>

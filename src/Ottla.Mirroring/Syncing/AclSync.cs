@@ -17,6 +17,8 @@ namespace Ottla.Mirroring.Syncing;
 /// </remarks>
 internal sealed class AclSync(List<Acl> onlyAtSource, List<Acl> onlyAtDestination)
 {
+    /// <summary>Reads all ACLs of a cluster.</summary>
+    /// <param name="role">"source" or "destination", for the error message.</param>
     /// <exception cref="BrokerException">The ACLs cannot be read.</exception>
     public static async Task<IReadOnlyList<Acl>> Read(
         AdminClient cluster,
@@ -41,8 +43,11 @@ internal sealed class AclSync(List<Acl> onlyAtSource, List<Acl> onlyAtDestinatio
     )
     {
         var sourceAcls = await Read(source, "source", cancellation).ConfigureAwait(false);
-        var existing = await Read(destination, "destination", cancellation).ConfigureAwait(false);
-        return new([.. sourceAcls.Except(existing).Where(isCopied)], [.. existing.Except(sourceAcls).Where(isCopied)]);
+        var destinationAcls = await Read(destination, "destination", cancellation).ConfigureAwait(false);
+        return new AclSync(
+            onlyAtSource: [.. sourceAcls.Except(destinationAcls).Where(isCopied)],
+            onlyAtDestination: [.. destinationAcls.Except(sourceAcls).Where(isCopied)]
+        );
     }
 
     /// <summary>

@@ -38,7 +38,8 @@ internal sealed record Checkpoint(
 )
 {
     /// <summary>
-    /// The partitions that are hidden or offline at the source. With any of them, the checkpoint never passes.
+    /// The source's partitions that are offline, or that the mirror's user may not describe. If there is any, the
+    /// checkpoint never passes.
     /// </summary>
     public IReadOnlyList<TopicPartition> UnreadablePartitions { get; init; } = [];
 
@@ -88,8 +89,9 @@ internal sealed record Checkpoint(
         var vanishedPartitions = Ends.Offsets.Keys.Except(later.Ends.Offsets.Keys).Except(later.UnreadablePartitions);
         if (vanishedPartitions.Any())
             return true;
-        if (Ends.Offsets.Keys.Any(partition => CannotPass(partition, reports)))
+        if (Ends.Offsets.Keys.Any(partition => CanNeverPass(partition, reports)))
             return true;
+        // Except compares (name, ID) pairs, so it also finds a topic that has a new ID.
         var removedOrRecreatedCopies = DestinationTopicIds.Except(later.DestinationTopicIds);
         return removedOrRecreatedCopies.Any();
     }
@@ -100,7 +102,7 @@ internal sealed record Checkpoint(
     /// </summary>
     public Checkpoint WithRewindsFrom(Checkpoint later)
     {
-        var limits = later.GroupOffsets();
+        var laterOffsets = later.GroupOffsets();
         var groups = Groups.Select(group =>
             group with
             {
@@ -110,8 +112,9 @@ internal sealed record Checkpoint(
         return this with { Progress = Progress with { Groups = [.. groups] } };
 
         GroupOffset Lower(string group, GroupOffset offset) =>
-            limits.TryGetValue((group, offset.Partition), out var limit) && limit.Offset < offset.Offset
-                ? limit
+            laterOffsets.TryGetValue((group, offset.Partition), out var laterOffset)
+            && laterOffset.Offset < offset.Offset
+                ? laterOffset
                 : offset;
     }
 
@@ -136,7 +139,7 @@ internal sealed record Checkpoint(
     /// Whether the partition can never pass: the copy may have skipped records, or the source's log now ends before
     /// this checkpoint's end offset.
     /// </summary>
-    private bool CannotPass(TopicPartition partition, LeaderReports reports)
+    private bool CanNeverPass(TopicPartition partition, LeaderReports reports)
     {
         if (!reports.Partitions.TryGetValue(partition, out var status))
             return false;

@@ -20,7 +20,10 @@ internal sealed class ExclusiveWorkRunner
     private CancellationTokenSource _preemption = new();
     private int _urgentCount;
 
-    /// <exception cref="BrokerException">Urgent work has cancelled it. The error is retriable.</exception>
+    /// <summary>Runs ordinary work, which <see cref="RunUrgently"/> may cancel.</summary>
+    /// <exception cref="BrokerException">
+    /// Urgent work has cancelled this work. The error is COORDINATOR_LOAD_IN_PROGRESS, which clients retry.
+    /// </exception>
     public async Task<T> RunPreemptible<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         CancellationToken preempted;
@@ -52,7 +55,9 @@ internal sealed class ExclusiveWorkRunner
         }
     }
 
-    /// <summary>Neither cancels other work nor is cancelled by it.</summary>
+    /// <summary>
+    /// Waits until no other work is running, and then runs this work. Only the given token cancels it.
+    /// </summary>
     public async Task<T> RunNonPreemptible<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         await _exclusive.WaitAsync(cancellation).ConfigureAwait(false);

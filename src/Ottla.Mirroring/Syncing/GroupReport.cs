@@ -8,8 +8,8 @@ namespace Ottla.Mirroring.Syncing;
 /// this one (the destination), and the warnings tell the operator where the two differ. No I/O.
 /// </summary>
 /// <param name="source">A snapshot of the source's groups and their offsets.</param>
-/// <param name="local">The destination's group offsets, and the errors from reading or committing them.</param>
-internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<string, bool> includesTopic)
+/// <param name="destination">The destination's group offsets, and the errors from reading or committing them.</param>
+internal sealed class GroupReport(Checkpoint source, LocalGroups destination, Func<string, bool> includesTopic)
 {
     public static IEnumerable<string> DescribeUncopiedShareGroups(Checkpoint? source) =>
         (source?.ListedGroups ?? [])
@@ -37,7 +37,8 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     {
         foreach (var (group, sourceError, _) in source.Groups)
         {
-            var destinationError = local.Errors.GetValueOrDefault(group);
+            var destinationError = destination.Errors.GetValueOrDefault(group);
+            // The mirror commits without being a member, which a group that has members rejects with UNKNOWN_MEMBER_ID.
             var why = (sourceError, destinationError) switch
             {
                 (ErrorCode.UnstableOffsetCommit, _) => "has offsets in an open transaction at the source",
@@ -53,7 +54,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
 
     public IEnumerable<string> DescribeGroupsAheadOfSource() =>
         OffsetPairs()
-            .Where(entry => entry.LocalOffset > entry.Source.Offset)
+            .Where(entry => entry.DestinationOffset > entry.Source.Offset)
             .CountBy(entry => entry.Group)
             .Select(group =>
                 $"Group {group.Key} is ahead of the source in {group.Value} partition(s), and keeps those offsets."
@@ -62,16 +63,16 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     public IEnumerable<string> DescribeGroupsBehindSource()
     {
         var offsetsBehind = OffsetPairs()
-            .Where(entry => entry.LocalOffset is null || entry.LocalOffset < entry.Source.Offset);
+            .Where(entry => entry.DestinationOffset is null || entry.DestinationOffset < entry.Source.Offset);
         foreach (var group in offsetsBehind.GroupBy(entry => entry.Group))
         {
             // The message names one partition. Prefer one without any offset, because the group may skip records there.
-            var example = group.MinBy(entry => entry.LocalOffset ?? -1);
+            var example = group.MinBy(entry => entry.DestinationOffset ?? -1);
             var (partition, offset, _) = example.Source;
-            var here = example.LocalOffset;
-            var effect = here is null
+            var destinationOffset = example.DestinationOffset;
+            var effect = destinationOffset is null
                 ? "has no offset, and may skip records"
-                : $"continues at offset {here} instead of {offset}";
+                : $"continues at offset {destinationOffset} instead of {offset}";
             yield return $"Group {group.Key} is behind the source in {group.Count()} partition(s). In {partition}, it {effect}.";
         }
     }
@@ -83,7 +84,7 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     public IEnumerable<string> DescribeOffsetsMissingAtSource()
     {
         var offsets = source.GroupOffsets();
-        return local
+        return destination
             .CopiedOffsets.Where(entry => !offsets.ContainsKey((entry.Group, entry.Offset.Partition)))
             .GroupBy(entry => entry.Group, entry => entry.Offset.Partition.Topic)
             .Select(group =>
@@ -92,12 +93,12 @@ internal sealed class GroupReport(Checkpoint source, LocalGroups local, Func<str
     }
 
     /// <summary>
-    /// Pairs each group offset at the source with the group's offset at the destination (`LocalOffset`), which is null
-    /// if there is none.
+    /// Pairs each group offset at the source with the group's offset at the destination (`DestinationOffset`), which is
+    /// null if there is none.
     /// </summary>
-    private IEnumerable<(string Group, GroupOffset Source, long? LocalOffset)> OffsetPairs() =>
+    private IEnumerable<(string Group, GroupOffset Source, long? DestinationOffset)> OffsetPairs() =>
         from sourceGroup in source.Groups
         from offset in sourceGroup.Offsets
         where includesTopic(offset.Partition.Topic)
-        select (sourceGroup.Group, offset, local.Find(sourceGroup.Group, offset.Partition)?.Offset);
+        select (sourceGroup.Group, offset, destination.Find(sourceGroup.Group, offset.Partition)?.Offset);
 }

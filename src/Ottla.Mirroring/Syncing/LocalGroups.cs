@@ -5,7 +5,10 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Mirroring.Syncing;
 
-/// <summary>The destination's groups and log start offsets for some mirrored topics. Not thread-safe.</summary>
+/// <summary>
+/// Reads and commits the destination's group offsets for some mirrored topics, and keeps the results together with the
+/// topics' log start offsets. Not thread-safe.
+/// </summary>
 /// <remarks>
 /// The destination is the cluster that a mirror copies into. The mirror commits offsets without a leader epoch, and
 /// brokers add a leader epoch to every client's commit for a mirrored topic. So an offset without a leader epoch is
@@ -18,7 +21,10 @@ internal sealed class LocalGroups(Destination destination)
 
     public Dictionary<(string Group, TopicPartition Partition), GroupOffset> Offsets { get; } = [];
 
-    /// <summary>The groups that cannot be read or written. UNKNOWN_MEMBER_ID means that a group has members.</summary>
+    /// <summary>
+    /// The groups whose offsets cannot be read or committed. <see cref="Commit"/> skips them. UNKNOWN_MEMBER_ID means
+    /// that a group has members, and so rejects commits from the mirror.
+    /// </summary>
     public Dictionary<string, ErrorCode> Errors { get; } = [];
 
     /// <summary>The log start offsets. Partitions without a leader are left out.</summary>
@@ -27,7 +33,10 @@ internal sealed class LocalGroups(Destination destination)
     public IEnumerable<(string Group, GroupOffset Offset)> CopiedOffsets =>
         Offsets.Where(one => !one.Value.HasLeaderEpoch).Select(one => (one.Key.Group, one.Value));
 
-    /// <summary>Reads the groups of a mirror, or all groups if it was deleted.</summary>
+    /// <summary>Reads the group offsets and log start offsets for the given topics.</summary>
+    /// <param name="mirror">
+    /// Selects the groups to read. Null if the mirror was deleted; all consumer groups are read then.
+    /// </param>
     public static async Task<LocalGroups> Read(
         Destination destination,
         Mirror? mirror,
@@ -35,22 +44,23 @@ internal sealed class LocalGroups(Destination destination)
         CancellationToken cancellation
     )
     {
-        var local = new LocalGroups(destination);
+        var result = new LocalGroups(destination);
         var partitions = topics.SelectMany(topic => topic.Partitions).ToHashSet();
-        var all = await destination.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
-        var listed = all.Where(group =>
-                !GroupOffsetCopy.IsShareGroup(group) && (mirror is null || mirror.IncludesGroup(group.Id))
-            )
+        var allGroups = await destination.Admin.Groups.List(states: [], types: [], cancellation).ConfigureAwait(false);
+        var mirroredGroups = allGroups
+            .Where(group => !GroupOffsetCopy.IsShareGroup(group) && (mirror is null || mirror.IncludesGroup(group.Id)))
             .ToList();
         // A group with members would reject the mirror's commit with this error. Recording it now makes Commit skip the
         // group.
-        foreach (var group in listed.Where(GroupOffsetCopy.HasMembers))
-            local.Errors[group.Id] = ErrorCode.UnknownMemberId;
-        await local.ReadOffsets(listed.Select(group => group.Id), partitions, cancellation).ConfigureAwait(false);
-        local.LogStartOffsets = await new PartitionOffsets(destination.Admin, waitsForLeaders: false, cancellation)
+        foreach (var group in mirroredGroups.Where(GroupOffsetCopy.HasMembers))
+            result.Errors[group.Id] = ErrorCode.UnknownMemberId;
+        await result
+            .ReadOffsets(mirroredGroups.Select(group => group.Id), partitions, cancellation)
+            .ConfigureAwait(false);
+        result.LogStartOffsets = await new PartitionOffsets(destination.Admin, waitsForLeaders: false, cancellation)
             .ReadLogStartOffsets(partitions)
             .ConfigureAwait(false);
-        return local;
+        return result;
     }
 
     /// <summary>
@@ -60,8 +70,10 @@ internal sealed class LocalGroups(Destination destination)
     public Task ReadUnlistedGroups(Checkpoint source, CancellationToken cancellation)
     {
         var keys = source.GroupOffsets().Keys;
-        var groups = keys.Select(key => key.Group).Except(Offsets.Keys.Select(key => key.Group)).Except(Errors.Keys);
-        return ReadOffsets(groups, [.. keys.Select(key => key.Partition)], cancellation);
+        var sourceGroups = keys.Select(key => key.Group);
+        var groupsWithResult = Offsets.Keys.Select(key => key.Group).Concat(Errors.Keys);
+        var unlistedGroups = sourceGroups.Except(groupsWithResult);
+        return ReadOffsets(unlistedGroups, [.. keys.Select(key => key.Partition)], cancellation);
     }
 
     public GroupOffset? Find(string group, TopicPartition partition) =>

@@ -25,9 +25,9 @@ internal sealed class MirrorSession : IAsyncDisposable
     public MirrorSession(Mirror mirror, Destination destination, MirrorHost host)
     {
         (InitialMirror, _host) = (mirror, host);
-        Source = new(mirror.Definition, host);
-        Copier = new(mirror.Name, Source, host);
-        Sync = new(Source, destination, host);
+        Source = new SourceCluster(mirror.Definition, host);
+        Copier = new MirrorCopier(mirror.Name, Source, host);
+        Sync = new MirrorSync(Source, destination, host);
         _loops = Task.WhenAll(Copier.Run(_stopping.Token), host.RunInBackground(RunSyncLoop, _stopping.Token));
     }
 

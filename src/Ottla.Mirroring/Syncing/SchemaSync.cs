@@ -29,17 +29,17 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     /// The interval between full downloads. The REST API does not report changes, and the cheap checks in between can
     /// miss some.
     /// </summary>
-    private const int FullReadMs = 600_000;
+    private const int DownloadIntervalMs = 600_000;
 
     private const string PlaceholderSubject = "ottla-reserved-ids";
 
     private static readonly TopicPartition _schemasPartition = new("_schemas", 0);
 
     /// <summary>The last full download of the source's registry.</summary>
-    private SchemaExport? _lastExport;
-    private long _schemasTopicEndOffset;
-    private Deadline _nextFullRead = Deadline.In(host.Time, 0);
-    private bool _isLastExportCopied;
+    private SchemaExport? _lastDownload;
+    private long _schemasEndOffsetAtLastDownload;
+    private Deadline _nextDownload = Deadline.In(host.Time, 0);
+    private bool _isLastDownloadCopied;
 
     /// <summary>Ends the import mode. It can be repeated.</summary>
     /// <param name="registry">This cluster's registry.</param>
@@ -82,7 +82,7 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     {
         var export = await DownloadIfChanged(trustsLastRun, cancellation).ConfigureAwait(false);
 
-        if (_isLastExportCopied)
+        if (_isLastDownloadCopied)
             return [];
         var writer = new SchemaWriter(host.Registry(), cancellation);
         var mode = await host.Registry()
@@ -92,7 +92,7 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
             await writer.SetMode("", SchemaWriter.ImportMode).ConfigureAwait(false);
         var existing = await SchemaExport.Read(host.Registry(), cancellation).ConfigureAwait(false);
         var problems = await new SchemaUpdate(export, existing, writer).Run().ConfigureAwait(false);
-        _isLastExportCopied = problems.Count == 0;
+        _isLastDownloadCopied = problems.Count == 0;
         return problems;
     }
 
@@ -103,21 +103,21 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     private async Task<SchemaExport> DownloadIfChanged(bool trustsLastRun, CancellationToken cancellation)
     {
         var endOffset = await ReadSchemasTopicEndOffset(cancellation).ConfigureAwait(false);
-        var mayBeCurrent = trustsLastRun && !_nextFullRead.Passed && endOffset == _schemasTopicEndOffset;
-        if (mayBeCurrent && _lastExport is not null)
+        var mayBeCurrent = trustsLastRun && !_nextDownload.Passed && endOffset == _schemasEndOffsetAtLastDownload;
+        if (mayBeCurrent && _lastDownload is not null)
         {
-            var seemsCurrent = await _lastExport
+            var seemsCurrent = await _lastDownload
                 .SeemsCurrent(source.CreateRegistryClient(), cancellation)
                 .ConfigureAwait(false);
             if (seemsCurrent)
-                return _lastExport;
+                return _lastDownload;
         }
 
-        _lastExport = await SchemaExport.Read(source.CreateRegistryClient(), cancellation).ConfigureAwait(false);
-        _schemasTopicEndOffset = endOffset;
-        _nextFullRead = Deadline.In(host.Time, FullReadMs);
-        _isLastExportCopied = false;
-        return _lastExport;
+        _lastDownload = await SchemaExport.Read(source.CreateRegistryClient(), cancellation).ConfigureAwait(false);
+        _schemasEndOffsetAtLastDownload = endOffset;
+        _nextDownload = Deadline.In(host.Time, DownloadIntervalMs);
+        _isLastDownloadCopied = false;
+        return _lastDownload;
     }
 
     /// <summary>Returns 0 if the source's `_schemas` topic is not visible or cannot be read.</summary>
@@ -140,8 +140,9 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     {
         // Ignore a placeholder that an interrupted run has left, so that a retry reserves the same range.
         var idsByContext = versions
-            .Where(one => one.Subject != one.Context + PlaceholderSubject)
-            .ToLookup(one => one.Context, one => (long)one.Id);
+            .Where(schema => schema.Subject != schema.Context + PlaceholderSubject)
+            .ToLookup(schema => schema.Context, schema => (long)schema.Id);
+        // The placeholder is the Avro schema "null".
         var content = JsonElement.Parse("""{"schema":"\"null\""}""");
         // The default context, whose name is empty, is included even if it has no schemas.
         foreach (var context in idsByContext.Select(same => same.Key).Union([""]))

@@ -58,8 +58,8 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
                 Report(version.Subject, $"Version {version.Version} refers to a schema that is not copied.");
         }
 
-        // A reference blocks a version only if the source has its target and the destination lacks it under the same
-        // ID.
+        // A reference is satisfied if the source lacks its target, so that there is nothing to copy first, or if the
+        // destination has the target under the same ID.
         bool IsReferenceSatisfied(SubjectVersion key) =>
             !sourceVersions.TryGetValue(key, out var target)
             || _destinationVersions.GetValueOrDefault(key)?.Id == target.Id;
@@ -83,30 +83,39 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
         }
     }
 
-    private async Task AddOrReplace(ExportedSchema version)
+    private async Task AddOrReplace(ExportedSchema atSource)
     {
-        var old = _destinationVersions.GetValueOrDefault(version.Key);
-        // A version with the same ID is added again only to restore it: it is soft-deleted here, but live at the
-        // source.
-        var isUpToDate = old?.Id == version.Id && (version.IsDeleted || !old.IsDeleted);
-        if (isUpToDate)
+        var atDestination = _destinationVersions.GetValueOrDefault(atSource.Key);
+        var hasSameId = atDestination?.Id == atSource.Id;
+
+        // Adding a soft-deleted version again restores it.
+        var needsRestore = atDestination is { IsDeleted: true } && !atSource.IsDeleted;
+        if (hasSameId && !needsRestore)
             return;
-        if (old is not null && old.Id != version.Id)
-            await MoveToReplacementSubject(old).ConfigureAwait(false);
-        await writer.Add(version).ConfigureAwait(false);
+
+        if (atDestination is not null && !hasSameId)
+            await MoveToReplacementSubject(atDestination).ConfigureAwait(false);
+
+        await writer.Add(atSource).ConfigureAwait(false);
+
         // An added version is live. If the source has soft-deleted it, Run deletes it afterwards.
-        _destinationVersions[version.Key] = version with { IsDeleted = false };
+        _destinationVersions[atSource.Key] = atSource with { IsDeleted = false };
     }
 
     /// <summary>
     /// Frees a version number that the source has used again. Copied records still need the old ID, so its schema is
     /// kept under another subject.
     /// </summary>
-    private async Task MoveToReplacementSubject(ExportedSchema old)
+    private async Task MoveToReplacementSubject(ExportedSchema replaced)
     {
-        var kept = old with { Subject = $"{old.Subject}.replaced-{old.Id}" };
-        if (!old.IsDeleted)
-            await writer.SoftDelete(old).ConfigureAwait(false);
+        var kept = replaced with { Subject = $"{replaced.Subject}.replaced-{replaced.Id}" };
+
+        // Soft-delete the version, so that the caller can import another schema under its number.
+        if (!replaced.IsDeleted)
+            await writer.SoftDelete(replaced).ConfigureAwait(false);
+
+        // The new subject only keeps the ID readable. Soft-deleting its version hides the subject from listings, while
+        // a lookup by ID still works.
         await writer.Add(kept).ConfigureAwait(false);
         await writer.SoftDelete(kept).ConfigureAwait(false);
     }

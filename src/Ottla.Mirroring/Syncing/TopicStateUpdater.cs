@@ -36,6 +36,7 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
     /// </summary>
     public TopicState ComputeNextState(MirroredTopic topic, long nowMs)
     {
+        // A partition whose leader has not reported has a null status.
         var statuses = topic.Partitions.Select(reports.Partitions.GetValueOrDefault).ToList();
         var reportedStatuses = statuses.OfType<PartitionStatus>().ToList();
         var state = WithGaps(WithStops(topic.State, reportedStatuses), reportedStatuses);
@@ -76,14 +77,14 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
     {
         // A leader skips more than the accepted gap if the source has deleted more records since the gap was accepted.
         var skipped = statuses.Select(status => status.Skipped).OfType<Gap>();
-        var widened = skipped.Where(gap =>
+        var widenedGaps = skipped.Where(gap =>
             (state.Gaps ?? []).Any(accepted => accepted.Contains(gap.Partition, gap.From))
         );
-        var alreadyConsumed = statuses
+        var consumedGaps = statuses
             .Where(HaveAllGroupsConsumedGap)
             .Take(TopicState.GapsMax)
             .Select(status => status.Gap!);
-        return state.WithAcceptedGaps(widened).WithAcceptedGaps(alreadyConsumed);
+        return state.WithAcceptedGaps(widenedGaps).WithAcceptedGaps(consumedGaps);
     }
 
     /// <summary>
@@ -96,5 +97,5 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
     /// </remarks>
     private bool HaveAllGroupsConsumedGap(PartitionStatus status) =>
         status.Gap is { } gap
-        && _groupOffsetsAtSource[new(status.Topic, status.Partition)].DefaultIfEmpty().Min() >= gap.To;
+        && _groupOffsetsAtSource[new TopicPartition(status.Topic, status.Partition)].DefaultIfEmpty().Min() >= gap.To;
 }
