@@ -64,6 +64,7 @@ public abstract record QuorumAnswer(ErrorCode Error)
     {
         public LogPoint Snapshot { get; init; }
 
+        /// <summary>The size of the whole snapshot, in bytes.</summary>
         public long Size { get; init; }
 
         public long Position { get; init; }
@@ -71,6 +72,7 @@ public abstract record QuorumAnswer(ErrorCode Error)
         public ReadOnlyMemory<byte> Bytes { get; init; }
     }
 
+    /// <summary>The response to ApiVersions: the range of `kraft.version` that the node supports.</summary>
     public sealed record Versions(ErrorCode Error, VersionRange KRaft) : QuorumAnswer(Error);
 }
 

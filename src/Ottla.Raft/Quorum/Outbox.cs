@@ -20,11 +20,15 @@ internal sealed class Outbox
     /// <summary>The version of the quorum state. It increases once in each step that marks the state dirty.</summary>
     private long _latestVersion;
 
-    /// <summary>The highest version that is durable.</summary>
+    /// <summary>
+    /// The highest version whose state is durable, either because it was saved or because it equals the last saved
+    /// state.
+    /// </summary>
     private long _savedVersion;
 
     /// <summary>
-    /// The highest version for which a save was requested. Later steps have left the state unchanged.
+    /// The highest version for which a save was requested. It is below <see cref="_latestVersion"/> if later steps
+    /// marked the state dirty but did not change it.
     /// </summary>
     private long _saveRequestedVersion;
 

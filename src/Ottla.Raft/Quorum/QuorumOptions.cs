@@ -52,6 +52,7 @@ public sealed record QuorumOptions
     /// </summary>
     public int RankDelayMs { get; init; } = 50;
 
+    /// <summary>How long a leader may go without fetches from a majority before it resigns.</summary>
     public long CheckQuorumMs => FetchTimeoutMs + FetchTimeoutMs / 2;
 }
 
