@@ -22,8 +22,8 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     public bool IsAbsent => Metadata is null && RuleSet is null;
 
     /// <summary>
-    /// The `confluent:version` property of the metadata, or null. Because it is part of the content, two versions with
-    /// the same schema but different values of it get different schema IDs.
+    /// The value of the metadata property `confluent:version`, or null. Metadata is part of what a schema ID
+    /// identifies, so the same schema gets a different ID for each value of this property.
     /// </summary>
     public string? VersionProperty => MetadataProperty(VersionPropertyName);
 
@@ -56,14 +56,19 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     public DataContract OverriddenBy(DataContract other) =>
         new(Merge(Metadata, other.Metadata), Merge(RuleSet, other.RuleSet));
 
-    public DataContract WithVersion(int version)
+    public DataContract WithVersion(int versionNumber)
     {
-        var metadata = new JsonObject { ["properties"] = new JsonObject { [VersionPropertyName] = $"{version}" } };
+        var metadata = new JsonObject
+        {
+            ["properties"] = new JsonObject { [VersionPropertyName] = $"{versionNumber}" },
+        };
         return OverriddenBy(new DataContract(metadata, RuleSet: null));
     }
 
     public DataContract WithoutVersion()
     {
+        // The result is used for comparisons, not for inheritance. Null metadata becomes an empty object, so that it
+        // compares equal to metadata that held only this property.
         var metadata = Metadata?.DeepClone().AsObject() ?? [];
         if (metadata["properties"] is JsonObject properties)
         {
@@ -83,18 +88,19 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
         && JsonNode.DeepEquals(WithDefaults(RuleSet), WithDefaults(other.RuleSet));
 
     /// <summary>
-    /// Whether a stored version has this contract, allowing for the version property to be present in only one of the
-    /// two.
+    /// Whether a stored schema has this contract. The `confluent:version` property may be missing from one of the two
+    /// contracts.
     /// </summary>
-    public bool MatchesStored(SchemaVersion version)
+    public bool MatchesStored(SchemaVersion stored)
     {
-        var stored = Of(version.Content);
-        var bothOrNeitherHaveVersion = (VersionProperty is null) == (stored.VersionProperty is null);
-        if (bothOrNeitherHaveVersion)
-            return IsSameAs(stored);
-        // Only one has the property. If it is this contract, its value must be the stored version's number.
-        var versionMatches = VersionProperty is null || VersionProperty == $"{version.Version}";
-        return versionMatches && WithoutVersion().IsSameAs(stored.WithoutVersion());
+        var storedContract = Of(stored.Content);
+        var bothOrNeitherHaveProperty = (VersionProperty is null) == (storedContract.VersionProperty is null);
+        if (bothOrNeitherHaveProperty)
+            return IsSameAs(storedContract);
+
+        // If only this contract has the property, the property must equal the stored schema's version number.
+        var numberMatches = VersionProperty is null || VersionProperty == $"{stored.Version}";
+        return numberMatches && WithoutVersion().IsSameAs(storedContract.WithoutVersion());
     }
 
     private static IEnumerable<JsonObject> RulesOf(JsonObject? ruleSet) =>
@@ -152,12 +158,10 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     {
         if (json.ValueKind == JsonValueKind.Undefined)
             return null;
-        // Objects all have the same empty sort key, so a list of rules keeps its order.
+
         if (json.ValueKind == JsonValueKind.Array)
             return new JsonArray([
-                .. json.EnumerateArray()
-                    .Select(Normalize)
-                    .OrderBy(item => $"{item as JsonValue}", StringComparer.Ordinal),
+                .. json.EnumerateArray().Select(Normalize).OrderBy(SortKeyOf, StringComparer.Ordinal),
             ]);
         if (json.ValueKind != JsonValueKind.Object)
             return JsonValue.Create(json);
@@ -172,6 +176,12 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
 
         return node;
     }
+
+    /// <summary>
+    /// A scalar sorts by its text. All other items have the same key, and OrderBy is stable, so a list of rules keeps
+    /// its order.
+    /// </summary>
+    private static string SortKeyOf(JsonNode? item) => item is JsonValue scalar ? scalar.ToString() : "";
 
     private static JsonElement? Parse(ReadOnlyMemory<byte> json) => json.IsEmpty ? null : JsonElement.Parse(json.Span);
 

@@ -98,18 +98,22 @@ internal sealed record RegistryRecord(byte[] Key, byte[]? Value)
 
     /// <summary>A tombstone for the version.</summary>
     public static RegistryRecord HardDelete(SchemaVersion version) =>
-        new(new RecordKey(RecordKey.Schema, version.Subject, version.Version).ToBytes(), null);
+        new(new RecordKey(RecordKey.Schema, version.Subject, version.Version).ToBytes(), Value: null);
 
     /// <summary>Soft-deletes the versions up to the given one.</summary>
     public static RegistryRecord SoftDeleteSubject(string subject, int version) =>
-        Of(RecordKey.DeleteSubject, subject, new() { ["version"] = version });
+        Of(RecordKey.DeleteSubject, subject, new JsonObject { ["version"] = version });
 
     /// <summary>
     /// A NOOP record that stores the highest schema ID of a context, so that the ID is not reused after compaction has
     /// removed its schema. Other registries ignore the value of a NOOP record.
     /// </summary>
     public static RegistryRecord HighestIdMarker(string context, int id) =>
-        Of(RecordKey.Noop, context.Length == 0 ? SubjectNames.DefaultPrefix : context, new() { [MaxIdName] = id });
+        Of(
+            RecordKey.Noop,
+            context.Length == 0 ? SubjectNames.DefaultPrefix : context,
+            new JsonObject { [MaxIdName] = id }
+        );
 
     /// <summary>
     /// Builds the record that declares a context. Confluent's registry searches only the contexts that have this

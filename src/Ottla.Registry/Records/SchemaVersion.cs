@@ -61,7 +61,7 @@ internal sealed record SchemaVersion(
         Guid? guid = null;
         var isDeleted = false;
         var format = Schema.AvroFormat;
-        ReadOnlyMemory<byte> text = default,
+        ReadOnlyMemory<byte> schemaText = default,
             metadata = default,
             ruleSet = default;
         SchemaReference[] references = [];
@@ -77,10 +77,11 @@ internal sealed record SchemaVersion(
             var name = reader.ValueSpan;
             if (name.SequenceEqual("schema"u8))
             {
-                text = ReadSchemaText(value, ref reader, ref readerStart);
+                schemaText = ReadSchemaText(value, ref reader, ref readerStart);
                 continue;
             }
 
+            // This leaves the reader on the value's last token, so a scalar can still be read from the reader below.
             var json = ReadRawValue(value[readerStart..], ref reader);
             if (reader.TokenType == JsonTokenType.Null)
                 continue;
@@ -102,9 +103,9 @@ internal sealed record SchemaVersion(
                 guid ??= fromMd5;
         }
 
-        if (id is null || text.IsEmpty)
+        if (id is null || schemaText.IsEmpty)
             throw new JsonException("the value has no id or no schema");
-        var content = new SchemaContent(format, text, references, metadata, ruleSet);
+        var content = new SchemaContent(format, schemaText, references, metadata, ruleSet);
         return new(subject, version, id.Value, content, isDeleted, value) { _guid = guid, TimestampMs = timestampMs };
     }
 

@@ -72,7 +72,7 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
 
     /// <summary>
     /// Returns the reasons why the submitted schema is incompatible, and the newest version with which it conflicts.
-    /// The list is empty if the schema is compatible.
+    /// If the schema is compatible, the list is empty and the version has no meaning.
     /// </summary>
     private (SchemaVersion? Old, List<string> Reasons) FindConflict(
         SubmittedSchema submitted,
@@ -81,31 +81,33 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
     )
     {
         var level = submitted.Settings.Level;
-        var group = submitted.Settings.CompatibilityGroup;
+        var groupProperty = submitted.Settings.CompatibilityGroup;
         var previous = onlyVersion ?? state.LatestVersion(submitted.Subject, withDeleted: false);
         var reasons = submitted.Settings.ValidatesFields ? ReservedFieldConflicts(submitted, contract, previous) : [];
         var isLevelNone = !level.IsBackward && !level.IsForward;
         if (reasons.Count > 0 || previous is null || isLevelNone)
             return (previous, reasons);
 
-        // With a compatibility group, only versions with the same value of that metadata property are compared.
-        var needsAll = onlyVersion is null && (level.IsTransitive || group is not null);
-        IEnumerable<SchemaVersion> newestFirst = needsAll
+        // The `compatibilityGroup` config names a metadata property. If it is set, only versions with the same value of
+        // that property are compared, and the newest of those can be anywhere in the subject.
+        var needsAllVersions = onlyVersion is null && (level.IsTransitive || groupProperty is not null);
+        IEnumerable<SchemaVersion> newestFirst = needsAllVersions
             ? Enumerable.Reverse(state.Versions(submitted.Subject, withDeleted: false))
             : [previous];
         foreach (var version in newestFirst)
         {
             if (
-                group is not null
-                && DataContract.Of(version.Content).MetadataProperty(group) != contract.MetadataProperty(group)
+                groupProperty is not null
+                && DataContract.Of(version.Content).MetadataProperty(groupProperty)
+                    != contract.MetadataProperty(groupProperty)
             )
                 continue;
             var old = _stored.Parse(version);
-            var oldName = $"version {version.Version}";
+            var oldSchemaLabel = $"version {version.Version}";
             if (level.IsBackward)
-                reasons.AddRange(submitted.Schema.WhyCannotRead(old, NewSchemaLabel, oldName));
+                reasons.AddRange(submitted.Schema.WhyCannotRead(old, NewSchemaLabel, oldSchemaLabel));
             if (level.IsForward)
-                reasons.AddRange(old.WhyCannotRead(submitted.Schema, oldName, NewSchemaLabel));
+                reasons.AddRange(old.WhyCannotRead(submitted.Schema, oldSchemaLabel, NewSchemaLabel));
             if (reasons.Count > 0 || !level.IsTransitive)
                 return (version, reasons);
         }

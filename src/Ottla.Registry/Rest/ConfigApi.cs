@@ -13,7 +13,7 @@ namespace Ottla.Registry.Rest;
 /// </summary>
 internal sealed class ConfigApi(RegistryState state, RestRequest request, SubjectAccess access, string? subject)
 {
-    private const string LevelMemberName = SubjectSettings.LevelConfigName;
+    private const string CompatibilityLevelMember = SubjectSettings.LevelConfigName;
 
     private readonly SubjectSettings _settings = new(state, subject);
     private readonly ConfigMemberValidator _validator = new(access, subject);
@@ -57,7 +57,7 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
             ApplyChange(config, requestedName, value);
 
         var response = WithRequestNames(config);
-        return new(RestResponse.Ok(response), [RegistryRecord.Of(RecordKey.Config, subject, config)]);
+        return new Decision(RestResponse.Ok(response), [RegistryRecord.Of(RecordKey.Config, subject, config)]);
     }
 
     public Decision Delete()
@@ -77,7 +77,7 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
     private void ApplyChange(JsonObject config, string requestedName, JsonElement value)
     {
         // A PUT request and its response call the level "compatibility". It is stored under another name.
-        var name = requestedName == "compatibility" ? LevelMemberName : requestedName;
+        var name = requestedName == "compatibility" ? CompatibilityLevelMember : requestedName;
         if (_validator.Validate(name, value) is { } valid)
             config[name] = valid;
         else
@@ -88,8 +88,8 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
     private static JsonObject WithRequestNames(JsonObject config)
     {
         var response = config.DeepClone().AsObject();
-        if (response.Remove(LevelMemberName))
-            response.Insert(0, "compatibility", config[LevelMemberName]?.DeepClone());
+        if (response.Remove(CompatibilityLevelMember))
+            response.Insert(0, "compatibility", config[CompatibilityLevelMember]?.DeepClone());
         return response;
     }
 
@@ -107,7 +107,7 @@ internal sealed class ConfigApi(RegistryState state, RestRequest request, Subjec
     private RestResponse ConfigResponse(string?[] scopes)
     {
         var config = MergeStoredConfigs(scopes);
-        config[LevelMemberName] = _settings.Level.Name;
+        config[CompatibilityLevelMember] = _settings.Level.Name;
         return RestResponse.Ok(config);
     }
 

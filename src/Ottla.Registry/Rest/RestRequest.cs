@@ -6,7 +6,7 @@ using Ottla.Schemas.Text;
 
 namespace Ottla.Registry.Rest;
 
-/// <summary>A request of the REST API, without its transport.</summary>
+/// <summary>A request to the schema registry's REST API, independent of the transport over which it arrived.</summary>
 /// <param name="method">GET, POST, PUT or DELETE.</param>
 /// <param name="target">The path and the query, percent-encoded.</param>
 /// <param name="body">JSON in UTF-8, or nothing.</param>
@@ -38,7 +38,10 @@ internal sealed class RestRequest(string method, string target, ReadOnlyMemory<b
                 pair => Uri.UnescapeDataString(pair.ElementAtOrDefault(1)?.Replace('+', ' ') ?? "")
             );
 
-    /// <summary>The subject is already resolved and authorized, so it must not be treated as an alias again.</summary>
+    /// <summary>
+    /// Whether the subject is already resolved and authorized. A subject's `alias` config redirects requests to another
+    /// subject, and a request that is forwarded to the leader of `_schemas` must not be redirected twice.
+    /// </summary>
     public bool IsAliasResolved { get; private init; }
 
     /// <summary>
@@ -56,7 +59,10 @@ internal sealed class RestRequest(string method, string target, ReadOnlyMemory<b
 
     public RestRequest WithPath(IEnumerable<string> path) => With(path, QueryString);
 
-    /// <summary>The value goes in front, since only the first value of a parameter is read.</summary>
+    /// <summary>
+    /// Returns a copy with a query parameter overridden. The new value is put first, because <see cref="QueryValue"/>
+    /// reads only the first.
+    /// </summary>
     public RestRequest WithParameter(string name, string value) =>
         With(Path, $"{name}={Uri.EscapeDataString(value)}&{QueryString}");
 

@@ -7,8 +7,10 @@ using Ottla.Schemas.Text;
 namespace Ottla.Registry.Rest;
 
 /// <summary>
-/// Confluent's REST API as a function without I/O: a request and the state give a response and the records to append.
+/// Routes the requests of Confluent's Schema Registry API to their handlers. It does no I/O: from a request and the
+/// registry's state, a handler computes the response and the records to append to `_schemas`.
 /// </summary>
+/// <remarks>A context is a namespace of subjects, written as a prefix such as `:.dev:`.</remarks>
 internal static class RestRoutes
 {
     private static readonly string[] _methods = ["GET", "POST", "PUT", "DELETE"];
@@ -147,7 +149,10 @@ internal static class RestRoutes
             ),
             ("POST", ["subjects", var subject]) => Registration(api => api.LookUp(subject)),
             ("POST", ["subjects", var subject, "versions"]) => Registration(api => api.Register(subject)),
-            ("POST", ["compatibility", "subjects", var subject, "versions"]) => CompatibilityCheck(subject, null),
+            ("POST", ["compatibility", "subjects", var subject, "versions"]) => CompatibilityCheck(
+                subject,
+                version: null
+            ),
             ("POST", ["compatibility", "subjects", var subject, "versions", var version]) => CompatibilityCheck(
                 subject,
                 version
@@ -157,7 +162,7 @@ internal static class RestRoutes
             ("DELETE", ["subjects", var subject, "versions", var version]) => Deletion(api =>
                 api.DeleteVersion(subject, version)
             ),
-            (_, ["config" or "mode"]) => ConfigOrModeHandler(method, path[0], null),
+            (_, ["config" or "mode"]) => ConfigOrModeHandler(method, path[0], subject: null),
             (_, ["config" or "mode", var subject]) => ConfigOrModeHandler(method, path[0], ScopeOf(subject)),
             _ => null,
         };
@@ -175,13 +180,13 @@ internal static class RestRoutes
         };
 
     private static Handler Lookup(Func<LookupApi, Decision> run) =>
-        (state, request, access) => run(new(state, request, access));
+        (state, request, access) => run(new LookupApi(state, request, access));
 
     private static Handler Registration(Func<RegistrationApi, Decision> run) =>
-        (state, request, access) => run(new(state, request, access));
+        (state, request, access) => run(new RegistrationApi(state, request, access));
 
     private static Handler Deletion(Func<DeletionApi, Decision> run) =>
-        (state, request, access) => run(new(state, request, access));
+        (state, request, access) => run(new DeletionApi(state, request, access));
 
     private static Handler CompatibilityCheck(string subject, string? version) =>
         (state, request, access) => new CompatibilityApi(state, request, access).Check(subject, version);
@@ -192,7 +197,8 @@ internal static class RestRoutes
     /// </summary>
     public static string? ScopeOf(string subject)
     {
-        if (subject is [':', '.', ..] && subject.LastIndexOf(':') == 0)
+        var isContextWithoutClosingColon = subject is [':', '.', ..] && subject.LastIndexOf(':') == 0;
+        if (isContextWithoutClosingColon)
             subject = SubjectNames.PrefixOfContext(subject);
         return subject is "" or "__GLOBAL" ? null : subject;
     }

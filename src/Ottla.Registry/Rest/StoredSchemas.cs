@@ -14,7 +14,7 @@ namespace Ottla.Registry.Rest;
 /// </summary>
 internal sealed class StoredSchemas(RegistryState state, RestRequest request)
 {
-    /// <exception cref="RestException">The subject has none.</exception>
+    /// <exception cref="RestException">The subject has no versions.</exception>
     public List<SchemaVersion> RequireVersions(string subject, bool withDeleted) =>
         state.Versions(subject, withDeleted) is { Count: > 0 } versions
             ? versions
@@ -77,7 +77,9 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
         );
     }
 
-    /// <exception cref="SchemaException">Another registry stored it, and it is invalid here.</exception>
+    /// <exception cref="SchemaException">
+    /// Another registry has stored a schema that this registry cannot parse.
+    /// </exception>
     public Schema Parse(SchemaVersion version)
     {
         try
@@ -106,7 +108,8 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
         };
 
     /// <summary>
-    /// Applies `format`. Clients send it before they know the schema's type, so a format of another type has no effect.
+    /// Applies the `format` query parameter. Each value is meant for one schema type (`Content.Format`), such as
+    /// `resolved` for Avro. Clients send the parameter before they know the type, so it is ignored for other types.
     /// </summary>
     public SchemaContent InRequestedFormat(SchemaVersion version) =>
         (version.Content.Format, request.QueryValue("format")) switch
@@ -122,7 +125,7 @@ internal sealed class StoredSchemas(RegistryState state, RestRequest request)
         };
 
     public RestResponse VersionResponse(SchemaVersion version, bool withId = true) =>
-        RestResponse.Ok(writer => WriteVersion(writer, version, withId, []));
+        RestResponse.Ok(writer => WriteVersion(writer, version, withId, aliases: []));
 
     public void WriteVersion(Utf8JsonWriter writer, SchemaVersion version, bool withId, string[] aliases)
     {

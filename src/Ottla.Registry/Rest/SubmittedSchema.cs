@@ -32,7 +32,7 @@ internal sealed class SubmittedSchema
         _body = request.ParseJsonBody();
         Subject = subject;
         RejectSchemaTags();
-        Settings = new(state, subject);
+        Settings = new SubjectSettings(state, subject);
         Normalizes = request.QueryFlag("normalize") || Settings.Normalizes;
         Contract = DataContract.Of(
             ReadMember("metadata", JsonValueKind.Object),
@@ -107,7 +107,7 @@ internal sealed class SubmittedSchema
     }
 
     /// <summary>
-    /// Applies the rules for new schemas. Stored and imported schemas can break them and remain usable.
+    /// Runs the checks that only new schemas must pass. Stored and imported schemas can fail them and remain usable.
     /// </summary>
     /// <exception cref="SchemaException">The schema is invalid.</exception>
     public void ValidateAsNew()
@@ -116,11 +116,12 @@ internal sealed class SubmittedSchema
         if (IsContractOnly || !Settings.ValidatesNewSchemas)
             return;
         Schema.Validate();
-        foreach (var (name, subject, version) in ContentAsSent.References)
+        foreach (var (name, referencedSubject, version) in ContentAsSent.References)
         {
-            if (_state.Find(SubjectNames.Resolve(subject, Subject), version) is not { IsDeleted: false })
+            var referenced = _state.Find(SubjectNames.Resolve(referencedSubject, Subject), version);
+            if (referenced is null || referenced.IsDeleted)
                 throw new SchemaException(
-                    $"Invalid reference {name}: version {version} of subject {subject} is deleted."
+                    $"Invalid reference {name}: version {version} of subject {referencedSubject} is deleted."
                 );
         }
     }

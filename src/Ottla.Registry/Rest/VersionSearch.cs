@@ -60,10 +60,10 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
     {
         if (!submitted.IsProtobufDescriptor || !submitted.Contract.IsAbsent)
             return null;
-        var reduced = submitted.ContentToStore.WithText(
+        var legacyContent = submitted.ContentToStore.WithText(
             ((ProtobufSchema)submitted.Schema).ToReducedText(submitted.Normalizes)
         );
-        return state.VersionsWithSchema(reduced).Where(IsInSubject).MaxBy(version => version.Version);
+        return state.VersionsWithSchema(legacyContent).Where(IsInSubject).MaxBy(version => version.Version);
     }
 
     /// <summary>
@@ -74,7 +74,10 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         HasSubmittedSchema(version)
         && submitted.Contract.WithMissingPartsFrom(DataContract.Of(version.Content)).MatchesStored(version);
 
-    /// <summary>A version of any subject in the context whose ID stands for the same content.</summary>
+    /// <summary>
+    /// Finds a version with identical text and contract in any subject of the same context (a namespace with its own
+    /// schema IDs). The submitted schema can share that version's ID.
+    /// </summary>
     public SchemaVersion? FindVersionWithSameContent(DataContract contract) =>
         VersionsWithSameText(contract, version => version.Context == SubjectNames.ContextOf(submitted.Subject))
             .FirstOrDefault();
@@ -149,22 +152,22 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
     private static Fingerprints FingerprintsOf(Schema schema, SchemaContent content)
     {
         var withoutContract = content with { Metadata = default, RuleSet = default };
-        var plain = withoutContract.WithText(schema.ToLookupText(inlinesReferences: false));
-        var canonical = plain.ComputeGuid();
+        var canonicalContent = withoutContract.WithText(schema.ToLookupText(inlinesReferences: false));
+        var canonical = canonicalContent.ComputeGuid();
         if (content.Format != Schema.AvroFormat)
         {
             var normalized = StoredSchemas.ToStoredForm(schema, withoutContract, normalize: true).ComputeGuid();
-            return new(canonical, normalized, Inlined: canonical);
+            return new Fingerprints(canonical, normalized, Inlined: canonical);
         }
 
         // Avro's lookup text is already normalized, so only references can make the three hashes differ.
         if (content.References.Length == 0)
-            return new(canonical, Normalized: canonical, Inlined: canonical);
+            return new Fingerprints(canonical, Normalized: canonical, Inlined: canonical);
 
         var inlined = withoutContract.WithText(schema.ToLookupText(inlinesReferences: true)) with { References = [] };
-        return new(
+        return new Fingerprints(
             canonical,
-            Normalized: StoredSchemas.WithSortedReferences(plain).ComputeGuid(),
+            Normalized: StoredSchemas.WithSortedReferences(canonicalContent).ComputeGuid(),
             Inlined: inlined.ComputeGuid()
         );
     }
