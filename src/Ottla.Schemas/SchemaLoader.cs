@@ -82,20 +82,20 @@ public sealed class SchemaLoader
     /// The schema or a reference is invalid, missing or cyclic, or exceeds a limit.
     /// </exception>
     public static Schema Load(SchemaSource source, Func<SchemaReference, SchemaSource?> find) =>
-        new SchemaLoader(find).LoadSource(source, 0).Schema;
+        new SchemaLoader(find).LoadSource(source, depth: 0).Schema;
 
     /// <summary>Parses what a user pasted: Avro if it is JSON, and otherwise one or more .proto files.</summary>
     /// <exception cref="SchemaException">The schema is invalid.</exception>
     public static Schema LoadPasted(string text)
     {
-        var cleaned = ValidateText(text);
+        var cleaned = ValidateAndTrimText(text);
         var isJson = cleaned.TrimStart()[0] is '{' or '[' or '"';
         return isJson ? new AvroSchema(cleaned, []) : ProtobufSchema.ParsePasted(cleaned);
     }
 
     private Loaded LoadSource(SchemaSource source, int depth)
     {
-        var text = ValidateText(source.Text);
+        var text = ValidateAndTrimText(source.Text);
         _totalCharacters += text.Length;
         if (_totalCharacters > SchemaLimits.TotalCharactersMax)
             throw new SchemaException(
@@ -163,7 +163,7 @@ public sealed class SchemaLoader
     /// <summary>
     /// Rejects an empty or oversized text, and removes the byte order mark that an editor may have left.
     /// </summary>
-    private static string ValidateText(string text)
+    private static string ValidateAndTrimText(string text)
     {
         if (text.Length > SchemaLimits.CharactersMax)
             throw new SchemaException($"A schema can have at most {SchemaLimits.CharactersMax} characters.");

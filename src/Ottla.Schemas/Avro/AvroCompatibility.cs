@@ -74,26 +74,29 @@ internal sealed class AvroCompatibility(Comparison comparison)
         {
             // Most versions only append fields, so fields are matched by position, and the index by name is built only
             // if needed.
-            var field = reader.Fields[at];
+            var readerField = reader.Fields[at];
             var writerField = at < commonPrefixLength ? writer.Fields[at] : null;
-            var mayMatchElsewhere = commonPrefixLength < writer.Fields.Count || field.Aliases.Count > 0;
+            var mayMatchElsewhere = commonPrefixLength < writer.Fields.Count || readerField.Aliases.Count > 0;
             if (writerField is null && mayMatchElsewhere)
             {
                 writerFieldsByName ??= writer.Fields.ToDictionary(one => one.Name);
-                writerField = writerFieldsByName.GetValueOrDefault(field.Name)
-                    ?? field.Aliases.Select(writerFieldsByName.GetValueOrDefault).OfType<AvroField>().FirstOrDefault();
+                writerField = writerFieldsByName.GetValueOrDefault(readerField.Name)
+                    ?? readerField
+                        .Aliases.Select(writerFieldsByName.GetValueOrDefault)
+                        .OfType<AvroField>()
+                        .FirstOrDefault();
             }
 
             if (writerField is not null)
             {
-                if (!IsSamePrimitive(field.Type, writerField.Type))
-                    Compare(field.Type, writerField.Type, $"{path}.{field.Name}");
+                if (!IsSamePrimitive(readerField.Type, writerField.Type))
+                    Compare(readerField.Type, writerField.Type, $"{path}.{readerField.Name}");
             }
-            else if (field.Default is null)
+            else if (readerField.Default is null)
             {
                 comparison.Report(
                     "READER_FIELD_MISSING_DEFAULT_VALUE",
-                    $"{path}.{field.Name}",
+                    $"{path}.{readerField.Name}",
                     $"the field has no default in {comparison.ReaderLabel} and is missing in {comparison.WriterLabel}"
                 );
             }

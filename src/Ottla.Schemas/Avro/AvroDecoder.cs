@@ -17,7 +17,7 @@ namespace Ottla.Schemas.Avro;
 /// {"branch": value}. For example, the long 5 is written as 5 for ["null", "long"], but as {"long": 5} for ["int",
 /// "long"].
 /// </remarks>
-internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
+internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
 {
     private readonly Dictionary<(AvroType Union, AvroType Branch), bool> _isAmbiguousCache = [];
 
@@ -26,11 +26,14 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
     {
         // The output needs its own limit: one input byte can expand to a field name and a symbol, and null items take
         // no bytes at all.
-        var bytesMax = Math.Min((4 << 20) + (128L * value.Length), 256 << 20);
+        const int baseBytes = 4 << 20;
+        const long bytesPerInputByte = 128;
+        const int hardLimitBytes = 256 << 20;
+        var outputBytesMax = Math.Min(baseBytes + (bytesPerInputByte * value.Length), hardLimitBytes);
         var cursor = new BinaryCursor(value);
         var output = new ArrayBufferWriter<byte>();
         using (var json = WriterFor(output))
-            new AvroDecoder(json, bytesMax).WriteValue(type, ref cursor);
+            new AvroDecoder(json, outputBytesMax).WriteValue(type, ref cursor);
         return cursor.IsAtEnd
             ? output.WrittenMemory
             : throw new InvalidDataException("The value is longer than its schema.");
@@ -38,7 +41,10 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
 
     private void WriteValue(AvroType type, ref BinaryCursor cursor)
     {
-        if (json.CurrentDepth >= SchemaLimits.ValueDepthMax - 1 || json.BytesCommitted + json.BytesPending > bytesMax)
+        if (
+            json.CurrentDepth >= SchemaLimits.ValueDepthMax - 1
+            || json.BytesCommitted + json.BytesPending > outputBytesMax
+        )
             throw new InvalidDataException("The value is too deep, or has too many items.");
         switch (type.Kind)
         {
@@ -117,7 +123,7 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
             if (_isAmbiguousCache.TryGetValue((union, branch), out var known))
                 return known;
             var looksLikeWrapper = branch.Fields is [var only] && HasBranch(union, only.Name);
-            var isAmbiguous = looksLikeWrapper || others.Any(other => MayBeMistakenFor(other, branch));
+            var isAmbiguous = looksLikeWrapper || others.Any(other => MayAcceptJsonOf(other, branch));
             _isAmbiguousCache[(union, branch)] = isAmbiguous;
             return isAmbiguous;
         }
@@ -126,16 +132,17 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long bytesMax)
             return false;
         // A scalar is ambiguous if another branch can encode its JSON.
         var value = JsonElement.Parse(ToUtf8(ReadScalar(branch, ref ahead)).Span);
-        return others.Any(other => AvroEncoder.TryWriteScalar(new(), other, value) is not null);
+        return others.Any(other => AvroEncoder.TryWriteScalar(new BinaryOutput(), other, value) is not null);
     }
 
     private static bool HasBranch(AvroType union, string name) =>
         union.Branches.Exists(branch => branch.FullName == name);
 
     /// <summary>
-    /// Whether a type could take the JSON object of another type, judged by the names of their fields.
+    /// Whether <paramref name="type"/> could also encode the JSON object of <paramref name="decodedType"/>, judged only
+    /// by field names.
     /// </summary>
-    private static bool MayBeMistakenFor(AvroType type, AvroType decodedType)
+    private static bool MayAcceptJsonOf(AvroType type, AvroType decodedType)
     {
         // A map can have any keys, so it can be confused with every record or map.
         if (!type.IsRecord || !decodedType.IsRecord)

@@ -36,7 +36,7 @@ internal sealed class AvroEncoder(long stepsMax)
     {
         var output = new BinaryOutput();
         var encoder = new AvroEncoder(StepLimitFor(value));
-        var problem = encoder.Write(output, type, value, "$", 0) ?? encoder._ambiguityError;
+        var problem = encoder.Write(output, type, value, path: "$", depth: 0) ?? encoder._ambiguityError;
         return problem is null ? output.ToArray() : throw new InvalidDataException(problem);
     }
 
@@ -175,9 +175,9 @@ internal sealed class AvroEncoder(long stepsMax)
         var mayNameBranch = !_isInDefault && value.ValueKind == JsonValueKind.Object && value.GetPropertyCount() == 1;
         if (mayNameBranch)
         {
-            var only = value.EnumerateObject().First();
-            var named = type.Branches.FindIndex(branch => only.NameEquals(branch.FullName));
-            if (named >= 0 && TryWriteBranch(named, only.Value))
+            var onlyMember = value.EnumerateObject().First();
+            var namedBranchIndex = type.Branches.FindIndex(branch => onlyMember.NameEquals(branch.FullName));
+            if (namedBranchIndex >= 0 && TryWriteBranch(namedBranchIndex, onlyMember.Value))
                 return null;
         }
 

@@ -36,6 +36,7 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
                 && scale >= 0
                 && ReadIntAttribute(schema, "precision") >= Math.Max(1, scale),
             "big-decimal" => kind == "bytes",
+            // A UUID that is stored as a string is already readable, and needs no conversion.
             "uuid" => kind == "fixed" && size == 16,
             "duration" => kind == "fixed" && size == 12,
             "date" or "time-millis" => kind == "int",
@@ -54,14 +55,14 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
             name switch
             {
                 "date" => IsoTime.Date((int)value),
-                "time-millis" => IsoTime.TimeOfDay(value, 3),
-                "time-micros" => IsoTime.TimeOfDay(value, 6),
-                "timestamp-millis" => IsoTime.Timestamp(value, 3, "Z"),
-                "timestamp-micros" => IsoTime.Timestamp(value, 6, "Z"),
-                "timestamp-nanos" => IsoTime.Timestamp(value, 9, "Z"),
-                "local-timestamp-millis" => IsoTime.Timestamp(value, 3, ""),
-                "local-timestamp-micros" => IsoTime.Timestamp(value, 6, ""),
-                _ => IsoTime.Timestamp(value, 9, ""),
+                "time-millis" => IsoTime.TimeOfDay(value, digits: 3),
+                "time-micros" => IsoTime.TimeOfDay(value, digits: 6),
+                "timestamp-millis" => IsoTime.Timestamp(value, digits: 3, zone: "Z"),
+                "timestamp-micros" => IsoTime.Timestamp(value, digits: 6, zone: "Z"),
+                "timestamp-nanos" => IsoTime.Timestamp(value, digits: 9, zone: "Z"),
+                "local-timestamp-millis" => IsoTime.Timestamp(value, digits: 3, zone: ""),
+                "local-timestamp-micros" => IsoTime.Timestamp(value, digits: 6, zone: ""),
+                _ => IsoTime.Timestamp(value, digits: 9, zone: ""),
             }
         );
 
@@ -94,7 +95,7 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
         const int secondsPerDay = 86_400;
         if (name == "date")
         {
-            if (IsoTime.Parse(text, 0) is not { } seconds)
+            if (IsoTime.Parse(text, digits: 0) is not { } seconds)
                 return null;
             var isMidnight = seconds % secondsPerDay == 0;
             return isMidnight ? seconds / secondsPerDay : null;

@@ -35,6 +35,8 @@ internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType>
         if (json.ValueKind != JsonValueKind.Object)
             throw source.Error(json, "a type must be a name, an object or an array");
         var kind = RequiredAttribute(json, "type");
+
+        // The attribute can hold a whole schema, as in {"type": ["null", "int"]}.
         if (kind.ValueKind != JsonValueKind.String)
             return Read(kind, enclosingNamespace);
 
@@ -61,6 +63,7 @@ internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType>
                 type.Items = Read(RequiredAttribute(json, type.Kind == "map" ? "values" : "items"), enclosingNamespace);
                 break;
             case var name when !IsPrimitive(name):
+                // The object only refers to a named type, as in {"type": "com.example.User"}.
                 return ResolveTypeName(kind, name, enclosingNamespace);
         }
 
@@ -120,7 +123,8 @@ internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType>
             )
                 throw source.Error(order, "the order must be ascending, descending or ignore");
             var aliases = ReadStrings(OptionalAttribute(field, "aliases", JsonValueKind.Array)).ToArray();
-            record.Fields.Add(new(name, Read(RequiredAttribute(field, "type"), record.Namespace), aliases, field));
+            var fieldType = Read(RequiredAttribute(field, "type"), record.Namespace);
+            record.Fields.Add(new AvroField(name, fieldType, aliases, field));
         }
     }
 

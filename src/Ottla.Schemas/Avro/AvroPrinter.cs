@@ -46,7 +46,7 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
 
     public string Print(AvroType root)
     {
-        Write(root, "");
+        Write(root, enclosingNamespace: "");
         return _output.ToString();
     }
 
@@ -110,7 +110,7 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
             Write(type.Items, enclosingNamespace);
         }
 
-        WriteOtherAttributesAndClose(type.Json, [], IsForLookup ? _reservedAttributes : ["type", itemsKey]);
+        WriteOtherAttributesAndClose(type.Json, aliases: [], IsForLookup ? _reservedAttributes : ["type", itemsKey]);
     }
 
     private void WriteNamed(AvroType type, string enclosingNamespace)
@@ -163,8 +163,13 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
             : null;
         if (direction is not (null or "ascending"))
             WriteKey("order").AppendQuoted(direction);
+        // A field's aliases come before its custom attributes, whereas a named type's come last.
         WriteAliases(field.Aliases);
-        WriteOtherAttributesAndClose(field.Json, [], "name", "type", "doc", "default", "order", "aliases");
+        WriteOtherAttributesAndClose(
+            field.Json,
+            aliases: [],
+            skippedAttributes: ["name", "type", "doc", "default", "order", "aliases"]
+        );
     }
 
     private void WriteDefault(JsonElement value)

@@ -5,7 +5,8 @@ namespace Ottla.Schemas.Json;
 
 /// <summary>A regular expression of a schema, which was written for JavaScript or Java. Thread-safe.</summary>
 /// <remarks>
-/// Where .NET's dialect has no equivalent, the result of a match is unknown, and a comparison allows for both results.
+/// Where .NET's dialect has no equivalent, the result of a match is unknown, and a schema compatibility check must
+/// allow for both a match and a mismatch.
 /// </remarks>
 internal sealed class JsonPattern(string text)
 {
@@ -32,6 +33,9 @@ internal sealed class JsonPattern(string text)
         ["p{ASCII}"] = @"\0-\x7F",
     };
 
+    /// <summary>
+    /// The .NET regex, or the error from parsing it. Both are null if the pattern cannot be translated.
+    /// </summary>
     private readonly Lazy<(Regex? Regex, RegexParseError? Error)> _compiled = new(() => Compile(text));
 
     public string Text => text;
@@ -117,14 +121,14 @@ internal sealed class JsonPattern(string text)
     private static string? Translate(string text)
     {
         var output = new StringBuilder();
-        var isInClass = false;
+        var isInCharacterClass = false;
         for (var at = 0; at < text.Length; at++)
         {
             var rest = text.AsSpan(at);
 
-            if (HasOtherMeaningInDotNet(rest, isInClass))
+            if (HasOtherMeaningInDotNet(rest, isInCharacterClass))
                 return null;
-            if (isInClass && rest is ['-', '\\', 'd' or 'w' or 's', ..])
+            if (isInCharacterClass && rest is ['-', '\\', 'd' or 'w' or 's', ..])
             {
                 // A class of characters cannot end a range, so the hyphen stands for itself.
                 output.Append(@"\x2D");
@@ -135,7 +139,7 @@ internal sealed class JsonPattern(string text)
                 var closingBrace = escaped == 'p' ? rest.IndexOf('}') : -1;
                 var name = closingBrace > 0 ? rest[1..(closingBrace + 1)].ToString() : $"{escaped}";
                 at += name.Length;
-                output.Append(TranslateEscape(name, isInClass));
+                output.Append(TranslateEscape(name, isInCharacterClass));
             }
             else if (rest.Length > 1 && char.IsSurrogatePair(rest[0], rest[1]))
             {
@@ -147,35 +151,35 @@ internal sealed class JsonPattern(string text)
             {
                 // In .NET, `$` also matches before a final line feed, and `[` in a class can start a subtraction.
                 output.Append(
-                    (rest[0], isInClass) switch
+                    (rest[0], isInCharacterClass) switch
                     {
                         ('$', false) => @"\z",
                         ('[', true) => @"\[",
                         _ => rest[..1],
                     }
                 );
-                isInClass = rest[0] == '[' || (isInClass && rest[0] != ']');
+                isInCharacterClass = rest[0] == '[' || (isInCharacterClass && rest[0] != ']');
             }
         }
 
         return output.ToString();
     }
 
-    private static bool HasOtherMeaningInDotNet(ReadOnlySpan<char> rest, bool isInClass)
+    private static bool HasOtherMeaningInDotNet(ReadOnlySpan<char> rest, bool isInCharacterClass)
     {
         // A surrogate is literal, or an escape from U+D800 to U+DFFF. `&&` is Java's class intersection; `[]` and
         // `[^]` are complete classes in JavaScript.
         var isSurrogate = char.IsSurrogate(rest[0]) || rest is ['\\', 'u', 'd' or 'D', > '7', ..];
-        if (isInClass)
+        if (isInCharacterClass)
             return isSurrogate || rest.StartsWith("&&");
         return rest.StartsWith("[]") || rest.StartsWith("[^]");
     }
 
     /// <summary>Translates what follows a backslash: one character, or a name such as `p{Alpha}`.</summary>
-    private static string TranslateEscape(string name, bool isInClass)
+    private static string TranslateEscape(string name, bool isInCharacterClass)
     {
         if (_characterClasses.TryGetValue(name, out var members))
-            return isInClass ? members : $"[{members}]";
+            return isInCharacterClass ? members : $"[{members}]";
         var needsNoEscape = name[0] == '_' || !char.IsAscii(name[0]);
         return needsNoEscape ? name : $"\\{name}";
     }

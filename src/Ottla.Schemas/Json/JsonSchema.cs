@@ -18,8 +18,11 @@ internal sealed class JsonSchema : Schema
     /// <exception cref="SchemaException">The schema is invalid.</exception>
     public JsonSchema(string text, IReadOnlyDictionary<string, JsonSchema> references)
     {
-        _source = new("JSON", text);
-        _parser = new(_source, references.ToDictionary(entry => entry.Key, entry => entry.Value._parser));
+        _source = new JsonSource("JSON", text);
+        _parser = new JsonSchemaParser(
+            _source,
+            references.ToDictionary(entry => entry.Key, entry => entry.Value._parser)
+        );
         _root = _parser.Parse();
         _references = references;
     }
@@ -33,8 +36,9 @@ internal sealed class JsonSchema : Schema
     {
         get
         {
-            // The cache flattens the root's `allOf` and `$ref`, so that their properties are included. It uses the
-            // Comparison only to count steps, so the schema names can be empty.
+            // The properties under the root's `allOf` and `$ref` count too. The compatibility checker's cache is reused
+            // here to flatten those into a list of subschemas (PlainConstraints). No schemas are compared: the
+            // Comparison only counts steps, so its two labels are empty.
             var valueSets = new WriterValueSetCache(
                 new KeywordInterpretation(skipsIgnoredKeywords: false),
                 new Comparison("", "")
@@ -83,8 +87,9 @@ internal sealed class JsonSchema : Schema
 
         try
         {
-            // Validators differ in whether they apply keywords that a schema's draft ignores. The first comparison
-            // applies them. If it meets any, the schemas must also be compatible without them.
+            // Validators differ in whether they apply keywords that a schema's draft ignores, such as the siblings of
+            // `$ref` in draft 7. The first comparison applies them. If it meets any, the schemas must also be
+            // compatible without them.
             var interpretation = new KeywordInterpretation(skipsIgnoredKeywords: false);
             new JsonCompatibility(comparison, interpretation).Compare(_root, writerSchema._root);
             if (!interpretation.HasSeenIgnoredKeywords || comparison.Reasons.Count > 0)
@@ -93,7 +98,10 @@ internal sealed class JsonSchema : Schema
                 comparison.ReaderLabel,
                 $"{comparison.WriterLabel} (without the keywords that its draft ignores)"
             );
-            new JsonCompatibility(strictComparison, new(skipsIgnoredKeywords: true)).Compare(_root, writerSchema._root);
+            new JsonCompatibility(strictComparison, new KeywordInterpretation(skipsIgnoredKeywords: true)).Compare(
+                _root,
+                writerSchema._root
+            );
             comparison.Reasons.AddRange(strictComparison.Reasons);
         }
         catch (InvalidDataException failure)
@@ -104,7 +112,10 @@ internal sealed class JsonSchema : Schema
 
     private protected override byte[] Encode(JsonElement value)
     {
-        var validator = new JsonValidator(new(skipsIgnoredKeywords: false), JsonValues.StepLimitFor(value));
+        var validator = new JsonValidator(
+            new KeywordInterpretation(skipsIgnoredKeywords: false),
+            JsonValues.StepLimitFor(value)
+        );
         var problem = validator.FindProblem(_root, value);
         if (validator.UnsupportedPattern is { } pattern)
             problem = $"The pattern {SchemaException.Excerpt(pattern.Text)} cannot be evaluated.";

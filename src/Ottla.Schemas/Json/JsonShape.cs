@@ -53,7 +53,8 @@ internal sealed class JsonShape
     public string? MetaSchema { get; init; }
 
     /// <summary>
-    /// The shape without the keywords that its draft ignores; null if it has none. Validators differ in applying them.
+    /// This shape without the keywords that its draft ignores, such as the siblings of `$ref` in draft 7. Both shapes
+    /// are kept, because some validators apply those keywords anyway. Null if there are no such keywords.
     /// </summary>
     public JsonShape? WithoutIgnoredKeywords { get; set; }
 
@@ -116,7 +117,7 @@ internal sealed class JsonShape
     public static JsonShape OfTypes(JsonTypes types) => _sharedByTypes[(int)types];
 
     /// <summary>A text that is the same for values that JSON Schema considers equal.</summary>
-    public static string EqualityKeyOf(JsonElement value) => AppendKey(new(), value).ToString();
+    public static string EqualityKeyOf(JsonElement value) => AppendKey(new StringBuilder(), value).ToString();
 
     /// <summary>The value of a keyword such as `minLength`, or its default.</summary>
     /// <param name="keywordSuffix">`Length`, `Items`, `Properties` or `Contains`.</param>

@@ -67,10 +67,15 @@ internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, 
     private readonly Dictionary<JsonShape, JsonShape> _negations = [];
     private readonly Dictionary<JsonShape, JsonShape> _looserApproximations = [];
 
-    /// <summary>The values that satisfy all these shapes. Conjunctions are flattened into their parts.</summary>
+    /// <summary>
+    /// The values that satisfy all these shapes. A shape with `Parts`, such as the members of an `allOf`, is replaced
+    /// by those parts.
+    /// </summary>
     public WriterValueSet Satisfying(params IEnumerable<JsonShape> shapes)
     {
         var pending = new Queue<JsonShape>(shapes);
+
+        // `Any` constrains nothing, so it is marked as seen to leave it out.
         HashSet<JsonShape> seen = [JsonShape.Any];
         List<JsonShape> constraints = [];
         while (pending.TryDequeue(out var shape))
@@ -87,16 +92,16 @@ internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, 
             // An `unevaluated...` keyword also contributes a weaker constraint that the comparison can use.
             if (shape.Unevaluated is not null)
                 pending.Enqueue(
-                    Intern(_looserApproximations, shape, one => UnevaluatedApproximation.Looser(one, interpretation))
+                    GetOrAdd(_looserApproximations, shape, one => UnevaluatedApproximation.Looser(one, interpretation))
                 );
         }
 
         // Count this work toward the comparison's step limit, at one step per eight shapes.
         comparison.CountSteps(seen.Count / 8);
-        return Intern(_setsByKey, KeyOf(constraints), _ => new(constraints));
+        return GetOrAdd(_setsByKey, KeyOf(constraints), _ => new WriterValueSet(constraints));
     }
 
-    public JsonShape Not(JsonShape shape) => Intern(_negations, shape, one => new() { Not = one });
+    public JsonShape Not(JsonShape shape) => GetOrAdd(_negations, shape, one => new JsonShape { Not = one });
 
     /// <summary>Returns the values that the writer allows for one property of an object.</summary>
     /// <param name="objects">The objects that have the property.</param>
@@ -128,7 +133,7 @@ internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, 
             return possible;
 
         // The value satisfies at least one of the shapes that may apply, so they form an `anyOf`.
-        return [Intern(_unions, KeyOf(possible), _ => new() { Branches = possible })];
+        return [GetOrAdd(_unions, KeyOf(possible), _ => new JsonShape { Branches = possible })];
     }
 
     public WriterValueSet OfProperty(WriterValueSet objects, string name) =>
@@ -138,8 +143,8 @@ internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, 
     /// A key that is equal for equal sets of shapes: their IDs, sorted. A shape gets its ID at first use.
     /// </summary>
     private string KeyOf(List<JsonShape> shapes) =>
-        string.Join(',', shapes.Select(shape => Intern(_shapeIds, shape, _ => _shapeIds.Count)).Order());
+        string.Join(',', shapes.Select(shape => GetOrAdd(_shapeIds, shape, _ => _shapeIds.Count)).Order());
 
-    private static TValue Intern<TKey, TValue>(Dictionary<TKey, TValue> table, TKey key, Func<TKey, TValue> create)
+    private static TValue GetOrAdd<TKey, TValue>(Dictionary<TKey, TValue> table, TKey key, Func<TKey, TValue> create)
         where TKey : notnull => table.TryGetValue(key, out var known) ? known : table[key] = create(key);
 }

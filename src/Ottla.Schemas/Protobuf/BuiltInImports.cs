@@ -152,8 +152,10 @@ internal static class BuiltInImports
         void Add(string path, string text)
         {
             var tokens = new ProtoTokenizer(text);
+
+            // Only text that a user has pasted can hold several files, so the parser returns exactly one here.
             var parsed = new ProtoParser(tokens, isPasted: false).Parse();
-            new ProtoLinker(tokens, "").Link(parsed, files.Values);
+            new ProtoLinker(tokens, unknownTypeAdvice: "").Link(parsed, files.Values);
             files.Add(path, parsed[0]);
         }
     }

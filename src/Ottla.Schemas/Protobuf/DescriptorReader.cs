@@ -8,8 +8,7 @@ namespace Ottla.Schemas.Protobuf;
 /// Reads a FileDescriptorProto, which is how all of Confluent's serializers except Java's register a schema.
 /// </summary>
 /// <remarks>
-/// The result is not validated: it is printed and parsed like any other
-/// text.
+/// The result is not validated here. The caller prints it as .proto text, and validates that text by parsing it.
 /// </remarks>
 internal sealed class DescriptorReader
 {
@@ -25,7 +24,7 @@ internal sealed class DescriptorReader
     /// <param name="options">Knows the custom options of the imported files.</param>
     /// <exception cref="InvalidDataException">The bytes are not a descriptor.</exception>
     public static ProtoFile Read(byte[] descriptor, ProtoOptionCodec options) =>
-        new DescriptorReader(options).ReadFile(new(descriptor));
+        new DescriptorReader(options).ReadFile(new WireMessage(descriptor));
 
     private ProtoFile ReadFile(WireMessage wire)
     {
@@ -49,11 +48,11 @@ internal sealed class DescriptorReader
             wire.Texts(FileProto.Dependency).Select((path, at) => new ProtoImport(path, ModifierOf(at)))
         );
         _file.Imports.AddRange(wire.Texts(FileProto.OptionDependency).Select(path => new ProtoImport(path, "option")));
-        _file.Options.AddRange(_optionCodec.Decode("File", wire.Merged(FileProto.Options)));
-        _file.Messages.AddRange(wire.Messages(FileProto.MessageType).Select(message => ReadMessage(message, 1)));
+        _file.Options.AddRange(_optionCodec.Decode("File", wire.MergedMessageBytes(FileProto.Options)));
+        _file.Messages.AddRange(wire.Messages(FileProto.MessageType).Select(message => ReadMessage(message, depth: 1)));
         _file.Enums.AddRange(wire.Messages(FileProto.EnumType).Select(ReadEnum));
         _file.Services.AddRange(wire.Messages(FileProto.Service).Select(ReadService));
-        _file.Extensions.AddRange(wire.Messages(FileProto.Extension).Select(field => ReadField(field, [])));
+        _file.Extensions.AddRange(wire.Messages(FileProto.Extension).Select(field => ReadField(field, oneofs: [])));
         return _file;
     }
 
@@ -65,7 +64,7 @@ internal sealed class DescriptorReader
         var message = new ProtoMessage
         {
             Name = wire.Name,
-            Options = _optionCodec.Decode("Message", wire.Merged(MessageProto.Options)),
+            Options = _optionCodec.Decode("Message", wire.MergedMessageBytes(MessageProto.Options)),
             Visibility = visibility,
         };
         message.Oneofs.AddRange(
@@ -73,7 +72,7 @@ internal sealed class DescriptorReader
                 .Select(oneof => new ProtoOneof
                 {
                     Name = oneof.Name,
-                    Options = _optionCodec.Decode("Oneof", oneof.Merged(OneofProto.Options)),
+                    Options = _optionCodec.Decode("Oneof", oneof.MergedMessageBytes(OneofProto.Options)),
                 })
         );
         message.Fields.AddRange(wire.Messages(MessageProto.Field).Select(field => ReadField(field, message.Oneofs)));
@@ -81,7 +80,9 @@ internal sealed class DescriptorReader
             wire.Messages(MessageProto.NestedType).Select(inner => ReadMessage(inner, depth + 1))
         );
         message.Enums.AddRange(wire.Messages(MessageProto.EnumType).Select(ReadEnum));
-        message.Extensions.AddRange(wire.Messages(MessageProto.Extension).Select(field => ReadField(field, [])));
+        message.Extensions.AddRange(
+            wire.Messages(MessageProto.Extension).Select(field => ReadField(field, oneofs: []))
+        );
         message.ExtensionRanges.AddRange(ReadRanges(wire, MessageProto.ExtensionRange, endAdjustment: 1));
         message.Reserved.Ranges.AddRange(ReadRanges(wire, MessageProto.ReservedRange, endAdjustment: 1));
         message.Reserved.Names.AddRange(wire.Texts(MessageProto.ReservedName));
@@ -93,17 +94,19 @@ internal sealed class DescriptorReader
         const int groupType = 10;
         const int requiredLabel = 2;
         const int repeatedLabel = 3;
-        var scalar = ProtoField.Scalars.ElementAtOrDefault(wire.Number(FieldProto.Type) ?? 0);
+        // Scalars lists each type name at the index of its number in descriptor.proto. A message or enum type gives
+        // null.
+        var scalarTypeName = ProtoField.Scalars.ElementAtOrDefault(wire.Number(FieldProto.Type) ?? 0);
         var isProto3Optional = wire.Number(FieldProto.Proto3Optional) == 1;
         // A proto3 optional field has a synthetic oneof, which is left out. An index of -1 finds no oneof.
         var oneof = isProto3Optional ? null : oneofs.ElementAtOrDefault(wire.Number(FieldProto.OneofIndex) ?? -1);
-        var options = _optionCodec.Decode("Field", wire.Merged(FieldProto.Options));
+        var options = _optionCodec.Decode("Field", wire.MergedMessageBytes(FieldProto.Options));
         // A descriptor has separate fields for `json_name` and `default`, but the text format writes them as options.
         if (wire.Text(FieldProto.JsonName) is { Length: > 0 } json && json != ProtoField.CamelCase(wire.Name))
-            options.Insert(0, new("json_name", ProtoValue.String(json)));
+            options.Insert(0, new ProtoOption("json_name", ProtoValue.String(json)));
         if (wire.Text(FieldProto.DefaultValue) is { } text)
         {
-            var defaultValue = scalar switch
+            var defaultValue = scalarTypeName switch
             {
                 "string" => ProtoValue.String(text),
                 // The default of a bytes field is stored with C escapes, so it is parsed like a string literal.
@@ -113,15 +116,15 @@ internal sealed class DescriptorReader
             options.Insert(0, new ProtoOption("default", defaultValue));
         }
 
-        return new()
+        return new ProtoField
         {
             Name = wire.Name,
             Number = wire.Number(FieldProto.Number) ?? 0,
             Oneof = oneof,
             Options = options,
             IsGroup = wire.Number(FieldProto.Type) == groupType && !_file.IsEdition,
-            Type = new(scalar ?? wire.Text(FieldProto.TypeName) ?? ""),
-            Extendee = wire.Text(FieldProto.Extendee) is { Length: > 0 } extendee ? new(extendee) : null,
+            Type = new ProtoTypeName(scalarTypeName ?? wire.Text(FieldProto.TypeName) ?? ""),
+            Extendee = wire.Text(FieldProto.Extendee) is { Length: > 0 } extendee ? new ProtoTypeName(extendee) : null,
             Label = wire.Number(FieldProto.Label) switch
             {
                 repeatedLabel => "repeated",
@@ -137,7 +140,7 @@ internal sealed class DescriptorReader
         var type = new ProtoEnum
         {
             Name = wire.Name,
-            Options = _optionCodec.Decode("Enum", wire.Merged(EnumProto.Options)),
+            Options = _optionCodec.Decode("Enum", wire.MergedMessageBytes(EnumProto.Options)),
             Visibility = visibility,
         };
         type.Values.AddRange(
@@ -146,7 +149,7 @@ internal sealed class DescriptorReader
                 {
                     Name = value.Name,
                     Number = value.Number(EnumValueProto.Number) ?? 0,
-                    Options = _optionCodec.Decode("EnumValue", value.Merged(EnumValueProto.Options)),
+                    Options = _optionCodec.Decode("EnumValue", value.MergedMessageBytes(EnumValueProto.Options)),
                 })
         );
         type.Reserved.Ranges.AddRange(ReadRanges(wire, EnumProto.ReservedRange, endAdjustment: 0));
@@ -159,7 +162,7 @@ internal sealed class DescriptorReader
         var service = new ProtoService
         {
             Name = wire.Name,
-            Options = _optionCodec.Decode("Service", wire.Merged(ServiceProto.Options)),
+            Options = _optionCodec.Decode("Service", wire.MergedMessageBytes(ServiceProto.Options)),
         };
         service.Methods.AddRange(
             wire.Messages(ServiceProto.Method)
@@ -167,14 +170,14 @@ internal sealed class DescriptorReader
                 {
                     Name = method.Name,
                     Input = (
-                        new(method.Text(MethodProto.InputType) ?? ""),
+                        new ProtoTypeName(method.Text(MethodProto.InputType) ?? ""),
                         method.Number(MethodProto.ClientStreaming) == 1
                     ),
                     Output = (
-                        new(method.Text(MethodProto.OutputType) ?? ""),
+                        new ProtoTypeName(method.Text(MethodProto.OutputType) ?? ""),
                         method.Number(MethodProto.ServerStreaming) == 1
                     ),
-                    Options = _optionCodec.Decode("Method", method.Merged(MethodProto.Options)),
+                    Options = _optionCodec.Decode("Method", method.MergedMessageBytes(MethodProto.Options)),
                 })
         );
         return service;
@@ -225,7 +228,7 @@ internal sealed class DescriptorReader
         public IEnumerable<WireMessage> Messages(int field) => Bytes(field).Select(bytes => new WireMessage(bytes));
 
         /// <summary>Concatenates all occurrences of a message field, which is how Protobuf merges them.</summary>
-        public byte[] Merged(int field) => [.. Bytes(field).SelectMany(bytes => bytes)];
+        public byte[] MergedMessageBytes(int field) => [.. Bytes(field).SelectMany(bytes => bytes)];
 
         private IEnumerable<byte[]> Bytes(int field) =>
             _bytes.Where(entry => entry.Field == field).Select(entry => entry.Value);

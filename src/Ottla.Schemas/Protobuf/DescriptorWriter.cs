@@ -7,7 +7,10 @@ namespace Ottla.Schemas.Protobuf;
 /// <summary>
 /// Writes a parsed .proto file, with its type names resolved, as a FileDescriptorProto, for `format=serialized`.
 /// </summary>
-/// <remarks>A field whose value is null is not written.</remarks>
+/// <remarks>
+/// `WriteField` writes nothing for a null value. `FileProto`, `MessageProto` and the like hold the field numbers of
+/// descriptor.proto.
+/// </remarks>
 internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
 {
     public byte[] Write()
@@ -26,8 +29,8 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
         foreach (var service in file.Services)
             output.WriteField(FileProto.Service, EncodeService(service).Written);
         foreach (var field in file.Extensions)
-            output.WriteField(FileProto.Extension, EncodeField(field, file, null).Written);
-        AddOptions(output, FileProto.Options, "File", file, file);
+            output.WriteField(FileProto.Extension, EncodeField(field, file, oneofIndex: null).Written);
+        AddOptions(output, FileProto.Options, "File", file, scope: file);
         foreach (var (index, import) in imports.Index())
         {
             if (import.Modifier is not null)
@@ -57,7 +60,7 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
             int? oneofIndex = null;
             if (IsProto3Optional(field))
             {
-                oneofs.Add(new() { Name = "_" + field.Name });
+                oneofs.Add(new ProtoOneof { Name = "_" + field.Name });
                 oneofIndex = oneofs.Count - 1;
             }
             else if (field.Oneof is not null)
@@ -79,14 +82,14 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
         );
         AddRanges(output, MessageProto.ExtensionRange, ranges, endAdjustment: 1);
         foreach (var field in message.Extensions)
-            output.WriteField(MessageProto.Extension, EncodeField(field, message, null).Written);
-        AddOptions(output, MessageProto.Options, "Message", message, message);
+            output.WriteField(MessageProto.Extension, EncodeField(field, message, oneofIndex: null).Written);
+        AddOptions(output, MessageProto.Options, "Message", message, scope: message);
         foreach (var oneof in oneofs)
         {
             var encoded = new BinaryOutput().WriteField(OneofProto.Name, oneof.Name);
             output.WriteField(
                 MessageProto.OneofDecl,
-                AddOptions(encoded, OneofProto.Options, "Oneof", oneof, message).Written
+                AddOptions(encoded, OneofProto.Options, "Oneof", oneof, scope: message).Written
             );
         }
 
@@ -145,11 +148,11 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
                 .WriteField(EnumValueProto.Number, value.Number);
             output.WriteField(
                 EnumProto.Value,
-                AddOptions(encoded, EnumValueProto.Options, "EnumValue", value, type).Written
+                AddOptions(encoded, EnumValueProto.Options, "EnumValue", value, scope: type).Written
             );
         }
 
-        AddOptions(output, EnumProto.Options, "Enum", type, type);
+        AddOptions(output, EnumProto.Options, "Enum", type, scope: type);
         AddRanges(output, EnumProto.ReservedRange, type.Reserved.Ranges, endAdjustment: 0);
         foreach (var name in type.Reserved.Names)
             output.WriteField(EnumProto.ReservedName, name);
@@ -165,7 +168,7 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
                 .WriteField(MethodProto.Name, method.Name)
                 .WriteField(MethodProto.InputType, method.Input.Type.FullName)
                 .WriteField(MethodProto.OutputType, method.Output.Type.FullName);
-            AddOptions(encodedMethod, MethodProto.Options, "Method", method, file);
+            AddOptions(encodedMethod, MethodProto.Options, "Method", method, scope: file);
             if (method.Input.IsStream)
                 encodedMethod.WriteField(MethodProto.ClientStreaming, 1);
             if (method.Output.IsStream)
@@ -173,7 +176,7 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
             output.WriteField(ServiceProto.Method, encodedMethod.Written);
         }
 
-        return AddOptions(output, ServiceProto.Options, "Service", service, file);
+        return AddOptions(output, ServiceProto.Options, "Service", service, scope: file);
     }
 
     private static string? DefaultValueText(ProtoField field)

@@ -46,7 +46,7 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
             else if (value.Kind == ProtoValueKind.List)
                 options.AddRange(value.Parts.Select(item => item with { Name = name }));
             else
-                options.Add(new(name, value));
+                options.Add(new ProtoOption(name, value));
         }
 
         return options;
@@ -115,7 +115,8 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
     private ProtoField? FieldOf(ProtoMessage? type, string name, string scope)
     {
         // A name in brackets is an extension, which is resolved to its full name. A group goes by the name of its type.
-        if (name is ['[', _, _, ..])
+        var isExtensionName = name.Length > 2 && name[0] == '[';
+        if (isExtensionName)
             name = $"[{symbols.Find(name[1..^1], scope, found => found is ProtoField)?.FullName}]";
         return type?.Fields.Find(field => field.Name == name || (field.IsGroupEncoded && field.Message!.Name == name));
     }
@@ -130,7 +131,8 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
         while (unfilled.TryDequeue(out var original))
         {
             // Built-in options are sorted by field number. Their order ends up in the schema text that the registry
-            // stores, so it must not depend on the declaration order in descriptor.proto.
+            // stores, so it must not depend on the declaration order in descriptor.proto. The fields of other types all
+            // have the sort key 0, and keep their order.
             var isBuiltIn = original.File == BuiltInImports.Files[BuiltInImports.DescriptorPath];
             var ownFields = original.Fields.OrderBy(field => isBuiltIn ? field.Number : 0);
             foreach (var field in ownFields.Concat(_extensionsByExtendee[original.FullName]))
@@ -143,7 +145,9 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
                     Oneof = field.Oneof,
                     IsPacked = field.IsPacked,
                     IsGroupEncoded = field.IsGroupEncoded,
-                    Type = field.Message is { } inner ? new(field.Type.Text) { Target = CopyOf(inner) } : field.Type,
+                    Type = field.Message is { } inner
+                        ? new ProtoTypeName(field.Type.Text) { Target = CopyOf(inner) }
+                        : field.Type,
                 };
                 if (_copiesWithExtensions[original].FieldsByNumber.TryAdd(copy.Number, copy))
                     _copiesWithExtensions[original].Fields.Add(copy);
@@ -157,7 +161,7 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
             if (_copiesWithExtensions.TryGetValue(original, out var known))
                 return known;
             unfilled.Enqueue(original);
-            return _copiesWithExtensions[original] = new() { Name = original.Name };
+            return _copiesWithExtensions[original] = new ProtoMessage { Name = original.Name };
         }
     }
 
@@ -171,10 +175,10 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
     private static ProtoValue ToValue(ProtoField field, JsonNode json) =>
         (json, field.Kind) switch
         {
-            (JsonArray items, _) => new(
+            (JsonArray items, _) => new ProtoValue(
                 ProtoValueKind.List,
-                "",
-                [.. items.Select(item => new ProtoOption("", ToValue(field, item!)))]
+                Text: "",
+                Parts: [.. items.Select(item => new ProtoOption("", ToValue(field, item!)))]
             ),
             (JsonObject message, _) => ToValue(field.Message!, message),
             (_, "string") => ProtoValue.String(json.ToString()),

@@ -102,12 +102,12 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     /// </summary>
     private void WriteMessages(NestedMessageQueue nested, ProtoMessage? upTo = null)
     {
-        foreach (var (message, field) in nested.Take(upTo))
+        foreach (var (message, definingField) in nested.Take(upTo))
         {
-            if (field is null)
+            if (definingField is null)
                 WriteBlock("message", message, () => WriteBody(message));
-            else if (field.Extendee is { } extendee)
-                WriteBlock($"extend {FormatTypeName(extendee)}", () => WriteField(field, message));
+            else if (definingField.Extendee is { } extendee)
+                WriteBlock($"extend {FormatTypeName(extendee)}", () => WriteField(definingField, message));
         }
     }
 
@@ -120,7 +120,11 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         if (inlineType is null)
             WriteLine($"{label}{FormatTypeName(field.Type)} {field.Name} = {number};");
         else if (field.IsGroup)
-            WriteBlock($"{label}group {inlineType.Name} = {number}", () => WriteBody(inlineType), inlineType);
+            WriteBlock(
+                $"{label}group {inlineType.Name} = {number}",
+                () => WriteBody(inlineType),
+                optionsOwner: inlineType
+            );
         else
             WriteLine(
                 $"map<{FormatTypeName(inlineType.Fields[0].Type)}, {FormatTypeName(inlineType.Fields[1].Type)}> {field.Name} = {number};"
@@ -145,7 +149,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
             .GroupBy(field => FormatTypeName(field.Extendee!));
         foreach (var fields in fieldsByExtendee)
             WriteBlock($"extend {fields.Key}", () =>
-                SortFieldsIfNormalizing(fields).ForEach(field => WriteField(field, null))
+                SortFieldsIfNormalizing(fields).ForEach(field => WriteField(field, inlineType: null))
             );
     }
 
@@ -155,7 +159,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         if (OptionsOf(method).Count == 0)
             WriteLine($"rpc {signature};");
         else
-            WriteBlock($"rpc {signature}", () => { }, method);
+            WriteBlock($"rpc {signature}", writeContent: () => { }, optionsOwner: method);
 
         string Argument((ProtoTypeName Type, bool IsStream) argument) =>
             (argument.IsStream ? "stream " : "") + FormatTypeName(argument.Type);
@@ -192,12 +196,12 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
             element
         );
 
-    private void WriteBlock(string header, Action writeContent, ProtoElement? withOptions = null)
+    private void WriteBlock(string header, Action writeContent, ProtoElement? optionsOwner = null)
     {
         WriteLine($"{header} {{");
         _depth++;
-        if (withOptions is not null)
-            WriteOptions(withOptions);
+        if (optionsOwner is not null)
+            WriteOptions(optionsOwner);
         writeContent();
         _depth--;
         WriteLine("}");

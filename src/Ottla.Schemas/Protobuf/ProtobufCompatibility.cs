@@ -11,8 +11,15 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
 {
     public void Compare(ProtoFile reader, ProtoFile writer)
     {
+        // A file's FullName is its package.
         if (reader.FullName != writer.FullName)
-            ReportDifference("PACKAGE_CHANGED", "package", "package", $"'{reader.FullName}'", $"'{writer.FullName}'");
+            ReportDifference(
+                "PACKAGE_CHANGED",
+                path: "package",
+                what: "package",
+                $"'{reader.FullName}'",
+                $"'{writer.FullName}'"
+            );
         else
             CompareScopes(reader, writer);
     }
@@ -153,29 +160,33 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
                 reader.IsRepeated ? "repeated" : "singular",
                 writer.IsRepeated ? "repeated" : "singular"
             );
-        else if (
-            reader.Message is not null
-            && !reader.IsMap
-            && !writer.IsMap
-            && reader.Message.NameInPackage != writer.Message!.NameInPackage
-        )
+        else if (HaveDifferentMessageNames(reader, writer))
             ReportDifference(
                 "FIELD_NAMED_TYPE_CHANGED",
                 path,
                 "type",
-                reader.Message.FullName,
+                reader.Message!.FullName,
                 writer.Message!.FullName
             );
         else if (reader.Message is not null)
             CompareMessages(reader.Message, writer.Message!);
     }
 
-    private void ReportDifference(string code, string path, string what, string read, string written) =>
+    private void ReportDifference(string code, string path, string what, string readerValue, string writerValue) =>
         comparison.Report(
             code,
             path,
-            $"the {what} is {read} in {comparison.ReaderLabel} but {written} in {comparison.WriterLabel}"
+            $"the {what} is {readerValue} in {comparison.ReaderLabel} but {writerValue} in {comparison.WriterLabel}"
         );
+
+    /// <summary>
+    /// Maps are exempt, because a map's entry type is named after its field, and a field may be renamed.
+    /// </summary>
+    private static bool HaveDifferentMessageNames(ProtoField reader, ProtoField writer) =>
+        reader.Message is not null
+        && !reader.IsMap
+        && !writer.IsMap
+        && reader.Message.NameInPackage != writer.Message!.NameInPackage;
 
     private static bool IsSameScalar(ProtoField reader, ProtoField writer) =>
         reader.Message is null && reader.Kind == writer.Kind && reader.IsRepeated == writer.IsRepeated;

@@ -33,7 +33,8 @@ internal static class ProtobufEncoder
         foreach (var member in value.EnumerateObject())
         {
             var name = member.Name;
-            if (name == TypeMember && path == "$")
+            var isRootMessage = path == "$";
+            if (name == TypeMember && isRootMessage)
                 continue;
             var field = FieldOf(message, name)
                 ?? throw new InvalidDataException($"{path}.{name}: {message.FullName} has no such field.");
@@ -167,6 +168,8 @@ internal static class ProtobufEncoder
         var isValueMessage = message.Name == "Value";
         var number = isValueMessage ? ValueFieldNumberOf(value.ValueKind) : 1;
         var output = new BinaryOutput();
+
+        // JSON null is encoded as the enum value NULL_VALUE, which is 0.
         var isNullValue = isValueMessage && value.ValueKind == JsonValueKind.Null;
         if (isNullValue)
             return output.WriteField(number, 0);

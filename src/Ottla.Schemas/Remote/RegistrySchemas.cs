@@ -28,14 +28,14 @@ public readonly record struct FramedField(SchemaId Id, ReadOnlyMemory<byte> Payl
         if (headerValue is { } header && SchemaId.Read(header) is { } idInHeader)
         {
             if (header.Length == idInHeader.Length)
-                return new(idInHeader, bytes, isKey);
+                return new FramedField(idInHeader, bytes, isKey);
 
             // Protobuf's message indexes follow the ID in the header, and belong in front of the payload.
             byte[] payload = [.. header.AsSpan(idInHeader.Length), .. bytes.Span];
-            return new(idInHeader, payload, isKey);
+            return new FramedField(idInHeader, payload, isKey);
         }
 
-        return SchemaId.Read(bytes.Span) is { } prefix ? new(prefix, bytes[prefix.Length..], isKey) : null;
+        return SchemaId.Read(bytes.Span) is { } prefix ? new FramedField(prefix, bytes[prefix.Length..], isKey) : null;
     }
 }
 
@@ -63,15 +63,16 @@ public sealed class RegistrySchemas(RegistryClient client)
     private int _valueMisses;
 
     /// <summary>
-    /// The field as JSON. Null if the registry does not have its schema, or if it does not match that schema.
+    /// Decodes a record's key or value to JSON. Returns null if the schema is not found, or if the bytes do not match
+    /// the schema.
     /// </summary>
     /// <exception cref="RegistryException">A request failed, or the schema cannot be parsed.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> Decode(FramedField field, CancellationToken cancellation)
     {
-        var key = (field.Id, field.Topic, field.IsKey);
+        var cacheKey = (field.Id, field.Topic, field.IsKey);
         // Keys and values are counted separately, so that binary keys cannot stop the lookups for values.
         var misses = field.IsKey ? _keyMisses : _valueMisses;
-        if (!_byId.TryGetValue(key, out var schema) && misses < MissesMax)
+        if (!_byId.TryGetValue(cacheKey, out var schema) && misses < MissesMax)
         {
             try
             {
@@ -88,7 +89,7 @@ public sealed class RegistrySchemas(RegistryClient client)
 
             if (_byId.Count == CachedMax)
                 _byId.Clear();
-            _byId[key] = schema;
+            _byId[cacheKey] = schema;
         }
 
         return schema?.TryToJson(field.Payload.Span, isRegistered: true);
@@ -128,6 +129,7 @@ public sealed class RegistrySchemas(RegistryClient client)
 
     private static string PathOf(FramedField field)
     {
+        // A SchemaId holds either a numeric ID or a GUID.
         if (field.Id.Id is not { } id)
             return $"/schemas/guids/{field.Id.Guid}?{QualifiedReferencesQuery}";
         var subject = field.Topic is null

@@ -49,7 +49,7 @@ internal sealed class Comparison(string reader, string writer)
         Assumed,
         Compatible,
         FailedInTrial,
-        Reported,
+        FailedAndReported,
     }
 
     public string ReaderLabel => reader;
@@ -63,7 +63,7 @@ internal sealed class Comparison(string reader, string writer)
     /// </summary>
     public bool IsInTrial => _trialDepth > 0;
 
-    /// <summary>The current alternative has failed, so nothing more needs to be compared for it.</summary>
+    /// <summary>Whether the innermost trial has failed, so that its remaining comparisons can be skipped.</summary>
     public bool HasTrialFailed => IsInTrial && _failureCount > _failuresBeforeTrial;
 
     /// <summary>Records an incompatibility. During a trial it is only counted, and adds no reason.</summary>
@@ -116,13 +116,13 @@ internal sealed class Comparison(string reader, string writer)
             if (known == Outcome.InProgress)
                 _outcomes[pair] = Outcome.Assumed;
             // Count a known failure again, so that the enclosing comparison fails too.
-            if (known is Outcome.FailedInTrial or Outcome.Reported)
+            if (known is Outcome.FailedInTrial or Outcome.FailedAndReported)
                 _failureCount++;
             return;
         }
 
         var failuresBefore = _failureCount;
-        var provenBefore = _compatiblePairs.Count;
+        var compatibleCountBefore = _compatiblePairs.Count;
         _outcomes[pair] = Outcome.InProgress;
         _depth++;
         compare();
@@ -134,11 +134,11 @@ internal sealed class Comparison(string reader, string writer)
             return;
         }
 
-        // Pairs that were proven during this comparison may have relied on this pair being compatible, so discard their
-        // results.
+        // Pairs that were found compatible during this comparison may have relied on this pair being compatible, so
+        // discard their results.
         var wasAssumedCompatible = _outcomes[pair] == Outcome.Assumed;
-        while (wasAssumedCompatible && _compatiblePairs.Count > provenBefore)
+        while (wasAssumedCompatible && _compatiblePairs.Count > compatibleCountBefore)
             _outcomes.Remove(_compatiblePairs.Pop());
-        _outcomes[pair] = IsInTrial ? Outcome.FailedInTrial : Outcome.Reported;
+        _outcomes[pair] = IsInTrial ? Outcome.FailedInTrial : Outcome.FailedAndReported;
     }
 }
