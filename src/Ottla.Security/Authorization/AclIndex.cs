@@ -12,7 +12,9 @@ internal struct AclMatches
     public bool HasAnyAcl;
 }
 
-/// <summary>The ACLs of one resource type, indexed so that a lookup does not depend on how many there are.</summary>
+/// <summary>
+/// The ACLs of one resource type, indexed so that the cost of a lookup does not depend on the number of ACLs.
+/// </summary>
 /// <remarks>
 /// A lookup has two steps, and allocates nothing. First it finds the resource patterns that cover the name, with one
 /// hash lookup each for the name, for `*`, and for each prefix length in use. Then it looks up each pattern's ACLs by
@@ -39,8 +41,8 @@ internal sealed class AclIndex
         var table = TableOf(rule);
         if (!table.TryGetValue(rule.Name, out var resource))
         {
-            table[rule.Name] = resource = new();
-            UpdatePrefixLengths(rule, 1);
+            table[rule.Name] = resource = new Resource();
+            UpdatePrefixLengths(rule, change: 1);
         }
 
         resource.RuleCount++;
@@ -73,16 +75,16 @@ internal sealed class AclIndex
         if (--resource.RuleCount > 0)
             return;
         table.TryRemove(rule.Name, out _);
-        UpdatePrefixLengths(rule, -1);
+        UpdatePrefixLengths(rule, change: -1);
     }
 
     public AclMatches Find(Requester requester, Operation operation, string name)
     {
         var matches = default(AclMatches);
         if (_literalResources.TryGetValue(name, out var resource))
-            CollectForResource(resource, requester, operation, ref matches);
+            CollectMatchesOfPattern(resource, requester, operation, ref matches);
         if (_literalResources.TryGetValue(AclRule.Wildcard, out resource))
-            CollectForResource(resource, requester, operation, ref matches);
+            CollectMatchesOfPattern(resource, requester, operation, ref matches);
         foreach (var length in _prefixLengths)
         {
             if (length > name.Length)
@@ -92,27 +94,32 @@ internal sealed class AclIndex
                     .GetAlternateLookup<ReadOnlySpan<char>>()
                     .TryGetValue(name.AsSpan(0, length), out resource)
             )
-                CollectForResource(resource, requester, operation, ref matches);
+                CollectMatchesOfPattern(resource, requester, operation, ref matches);
         }
 
         return matches;
     }
 
-    private void CollectForResource(Resource resource, Requester requester, Operation operation, ref AclMatches matches)
+    private void CollectMatchesOfPattern(
+        Resource resource,
+        Requester requester,
+        Operation operation,
+        ref AclMatches matches
+    )
     {
         matches.HasAnyAcl = true;
         foreach (var shape in resource.NetworkShapes)
         {
             if (requester.Address.NetworkOf(shape) is not { } network)
                 continue;
-            CollectForKey(new(resource, requester.Principal, network), operation, ref matches);
-            CollectForKey(new(resource, AnyUser, network), operation, ref matches);
+            CollectMatchesOfKey(new Key(resource, requester.Principal, network), operation, ref matches);
+            CollectMatchesOfKey(new Key(resource, AnyUser, network), operation, ref matches);
             foreach (var group in requester.Groups)
-                CollectForKey(new(resource, group, network), operation, ref matches);
+                CollectMatchesOfKey(new Key(resource, group, network), operation, ref matches);
         }
     }
 
-    private void CollectForKey(Key key, Operation operation, ref AclMatches matches)
+    private void CollectMatchesOfKey(Key key, Operation operation, ref AclMatches matches)
     {
         if (!_rules.TryGetValue(key, out var rules))
             return;

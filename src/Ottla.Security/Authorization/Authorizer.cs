@@ -104,13 +104,13 @@ public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
             foreach (var rule in removed.Where(rule => rule.IsConcrete))
             {
                 _indexByResourceType[(int)rule.Type].Remove(rule);
-                TrackTopicWriteAcl(rule, -1);
+                TrackTopicWriteAcl(rule, change: -1);
             }
 
             foreach (var rule in added.Where(rule => rule.IsConcrete))
             {
                 _indexByResourceType[(int)rule.Type].Add(rule);
-                TrackTopicWriteAcl(rule, 1);
+                TrackTopicWriteAcl(rule, change: 1);
             }
 
             Interlocked.Increment(ref _version);
@@ -135,10 +135,10 @@ public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
 
         var rule = matches.Deny ?? matches.Allow;
         if (rule is not null)
-            return new(rule.Effect == Effect.Allow, DecisionBasis.MatchingAcl, rule);
+            return new AccessDecision(IsAllowed: rule.Effect == Effect.Allow, DecisionBasis.MatchingAcl, rule);
         if (matches.HasAnyAcl)
             return new AccessDecision(IsAllowed: false, DecisionBasis.NoMatchingAcl);
-        return new(allowsIfNoAcls, DecisionBasis.NoAcls);
+        return new AccessDecision(IsAllowed: allowsIfNoAcls, DecisionBasis.NoAcls);
     }
 
     /// <summary>

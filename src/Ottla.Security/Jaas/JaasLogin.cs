@@ -27,7 +27,8 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
         Find(properties, mechanism, ["KafkaClient"]);
 
     /// <summary>
-    /// `listener.name.LISTENER.MECHANISM.sasl.jaas.config`, or else the section listener.KafkaServer or KafkaServer.
+    /// Finds a listener's login module in `listener.name.LISTENER.MECHANISM.sasl.jaas.config`, or else in the JAAS
+    /// file's section LISTENER.KafkaServer or KafkaServer.
     /// </summary>
     /// <param name="properties">The properties of the listener's mechanism.</param>
     /// <param name="mechanism">Its name.</param>

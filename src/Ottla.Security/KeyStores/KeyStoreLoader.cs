@@ -19,7 +19,8 @@ internal static class KeyStoreLoader
     private const string InlineTrusted = "ssl.truststore.certificates";
 
     /// <summary>
-    /// Returns the certificates with a key and their issuers, the main key first; empty if there is no key store.
+    /// Returns the key store's certificates, including those of the issuers. The certificate of the store's first
+    /// private key comes first. The list is empty if no key store is configured.
     /// </summary>
     /// <exception cref="SecurityConfigException">The store cannot be loaded.</exception>
     public static List<X509Certificate2> LoadKeyStore(SecurityProperties properties)
@@ -113,7 +114,7 @@ internal static class KeyStoreLoader
     private static List<X509Certificate2> DecryptKeyWithChain(JksEntry entry, string password)
     {
         var key = new PemBlock(PrivateKeys.Pkcs8Label, JksReader.DecryptKey(entry.ProtectedKey!, password));
-        return AttachKey(key, null, entry.Certificates.ConvertAll(X509CertificateLoader.LoadCertificate));
+        return AttachKey(key, password: null, entry.Certificates.ConvertAll(X509CertificateLoader.LoadCertificate));
     }
 
     /// <summary>

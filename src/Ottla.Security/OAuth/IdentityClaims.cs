@@ -33,7 +33,7 @@ internal sealed class IdentityClaims
     public IdentityClaims(SecurityProperties properties)
     {
         _userClaim = properties.Text("sasl.oauthbearer.sub.claim.name") ?? "sub";
-        _groupsClaim = properties.Text(GroupsClaimConfig) is { } name ? new(name) : null;
+        _groupsClaim = properties.Text(GroupsClaimConfig) is { } name ? new GroupsClaim(name) : null;
         _requiresGroups = properties.Bool(GroupsRequiredConfig);
         _allowedGroups = properties.List(AllowedGroupsConfig);
         if (_groupsClaim is null && (_requiresGroups || !AdmitsEveryAccount))
@@ -55,7 +55,8 @@ internal sealed class IdentityClaims
     public string UserOf(JsonElement token) => TextOf(token, _userClaim)?.Trim(_javaTrimCharacters) ?? "";
 
     /// <summary>
-    /// Returns the user's groups, or null if groups are not configured or the claim is invalid or marked as omitted.
+    /// Returns the user's groups, or null if groups are not configured or the claim is invalid or marked as omitted. A
+    /// provider sets that mark when it leaves the groups out of the token, for example because there are too many.
     /// </summary>
     public List<string>? GroupsOf(JsonElement token) => _groupsClaim?.Read(token);
 
@@ -97,7 +98,8 @@ internal sealed class IdentityClaims
     /// </summary>
     public string? WhyIncomplete(JsonElement token, JsonElement userInfo)
     {
-        // An invalid or omitted claim (null) also means that the user may have groups.
+        // Only an empty list proves that the user has no groups. GroupsOf returns null for a claim that is invalid or
+        // marked as omitted, and the user may have groups then.
         var tokenLacksGroups = _groupsClaim is not null && !_groupsClaim.IsPresentIn(token);
         var userInfoMayAddGroups = tokenLacksGroups && GroupsOf(userInfo)?.Count != 0;
         if (userInfoMayAddGroups)

@@ -29,7 +29,7 @@ public sealed class OAuthEndpoint
     /// <param name="backoffPrefix">
     /// The start of the two properties that end in `backoff.ms` and `backoff.max.ms`.
     /// </param>
-    /// <param name="module">Its `ssl.*` options configure HTTPS.</param>
+    /// <param name="module">The JAAS login module, whose `ssl.*` options configure HTTPS.</param>
     /// <exception cref="SecurityConfigException">The URL is invalid or not allowed.</exception>
     public OAuthEndpoint(SecurityProperties properties, string name, string backoffPrefix, JaasModule module)
     {
@@ -72,12 +72,12 @@ public sealed class OAuthEndpoint
         if (Url.IsFile)
             return ReadText(_environment, Url.LocalPath);
         var started = _environment.Time.GetTimestamp();
-        for (var failures = 1; ; failures++)
+        for (var attempt = 1; ; attempt++)
         {
             var (body, failure, isRetriable) = await Send(form, authorization, cancellationToken).ConfigureAwait(false);
             if (body is not null)
                 return body;
-            var pause = ExponentialDelay.After(failures, _backoff, _backoffMax);
+            var pause = ExponentialDelay.After(attempt, _backoff, _backoffMax);
             if (!isRetriable)
                 throw new IOException($"{DisplayUrl} {failure}");
             if (_environment.Time.GetElapsedTime(started) + pause > _backoffMax)

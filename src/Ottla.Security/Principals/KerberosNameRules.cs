@@ -25,6 +25,7 @@ public sealed class KerberosNameRules
     /// </summary>
     private readonly List<Rule?> _rules;
 
+    /// <param name="translate">Converts the rules' regular expressions from Java's dialect to .NET's.</param>
     /// <exception cref="FormatException">A rule is invalid.</exception>
     public KerberosNameRules(IEnumerable<string> rules, string? defaultRealm, PatternTranslator translate)
     {
@@ -74,14 +75,16 @@ public sealed class KerberosNameRules
             throw Malformed();
         var rule = new Rule(components, ReadUntil(']'));
         if (TryConsume("("))
-            rule = rule with { Filter = new(ReadUntil(')'), translate) };
+            rule = rule with { Filter = new RulePattern(ReadUntil(')'), translate) };
         if (TryConsume("s/"))
             rule = rule with
             {
-                SearchPattern = new(ReadUntil('/'), translate),
+                SearchPattern = new RulePattern(ReadUntil('/'), translate),
                 Replacement = ReadUntil('/'),
                 IsGlobal = TryConsume("g"),
             };
+
+        // The slash before the case flag is optional.
         TryConsume("/");
         if (rest is not ("" or "L" or "U"))
             throw Malformed();
@@ -118,7 +121,7 @@ public sealed class KerberosNameRules
     /// <summary>
     /// Replaces `$0` by the realm and `$1`, `$2` by the components; null if the template refers to anything else.
     /// </summary>
-    private static string? Format(string template, string[] parts)
+    private static string? Format(string template, string[] realmAndComponents)
     {
         var result = new StringBuilder();
         for (var at = 0; at < template.Length; at++)
@@ -133,9 +136,9 @@ public sealed class KerberosNameRules
             if (at >= template.Length)
                 return null;
             var index = template[at] - '0';
-            if (index < 0 || index >= parts.Length)
+            if (index < 0 || index >= realmAndComponents.Length)
                 return null;
-            result.Append(parts[index]);
+            result.Append(realmAndComponents[index]);
         }
 
         return result.ToString();
@@ -155,11 +158,11 @@ public sealed class KerberosNameRules
         public char Case { get; init; }
 
         /// <summary>Maps the realm, followed by the components, to a name. Null if the rule does not apply.</summary>
-        public string? Apply(string[] parts)
+        public string? Apply(string[] realmAndComponents)
         {
-            if (parts.Length - 1 != ComponentCount)
+            if (realmAndComponents.Length - 1 != ComponentCount)
                 return null;
-            if (Format(Template, parts) is not { } name)
+            if (Format(Template, realmAndComponents) is not { } name)
                 return null;
             if (Filter is not null && !Filter.Matches(name))
                 return null;

@@ -64,7 +64,7 @@ public static class SaslMechanisms
                 login.Require("username"),
                 login.Require("password"),
                 properties.Environment,
-                login.Module.IsTrue("tokenauth")
+                isToken: login.Module.IsTrue("tokenauth")
             );
 
         const string serviceNameProperty = "sasl.kerberos.service.name";
@@ -84,6 +84,7 @@ public static class SaslMechanisms
     ) => new OAuthBearerClient(new AccessTokenProvider(environment, request), extensions);
 
     /// <summary>A client for PLAIN or SCRAM.</summary>
+    /// <param name="isToken">Whether the user and password are a delegation token's ID and HMAC.</param>
     public static ISaslClient CreatePasswordClient(
         string mechanism,
         string user,
@@ -95,7 +96,7 @@ public static class SaslMechanisms
             ? new ScramClient(hash, user, password, isToken, environment)
             : new PlainClient(user, password);
 
-    /// <summary>Returns a function that starts one exchange.</summary>
+    /// <summary>Returns a function that creates the server side of one SASL exchange.</summary>
     /// <exception cref="SecurityConfigException">The mechanism cannot work with these settings.</exception>
     public static Func<ISaslServer> CreateServer(
         string mechanism,

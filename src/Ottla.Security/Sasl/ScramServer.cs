@@ -26,7 +26,7 @@ public interface IScramAccounts
 /// <param name="hash">The mechanism.</param>
 /// <param name="accounts">The credentials.</param>
 /// <param name="environment">For the nonce.</param>
-/// <param name="decoyKey">The secret from which made-up salts are derived.</param>
+/// <param name="decoyKey">The secret from which decoy salts are derived.</param>
 internal sealed class ScramServer(
     ScramHash hash,
     IScramAccounts accounts,
@@ -72,7 +72,7 @@ internal sealed class ScramServer(
         var clientNonce = FieldValue(nonceField);
         var fullNonce = clientNonce + Convert.ToHexStringLower(environment.RandomBytes(NonceBytes));
         var challenge = $"r={fullNonce},s={Convert.ToBase64String(keys.Salt.Span)},i={keys.Iterations}";
-        _firstRound = new(
+        _firstRound = new FirstRound(
             Header: message[..header.Length],
             ClientNonce: clientNonce,
             Nonce: fullNonce,
@@ -80,7 +80,7 @@ internal sealed class ScramServer(
             keys,
             account
         );
-        return new(Encoding.UTF8.GetBytes(challenge));
+        return new SaslStep(Encoding.UTF8.GetBytes(challenge));
     }
 
     private SaslStep HandleClientFinal(FirstRound first, string message)
@@ -114,7 +114,7 @@ internal sealed class ScramServer(
         if (!isProven)
             throw Failure("invalid credentials");
         var signature = Convert.ToBase64String(hash.Hmac(first.Keys.ServerKey.Span, transcript));
-        return new(Encoding.UTF8.GetBytes($"v={signature}"), account.Principal, account.ExpiresAtMs);
+        return new SaslStep(Encoding.UTF8.GetBytes($"v={signature}"), account.Principal, account.ExpiresAtMs);
     }
 
     /// <summary>Removes the one-letter name and the equals sign from a field such as `n=alice`.</summary>

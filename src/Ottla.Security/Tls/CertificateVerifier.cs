@@ -40,7 +40,7 @@ internal sealed class CertificateVerifier(
     /// the message names that as a likely cause.
     /// </summary>
     public static TlsException NoCertificate() =>
-        new(
+        new TlsException(
             TlsFailure.Untrusted,
             "no certificate was presented. The peer has no key store, or its issuer is not trusted"
         );
@@ -97,7 +97,10 @@ internal sealed class CertificateVerifier(
             .All(key => key.KeyUsages.HasFlag(X509KeyUsageFlags.DigitalSignature));
         return maySign
             ? null
-            : new(TlsFailure.Untrusted, $"the key usage of the certificate {leaf.Subject} lacks digitalSignature");
+            : new TlsException(
+                TlsFailure.Untrusted,
+                $"the key usage of the certificate {leaf.Subject} lacks digitalSignature"
+            );
     }
 
     /// <summary>
@@ -136,20 +139,23 @@ internal sealed class CertificateVerifier(
             );
             var problems = statusFlags & ~MissingRootFlags;
             if (problems == X509ChainStatusFlags.NotTimeValid)
-                return new(
+                return new TlsException(
                     TlsFailure.Expired,
                     $"the certificate {certificate.Subject} {DescribeValidity(certificate)}"
                 );
             if (problems != X509ChainStatusFlags.NoError)
-                return new(TlsFailure.Untrusted, $"the certificate {certificate.Subject} is invalid ({problems})");
+                return new TlsException(
+                    TlsFailure.Untrusted,
+                    $"the certificate {certificate.Subject} is invalid ({problems})"
+                );
             var isAnchor = trustAnchors.Any(anchor =>
                 anchor.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span)
             );
             var isSystemRoot = trustsSystem && element == chain.ChainElements[^1];
             if (CertificateStrength.WeaknessOf(certificate, isAnchor || isSystemRoot) is { } weakness)
-                return new(TlsFailure.Untrusted, $"the certificate {certificate.Subject} {weakness}");
+                return new TlsException(TlsFailure.Untrusted, $"the certificate {certificate.Subject} {weakness}");
             if (environment.RevokedCertificates?.Current.Contains(CertificateId.Of(certificate)) == true)
-                return new(
+                return new TlsException(
                     TlsFailure.Untrusted,
                     $"the certificate {certificate.Subject} (serial {certificate.SerialNumber}) is revoked"
                 );
@@ -161,7 +167,7 @@ internal sealed class CertificateVerifier(
         // it trusted.
         if (trustsSystem && chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NoError))
             return null;
-        return new(
+        return new TlsException(
             TlsFailure.Untrusted,
             $"the certificate {leaf.Subject} was issued by {leaf.Issuer}, which is not trusted. "
                 + "Add that authority's certificate to the trust store (ssl.truststore.location)"
@@ -185,7 +191,7 @@ internal sealed class CertificateVerifier(
             );
         return matches
             ? null
-            : new(
+            : new TlsException(
                 TlsFailure.WrongHost,
                 $"the certificate {certificate.Subject} is not valid for the host name {host}: "
                     + (
@@ -198,9 +204,9 @@ internal sealed class CertificateVerifier(
 
     private string DescribeValidity(X509Certificate2 certificate) =>
         certificate.NotBefore.ToUniversalTime() > environment.Time.GetUtcNow().UtcDateTime
-            ? $"is not valid before {Utc(certificate.NotBefore)}"
-            : $"expired on {Utc(certificate.NotAfter)}";
+            ? $"is not valid before {FormatUtc(certificate.NotBefore)}"
+            : $"expired on {FormatUtc(certificate.NotAfter)}";
 
-    private static string Utc(DateTime local) =>
+    private static string FormatUtc(DateTime local) =>
         local.ToUniversalTime().ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 }

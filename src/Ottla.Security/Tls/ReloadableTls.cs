@@ -22,7 +22,7 @@ public sealed class ReloadableTls
     public ReloadableTls(SecurityProperties properties, bool isServer = true)
     {
         _isServer = isServer;
-        _fileWatcher = new(properties);
+        _fileWatcher = new StoreFileWatcher(properties);
         _current = Load(properties);
         if (isServer)
             RequireHandshake(_current);
@@ -55,6 +55,7 @@ public sealed class ReloadableTls
     {
         lock (_gate)
         {
+            // Read the files before loading them, so that a change during the load is still detected later.
             var files = StoreFileWatcher.ReadFiles(properties);
             _current = LoadAndTest(properties);
             _fileWatcher.MarkLoaded(files);
@@ -131,7 +132,8 @@ public sealed class ReloadableTls
     /// </summary>
     private static void RequireHandshake(TlsContext server)
     {
-        var failure = TrialHandshake.Run(server.TrustingOwnChain().WithoutIdentity(), server, ClientAuth.None);
+        var clientWithoutCertificate = server.TrustingOwnChain().WithoutIdentity();
+        var failure = TrialHandshake.Run(clientWithoutCertificate, server, ClientAuth.None);
         if (failure?.Failure != TlsFailure.Negotiation)
             return;
         var store = server.Properties.Text(KeyStoreLoader.KeyStoreLocation) ?? "the key store";
@@ -159,7 +161,11 @@ public sealed class ReloadableTls
     private TlsContext LoadAndTest(SecurityProperties properties)
     {
         var next = Load(properties);
-        if (next.Certificate is not { } newCertificate || TestNewStores(next) is not { } failure)
+        if (next.Certificate is not { } newCertificate)
+            return next;
+
+        var failure = TestNewStores(next);
+        if (failure is null)
             return next;
         ScheduleRetryIfNotValidYet(newCertificate, properties);
 
@@ -224,7 +230,7 @@ public sealed class ReloadableTls
         var failure = TrialHandshake.Run(next, _current, auth) ?? TrialHandshake.Run(_current, next, auth);
         return failure is null
             ? null
-            : new(
+            : new TlsException(
                 failure.Failure,
                 "nodes that still have the previous stores could not connect. Trust both "
                     + $"authorities before you replace the key store, or restart the node. The cause: {failure.Message}"
@@ -232,5 +238,5 @@ public sealed class ReloadableTls
     }
 
     private TlsContext Load(SecurityProperties properties) =>
-        _isServer ? TlsContext.OfServer(properties) : new(properties);
+        _isServer ? TlsContext.OfServer(properties) : new TlsContext(properties);
 }

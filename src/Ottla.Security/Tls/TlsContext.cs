@@ -45,15 +45,18 @@ public sealed class TlsContext
     public TlsContext(SecurityProperties properties)
     {
         properties.RequireCryptography(KeyStoreLoader.KeyStoreLocation);
+
+        // Reject a custom Java class, which Ottla cannot run.
         properties.BuiltInClass("ssl.engine.factory.class", "DefaultSslEngineFactory");
         Properties = properties;
         _algorithms = TlsAlgorithms.Of(properties);
         _verifiesHost = VerifiesHost(properties);
         _keyStore = KeyStoreLoader.LoadKeyStore(properties);
-        // The main key comes first. Further keys of the store are not part of its chain.
+        // The store's first certificate is the main one, which this side presents. Other certificates that have a
+        // private key are not part of its chain.
         Chain = [.. _keyStore.Where((certificate, index) => index == 0 || !certificate.HasPrivateKey)];
         Trusted = KeyStoreLoader.LoadTrustStore(properties);
-        _verifier = new(Trusted, trustsSystem: Trusted.Count == 0, properties.Environment);
+        _verifier = new CertificateVerifier(Trusted, trustsSystem: Trusted.Count == 0, properties.Environment);
         try
         {
             if (Certificate is not null)
@@ -109,7 +112,11 @@ public sealed class TlsContext
     public TlsContext TrustingOwnChain()
     {
         var copy = (TlsContext)MemberwiseClone();
-        copy._verifier = new([.. Trusted, .. Chain], trustsSystem: Trusted.Count == 0, Properties.Environment);
+        copy._verifier = new CertificateVerifier(
+            [.. Trusted, .. Chain],
+            trustsSystem: Trusted.Count == 0,
+            Properties.Environment
+        );
         return copy;
     }
 
@@ -215,10 +222,10 @@ public sealed class TlsContext
         var issuers = Chain.Skip(1).Where(issuer => !IsCrossSignedRoot(issuer)).ToArray();
         var authorities = new X509Certificate2Collection(issuers);
         var trust = SslCertificateTrust.CreateForX509Collection(authorities, sendsAuthorityNames);
-        var identity = SslStreamCertificateContext.Create(own, [.. issuers], offline: true, trust);
+        var certificateContext = SslStreamCertificateContext.Create(own, [.. issuers], offline: true, trust);
         authorities.Clear();
         authorities.AddRange(Trusted.DistinctBy(authority => authority.Subject).ToArray());
-        return identity;
+        return certificateContext;
 
         // Whether this is a self-signed root of which the chain also has a version signed by another authority. Leaving
         // the root out makes .NET send that cross-signed version.
