@@ -19,12 +19,12 @@ public enum RemoteOperation
 /// <summary>Requests, errors and bytes of each operation, for one topic or the whole broker. Thread-safe.</summary>
 public sealed class RemoteCounters
 {
-    private const int Operations = 4;
+    private const int OperationCount = 4;
 
     /// <summary>
     /// A table with one row for each of the three <see cref="Kind"/> values, and one column for each operation.
     /// </summary>
-    private readonly long[] _counts = new long[3 * Operations];
+    private readonly long[] _counts = new long[3 * OperationCount];
 
     internal enum Kind
     {
@@ -33,16 +33,17 @@ public sealed class RemoteCounters
         Bytes,
     }
 
-    public long Requests(RemoteOperation operation) => Volatile.Read(ref At(Kind.Requests, operation));
+    public long Requests(RemoteOperation operation) => Volatile.Read(ref CounterOf(Kind.Requests, operation));
 
-    public long Errors(RemoteOperation operation) => Volatile.Read(ref At(Kind.Errors, operation));
+    public long Errors(RemoteOperation operation) => Volatile.Read(ref CounterOf(Kind.Errors, operation));
 
-    public long Bytes(RemoteOperation operation) => Volatile.Read(ref At(Kind.Bytes, operation));
+    public long Bytes(RemoteOperation operation) => Volatile.Read(ref CounterOf(Kind.Bytes, operation));
 
     internal void Add(Kind kind, RemoteOperation operation, long count) =>
-        Interlocked.Add(ref At(kind, operation), count);
+        Interlocked.Add(ref CounterOf(kind, operation), count);
 
-    private ref long At(Kind kind, RemoteOperation operation) => ref _counts[(int)kind * Operations + (int)operation];
+    private ref long CounterOf(Kind kind, RemoteOperation operation) =>
+        ref _counts[(int)kind * OperationCount + (int)operation];
 }
 
 /// <summary>Counts what tiered storage does, and logs its failures at a readable rate. Thread-safe.</summary>
@@ -62,9 +63,15 @@ public sealed class RemoteActivity
     internal RemoteActivity(TimeProvider time, ILogger log)
     {
         _log = log;
-        _failureLogLimiters = [new(time, _logPause), new(time, _logPause), new(time, _logPause), new(time, _logPause)];
-        _metadataFailureLogLimiter = new(time, _logPause);
-        _missingMetadataLogLimiter = new(time, _logPause);
+        _failureLogLimiters =
+        [
+            new SparseLog(time, _logPause),
+            new SparseLog(time, _logPause),
+            new SparseLog(time, _logPause),
+            new SparseLog(time, _logPause),
+        ];
+        _metadataFailureLogLimiter = new SparseLog(time, _logPause);
+        _missingMetadataLogLimiter = new SparseLog(time, _logPause);
     }
 
     public RemoteCounters Total { get; } = new();

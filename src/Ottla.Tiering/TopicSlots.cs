@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Ottla.Tiering;
 
-/// <summary>Bounds the operations that use the store at once. Thread-safe.</summary>
+/// <summary>
+/// Bounds the operations that use remote storage at once. Each running operation holds one slot. Thread-safe.
+/// </summary>
 /// <remarks>One topic cannot take all slots, so its backlog or its stalled objects do not stop the others.</remarks>
 [SuppressMessage(
     "Design",
@@ -14,7 +16,7 @@ internal sealed class TopicSlots(int count)
     private readonly SemaphoreSlim _brokerSlots = new(count);
 
     /// <summary>The topics that have running or waiting operations.</summary>
-    private readonly Dictionary<string, Share> _sharesByTopic = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TopicLimiter> _limitersByTopic = new(StringComparer.Ordinal);
 
     /// <summary>How much of a shared resource one topic may hold.</summary>
     public static long PerTopicLimitOf(long total) => Math.Max(1, total * 3 / 4);
@@ -22,13 +24,14 @@ internal sealed class TopicSlots(int count)
     /// <summary>Waits for a slot, which the caller disposes.</summary>
     public async Task<IDisposable> Take(string topic, CancellationToken cancellation)
     {
-        var share = JoinShare(topic);
+        var limiter = JoinLimiter(topic);
 
-        var slot = new Slot(this, share);
+        var slot = new Slot(this, limiter);
         try
         {
-            // The topic's limit comes first, so that an operation that waits for it holds none of the common slots.
-            await slot.Acquire(share.Slots, cancellation).ConfigureAwait(false);
+            // The topic's limit comes first, so that an operation that waits for it holds none of the broker-wide
+            // slots.
+            await slot.Acquire(limiter.Slots, cancellation).ConfigureAwait(false);
             await slot.Acquire(_brokerSlots, cancellation).ConfigureAwait(false);
             return slot;
         }
@@ -39,29 +42,31 @@ internal sealed class TopicSlots(int count)
         }
     }
 
-    private Share JoinShare(string topic)
+    private TopicLimiter JoinLimiter(string topic)
     {
-        lock (_sharesByTopic)
+        lock (_limitersByTopic)
         {
-            if (!_sharesByTopic.TryGetValue(topic, out var share))
+            if (!_limitersByTopic.TryGetValue(topic, out var limiter))
             {
-                share = new(topic, new((int)PerTopicLimitOf(count)));
-                _sharesByTopic[topic] = share;
+                limiter = new TopicLimiter(topic, new SemaphoreSlim((int)PerTopicLimitOf(count)));
+                _limitersByTopic[topic] = limiter;
             }
 
-            share.Users++;
-            return share;
+            limiter.OperationCount++;
+            return limiter;
         }
     }
 
     /// <summary>Limits the slots that one topic holds at once.</summary>
-    private sealed record Share(string Topic, SemaphoreSlim Slots)
+    private sealed record TopicLimiter(string Topic, SemaphoreSlim Slots)
     {
-        /// <summary>The topic's running and waiting operations. The share is removed when the last one ends.</summary>
-        public int Users { get; set; }
+        /// <summary>
+        /// The topic's running and waiting operations. The limiter is removed when the last one ends.
+        /// </summary>
+        public int OperationCount { get; set; }
     }
 
-    private sealed class Slot(TopicSlots owner, Share share) : IDisposable
+    private sealed class Slot(TopicSlots owner, TopicLimiter limiter) : IDisposable
     {
         private readonly Stack<SemaphoreSlim> _held = [];
 
@@ -75,10 +80,10 @@ internal sealed class TopicSlots(int count)
         {
             while (_held.TryPop(out var semaphore))
                 semaphore.Release();
-            lock (owner._sharesByTopic)
+            lock (owner._limitersByTopic)
             {
-                if (--share.Users == 0)
-                    owner._sharesByTopic.Remove(share.Topic);
+                if (--limiter.OperationCount == 0)
+                    owner._limitersByTopic.Remove(limiter.Topic);
             }
         }
     }

@@ -52,8 +52,10 @@ internal sealed class FollowerStartStateLoader(
     /// </param>
     public async Task<RemotePrefix> Load(bool skipsTiered)
     {
-        var logStartOffset = await FetchLeaderOffset(EarliestTimestamp).ConfigureAwait(false);
-        var localLogStartOffset = await FetchLeaderOffset(EarliestLocalTimestamp).ConfigureAwait(false);
+        var logStartOffset = await ListOffsetAtLeader(EarliestTimestamp).ConfigureAwait(false);
+        var localLogStartOffset = await ListOffsetAtLeader(EarliestLocalTimestamp).ConfigureAwait(false);
+
+        // Catch up with the remote log metadata topic, and get the partition's remote segments.
         var segments = await context.Metadata.Sync(key, cancellation).ConfigureAwait(false);
         localLogStartOffset = Math.Max(localLogStartOffset, logStartOffset);
 
@@ -85,6 +87,7 @@ internal sealed class FollowerStartStateLoader(
             $"no remote segment reaches offset {localLogStartOffset}, where the local log of broker {leader} starts"
         );
 
+        // The slot limits how many reads of remote indexes run at once.
         Task<RemotePrefix> ReadStateAt(RemoteSegment segment, long end) =>
             context.RunWithIndexReadSlot(
                 name.Topic,
@@ -106,13 +109,13 @@ internal sealed class FollowerStartStateLoader(
         var lastEpoch = EpochHistory.FindEpochAt(segment.Epochs, upTo - 1).Epoch;
         if (!_leaderEpochEndOffsets.TryGetValue(lastEpoch, out var end))
         {
-            end = await FetchEpochEndOffset(lastEpoch).ConfigureAwait(false);
+            end = await RequestEpochEndOffset(lastEpoch).ConfigureAwait(false);
             _leaderEpochEndOffsets[lastEpoch] = end;
         }
         return end >= upTo;
     }
 
-    private async Task<long> FetchLeaderOffset(long timestamp)
+    private async Task<long> ListOffsetAtLeader(long timestamp)
     {
         var requestPartition = new ListOffsetsRequest.ListOffsetsPartition
         {
@@ -140,7 +143,7 @@ internal sealed class FollowerStartStateLoader(
     /// <summary>
     /// Requests the epoch's end offset in the leader's log. Returns -1 if the leader does not have that epoch.
     /// </summary>
-    private async Task<long> FetchEpochEndOffset(LeaderEpoch requestedEpoch)
+    private async Task<long> RequestEpochEndOffset(LeaderEpoch requestedEpoch)
     {
         var requestPartition = new OffsetForLeaderEpochRequest.OffsetForLeaderPartition
         {

@@ -48,8 +48,10 @@ internal sealed class FollowerStartStateReader(
     }
 
     /// <summary>
-    /// Applies the batches that have a producer ID and end within the part's offset range to the producer state.
+    /// Applies a block's batches to the producer state, if they have a producer ID and end within the part.
     /// </summary>
+    /// <param name="block">A run of whole batches of a remote segment.</param>
+    /// <param name="part">The segment's offset range that matches the leader's epoch history.</param>
     private static void ReplayBlock(ReadOnlySpan<byte> block, SegmentPart part, ProducerState producers)
     {
         for (var batches = new BatchReader(block); batches.Next(); )

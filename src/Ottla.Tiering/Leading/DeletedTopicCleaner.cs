@@ -22,18 +22,20 @@ internal sealed class DeletedTopicCleaner(LeaderContext context)
     /// The deletions that this broker has seen, by topic ID: when it saw each one, and which of the topic's partitions
     /// it led.
     /// </summary>
-    private readonly Dictionary<Uuid, (long AtMs, int[] Led)> _seenDeletions = [];
+    private readonly Dictionary<Uuid, (long AtMs, int[] LedPartitions)> _seenDeletions = [];
 
-    private int Self => context.Host.Self.Value;
+    private int LocalBrokerId => context.Host.Self.Value;
 
     public void RecordDeletion(TopicImage topic, long nowMs)
     {
-        int[] led =
+        int[] ledPartitions =
         [
-            .. Enumerable.Range(0, topic.PartitionCount).Where(partition => topic.Partition(partition)?.Leader == Self),
+            .. Enumerable
+                .Range(0, topic.PartitionCount)
+                .Where(partition => topic.Partition(partition)?.Leader == LocalBrokerId),
         ];
         lock (_seenDeletions)
-            _seenDeletions[topic.Id] = (nowMs, led);
+            _seenDeletions[topic.Id] = (nowMs, ledPartitions);
     }
 
     /// <summary>
@@ -42,14 +44,14 @@ internal sealed class DeletedTopicCleaner(LeaderContext context)
     /// </summary>
     public async Task Delete(PartitionKey key, TopicImage metadataTopic)
     {
-        int[]? led;
+        int[]? ledPartitions;
         lock (_seenDeletions)
-            led = _seenDeletions.TryGetValue(key.TopicId, out var deletion) ? deletion.Led : null;
+            ledPartitions = _seenDeletions.TryGetValue(key.TopicId, out var deletion) ? deletion.LedPartitions : null;
         var metadataPartition = SegmentRecords.MetadataPartition(key, metadataTopic.PartitionCount);
-        var leadsMetadata = metadataTopic.Partition(metadataPartition)?.Leader == Self;
-        var sawDeletion = led is not null;
-        var wasLastLeader = led is not null && led.Contains(key.Partition);
-        if (!leadsMetadata && !wasLastLeader)
+        var leadsMetadataPartition = metadataTopic.Partition(metadataPartition)?.Leader == LocalBrokerId;
+        var sawDeletion = ledPartitions is not null;
+        var wasLastLeader = ledPartitions is not null && ledPartitions.Contains(key.Partition);
+        if (!leadsMetadataPartition && !wasLastLeader)
             return;
         var segments = context.Metadata.Catalog.Of(key);
         var isDeleted = sawDeletion || await IsDeletionConfirmed(key, segments).ConfigureAwait(false);
@@ -63,10 +65,10 @@ internal sealed class DeletedTopicCleaner(LeaderContext context)
     {
         lock (_seenDeletions)
         {
-            var old = _seenDeletions
+            var oldTopicIds = _seenDeletions
                 .Where(entry => nowMs - entry.Value.AtMs > GracePeriodMs)
                 .Select(static entry => entry.Key);
-            foreach (var id in old.Except(withSegments.Select(static key => key.TopicId)).ToArray())
+            foreach (var id in oldTopicIds.Except(withSegments.Select(static key => key.TopicId)).ToArray())
                 _seenDeletions.Remove(id);
         }
     }

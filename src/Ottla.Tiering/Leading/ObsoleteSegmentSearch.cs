@@ -5,7 +5,8 @@ namespace Ottla.Tiering.Leading;
 
 /// <summary>Selects the segments that a partition's leader deletes from remote storage. It does no I/O.</summary>
 /// <remarks>
-/// A segment is fenced if tiering was disabled with `remote.log.delete.on.disable` after its upload began.
+/// A segment is finished once its upload is recorded as COPY_SEGMENT_FINISHED. A segment is fenced if tiering was
+/// disabled with `remote.log.delete.on.disable` after its upload began.
 /// </remarks>
 /// <param name="epochHistory">
 /// The leader's epoch history, with its local log start offset and its log end offset.
@@ -34,7 +35,7 @@ internal sealed class ObsoleteSegmentSearch(
             {
                 // This segment is needed, and so are the unfenced segments that follow it in the same epoch. A
                 // partition can have very many segments, so they are skipped together.
-                i = finished.IndexOfLastInRun(i, EpochEnd(segment));
+                i = finished.IndexOfLastInRun(i, EndOffsetOfFirstRetainedEpoch(segment));
             }
         }
 
@@ -95,7 +96,7 @@ internal sealed class ObsoleteSegmentSearch(
     }
 
     /// <summary>Where the epoch of the segment's first retained record ends in the leader's log.</summary>
-    private long EpochEnd(RemoteSegment segment)
+    private long EndOffsetOfFirstRetainedEpoch(RemoteSegment segment)
     {
         var nextEpochStart = EpochHistory.FindEpochAt(epochHistory.Epochs, FirstRetainedOffset(segment)).Next;
         return Math.Min(epochHistory.LogEndOffset, nextEpochStart);

@@ -12,10 +12,10 @@ namespace Ottla.Tiering.Leading;
 /// missing in the middle of the log.
 /// </para>
 /// <para>
-/// A "copy" is a segment in remote storage. <see cref="EpochHistory"/> has the leader's epoch history, its local log
-/// start offset and its log end offset. A copy belongs to the log only as far as its epochs match that history. For
-/// example, a copy has the offsets 100 to 199 in epoch 3. If epoch 4 begins at 150 after an unclean election, only 100
-/// to 149 of the copy count.
+/// A "copy" is a segment in remote storage. The `lineage` parameter (<see cref="EpochHistory"/>) has the leader's epoch
+/// history, its local log start offset and its log end offset. A copy belongs to the log only as far as its epochs
+/// match that history. For example, a copy has the offsets 100 to 199 in epoch 3. If epoch 4 begins at 150 after an
+/// unclean election, only 100 to 149 of the copy count.
 /// </para>
 /// </remarks>
 internal static class RemoteRetention
@@ -59,7 +59,8 @@ internal static class RemoteRetention
         long nowMs
     )
     {
-        if (!settings.Delete)
+        var hasDeleteCleanupPolicy = settings.Delete;
+        if (!hasDeleteCleanupPolicy)
             return logStartOffset;
         // Without a size limit, the value stays negative, so no segment is deleted for its size.
         var bytesOverLimit =

@@ -53,10 +53,11 @@ internal static class SegmentDeleter
     {
         // Begin at a random segment, so that a few objects that can never be deleted do not end every attempt before it
         // reaches the others.
-        var first = (int)(context.Host.NewId().Low % (ulong)segments.Count);
+        var randomBits = context.Host.NewId().Low;
+        var startIndex = (int)(randomBits % (ulong)segments.Count);
         var deletedCount = 0;
         var failuresInRow = 0;
-        var rotated = segments.Skip(first).Concat(segments.Take(first));
+        var rotated = segments.Skip(startIndex).Concat(segments.Take(startIndex));
         foreach (var chunk in rotated.Chunk(DeletionsPerCommitMax))
         {
             var deleted = new List<RemoteSegment>();

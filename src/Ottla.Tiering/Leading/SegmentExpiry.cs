@@ -52,6 +52,7 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         LacksMetadata = listedEnd < epochHistory.LocalLogStartOffset;
         if (LacksMetadata)
             context.Activity.LogMissingMetadata(name, listedEnd);
+        // retention.bytes counts each segment once: the remote segments, plus the local ones that are not uploaded yet.
         var localSegments = log.State.Segments;
         var uncopied = localSegments.Skip(
             SegmentCopier.IndexOfFirstUncopied(log, localSegments, remoteSegments, CopyRequirement.Readable)
@@ -68,10 +69,10 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         // A config change replaces the settings object. A result from outdated retention settings must not be applied.
         var areSettingsUnchanged = ReferenceEquals(settings, log.Settings);
         if (newLogStart > logStart && areSettingsUnchanged)
-            replica.AdvanceLogStart(new(newLogStart));
+            replica.AdvanceLogStart(new Offset(newLogStart));
     }
 
-    /// <summary>Deletes the segments that are no longer needed. One call at a time.</summary>
+    /// <summary>Deletes the segments that are no longer needed. Calls must not overlap.</summary>
     public Task Delete(LeaderEpoch epoch)
     {
         if (replica.Log is not { } log)
@@ -88,7 +89,11 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
             : Task.CompletedTask;
     }
 
-    /// <summary>The segments that wait for deletion. Any thread.</summary>
+    /// <summary>The segments that wait for deletion. Any thread may call this.</summary>
+    /// <remarks>
+    /// It uses the confirmed log start offset, below which records are known to have been deleted on purpose. That
+    /// offset can be lower than the log start offset.
+    /// </remarks>
     public List<RemoteSegment> GetSegmentsToDelete(PartitionLog log, LeaderEpoch epoch) =>
         RemoteRetention.FindObsoleteSegments(
             Segments,

@@ -33,9 +33,9 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
     /// The format version that is written. Version 1 is still read; it lacks the positions' leader epochs, each
     /// partition's highest deleted end offset, and the segments' two flags.
     /// </summary>
-    private const short Version = 2;
+    private const short CurrentVersion = 2;
 
-    public static CatalogSnapshot Empty(Uuid topicId) => new(topicId, [], new());
+    public static CatalogSnapshot Empty(Uuid topicId) => new(topicId, Positions: [], new SegmentCatalog());
 
     /// <summary>Null if the bytes are damaged or of a later version.</summary>
     public static CatalogSnapshot? Parse(byte[] bytes)
@@ -50,7 +50,7 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
         {
             var reader = new MessageReader(bytes.AsMemory(sizeof(uint)));
             var version = reader.ReadInt16();
-            if (version is < 1 or > Version)
+            if (version is < 1 or > CurrentVersion)
                 return null;
             var snapshot = Empty(reader.ReadUuid());
             snapshot.ReadPositions(ref reader, version);
@@ -74,7 +74,7 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
         using var writer = new MessageWriter();
         // A placeholder for the CRC, which is filled in last.
         writer.WriteUInt32(0);
-        writer.WriteInt16(Version);
+        writer.WriteInt16(CurrentVersion);
         writer.WriteUuid(TopicId);
         writer.WriteInt32(Positions.Count);
         foreach (var (partition, position) in Positions)
@@ -112,7 +112,7 @@ internal sealed record CatalogSnapshot(Uuid TopicId, Dictionary<int, ReplayPosit
             var partition = reader.ReadInt32();
             var offset = reader.ReadInt64();
             var lastEpoch = version >= 2 ? new LeaderEpoch(reader.ReadInt32()) : LeaderEpoch.None;
-            Positions[partition] = new(offset, lastEpoch);
+            Positions[partition] = new ReplayPosition(offset, lastEpoch);
         }
     }
 

@@ -61,8 +61,8 @@ internal sealed class OpenSegment : IBlockSource
     public OpenSegment(ReadContext context, RemoteSegment segment, Action wake)
     {
         (_context, _segment, _wakeFetches) = (context, segment, wake);
-        _blocks = new(context.Host, wake, ReportFailure);
-        _aborts = new(context.Host, wake, ReportFailure);
+        _blocks = new BackgroundValue<BlockTable>(context.Host, wake, ReportFailure);
+        _aborts = new BackgroundValue<Aborts>(context.Host, wake, ReportFailure);
     }
 
     public Uuid SegmentId => _segment.Id;
@@ -108,6 +108,7 @@ internal sealed class OpenSegment : IBlockSource
         return null;
     }
 
+    /// <summary>Reads a block from remote storage for the block cache. Returns null if the read fails.</summary>
     public async Task<BlockContents?> Load(BlockRange range, Memory<byte> buffer)
     {
         try

@@ -1,5 +1,6 @@
 using Ottla.Log;
 using Ottla.Log.Segments;
+using Ottla.Protocol.Primitives;
 using Ottla.Tiering.Objects;
 using Ottla.Tiering.Segments;
 using Ottla.Tiering.Stores;
@@ -36,9 +37,11 @@ internal static class RemoteAborts
 
             if (nextOffsetToSearch >= log.LocalLogStartOffset.Value)
             {
-                // The first offset can exceed the second: this finds the transactions whose markers are at or after the
-                // first, and that began before the second.
-                var local = log.AbortedTransactions(new(nextOffsetToSearch), new(end));
+                // These two offsets are not a range. For example, 500 and 200 find the transactions that began before
+                // 200 and have their marker at 500 or later.
+                var markerAtOrAfter = new Offset(nextOffsetToSearch);
+                var beganBefore = new Offset(end);
+                var local = log.AbortedTransactions(markerAtOrAfter, beganBefore);
 
                 // Check again: if local retention has deleted an index meanwhile, the search continues in its remote
                 // copy.

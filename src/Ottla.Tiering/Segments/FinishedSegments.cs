@@ -10,10 +10,10 @@ namespace Ottla.Tiering.Segments;
 /// <remarks>
 /// Successive versions of the list share one array, so that adding the newest segment or removing the oldest takes
 /// constant time. Only one thread at a time may derive a new version.
-/// A run is a sequence of adjacent segments with the same single leader epoch and the same `IsFenced` and
-/// `IsMetadataRecordLost` flags. If the first and the last segment of a run match a replica's leader epochs, all
-/// segments between them do. A query can therefore skip a whole run at once: 10,000 segments of one epoch take one
-/// step.
+/// A run is a sequence of adjacent segments with the same single leader epoch and the same flags: `IsFenced` (the
+/// segment may be deleted because tiering was disabled) and `IsMetadataRecordLost` (`__remote_log_metadata` no longer
+/// lists it). If the first and the last segment of a run match a replica's leader epochs, all segments between them do.
+/// A query can therefore skip a whole run at once: 10,000 segments of one epoch take one step.
 /// </remarks>
 internal sealed class FinishedSegments : IReadOnlyList<RemoteSegment>
 {

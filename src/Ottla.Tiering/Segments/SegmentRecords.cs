@@ -125,8 +125,9 @@ internal static class SegmentRecords
         [
             .. record
                 .SegmentLeaderEpochs.OrderBy(static e => e.LeaderEpoch)
-                .Select(static e => new EpochStart(new(e.LeaderEpoch), new(e.Offset))),
+                .Select(static e => new EpochStart(new LeaderEpoch(e.LeaderEpoch), new Offset(e.Offset))),
         ];
+        // Kafka's EndOffset is inclusive, so long.MaxValue would overflow NextOffset.
         var hasInvalidOffsets =
             record.StartOffset < 0 || record.EndOffset < record.StartOffset || record.EndOffset == long.MaxValue;
         // The only higher state is DELETE_SEGMENT_FINISHED, in which a segment no longer exists.
@@ -159,7 +160,7 @@ internal static class SegmentRecords
         where T : IStoredRecord<T>
     {
         using var writer = new MessageWriter();
-        StoredRecords.WriteMetadata(writer, record, 0);
+        StoredRecords.WriteMetadata(writer, record, version: 0);
         return writer.WrittenSpan.ToArray();
     }
 }
