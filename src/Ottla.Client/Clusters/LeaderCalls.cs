@@ -21,7 +21,8 @@ internal delegate Task<IEnumerable<PartitionResult<T>>> LeaderRequest<T>(
 
 /// <summary>Sends requests to the leaders of partitions.</summary>
 /// <remarks>
-/// Any thread. Every requested partition gets a result; a failure of its leader is that partition's error.
+/// The methods are thread-safe. Every requested partition gets a result; a failure of its leader is that partition's
+/// error.
 /// </remarks>
 internal static class LeaderCalls
 {
@@ -105,7 +106,7 @@ internal static class LeaderCalls
             // The cluster is reachable, so the timeout fails only the pending partitions. Those with an earlier error
             // keep it.
             foreach (var partition in pending)
-                results.TryAdd(partition, new(partition, timedOut.Code, Message: timedOut.Message));
+                results.TryAdd(partition, new PartitionResult<T>(partition, timedOut.Code, Message: timedOut.Message));
             return results;
         }
 
@@ -156,7 +157,9 @@ internal static class LeaderCalls
         }
     }
 
-    /// <summary>The value for a single partition.</summary>
+    /// <summary>
+    /// Sends a request for one partition to its leader, with retries, and returns the result's value.
+    /// </summary>
     /// <exception cref="BrokerException">It failed, or was still without a leader after the timeout.</exception>
     public static async Task<T> SendForPartition<T>(
         Cluster cluster,

@@ -15,6 +15,8 @@ namespace Ottla.Client.Clusters;
 internal sealed class UnresponsiveBrokerMonitor : IDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>A response is overdue once it has been due (see <see cref="IsResponseDue"/>) for this long.</summary>
     private static readonly TimeSpan _overdueThreshold = TimeSpan.FromSeconds(1);
 
     private readonly Cluster _cluster;
@@ -104,7 +106,7 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
 
     /// <summary>
     /// Checks the brokers with overdue responses against another broker's metadata. A fenced broker loses all its
-    /// connections. A former leader loses only those on which a response is overdue.
+    /// connections. A former leader loses only those on which a response is due, even if it is not overdue yet.
     /// </summary>
     private async Task DisconnectFencedBrokersAndFormerLeaders(List<PendingRequest> overdue)
     {
@@ -122,7 +124,7 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
             if (isFenced)
                 _cluster.Disconnect(link => link.Address == request.Link.Address);
             else if (hasLostLeadership)
-                _cluster.Disconnect(link => link.Address == request.Link.Address && HasOverdueResponse(link));
+                _cluster.Disconnect(link => link.Address == request.Link.Address && IsResponseDue(link));
         }
     }
 
@@ -155,7 +157,7 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
     /// <summary>
     /// A response is due as soon as its request is sent, or for a long-polling fetch, when its maximum wait has ended.
     /// </summary>
-    private bool HasOverdueResponse(NodeLink link) => link.ResponseDueAt <= _time.GetTimestamp();
+    private bool IsResponseDue(NodeLink link) => link.ResponseDueAt <= _time.GetTimestamp();
 
     /// <summary>A request that is waiting for its response.</summary>
     /// <param name="MetadataAroundSend">

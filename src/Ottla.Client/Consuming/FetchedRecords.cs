@@ -118,7 +118,7 @@ internal sealed class FetchedRecords(
             if (OnUnreadableBatch is null)
                 throw new BrokerException(ErrorCode.CorruptMessage, message, unreadable);
             _decodedRecords.Clear();
-            OnUnreadableBatch(new(header.BaseOffset.Value, header.LastOffset.Value, message));
+            OnUnreadableBatch(new UnreadableBatch(header.BaseOffset.Value, header.LastOffset.Value, message));
         }
 
         NextOffset = Offset.Max(NextOffset, header.NextOffset);

@@ -29,6 +29,7 @@ internal sealed class PartitionPositions(
             return;
         if (groupOffsets is not null)
             await LoadCommittedOffsets(withoutPosition, cancellation).ConfigureAwait(false);
+        // ListOffsets also takes "earliest" and "latest" as special timestamps.
         var timestamps = withoutPosition
             .Where(s => s.Position is null)
             .ToDictionary(s => s.Partition, s => (s.RequestedStart ?? InitialPosition(s.Partition)).Timestamp);
@@ -44,7 +45,10 @@ internal sealed class PartitionPositions(
             // A negative offset without an error means that all records are older than the timestamp. The next call
             // then looks up the end offset.
             if (offset.Error != ErrorCode.None)
-                failure = new(offset.Error, $"Cannot find the offset of {partition}: {offset.Error.ProtocolName()}");
+                failure = new BrokerException(
+                    offset.Error,
+                    $"Cannot find the offset of {partition}: {offset.Error.ProtocolName()}"
+                );
             else if (offset.Offset >= Offset.Zero)
                 assigned[partition].Position = offset.Offset;
             else
@@ -66,6 +70,7 @@ internal sealed class PartitionPositions(
         {
             if (topicChanges.ObserveTopicId(state.Partition.Topic) is not { } id)
                 continue;
+            // The first ID that the consumer sees is only recorded. A different ID later means a recreated topic.
             state.TopicId ??= id;
             if (state.TopicId == id)
                 continue;

@@ -35,10 +35,10 @@ internal sealed class EncodedProduceRequest : IDisposable
         int timeoutMs
     )
     {
-        var call = new EncodedProduceRequest();
-        call.Request.Acks = (short)options.Acks;
-        call.Request.TransactionalId = options.TransactionalId;
-        call.Request.TimeoutMs = timeoutMs;
+        var encoded = new EncodedProduceRequest();
+        encoded.Request.Acks = (short)options.Acks;
+        encoded.Request.TransactionalId = options.TransactionalId;
+        encoded.Request.TimeoutMs = timeoutMs;
         try
         {
             foreach (var topic in batches.GroupBy(batch => batch.Partition.Topic))
@@ -50,20 +50,20 @@ internal sealed class EncodedProduceRequest : IDisposable
                 };
                 foreach (var batch in topic)
                 {
-                    var records = new Records(call.EncodeBatch(batch, options));
+                    var records = new Records(encoded.EncodeBatch(batch, options));
                     data.PartitionData.Add(
                         new ProduceRequest.PartitionProduceData { Index = batch.Partition.Partition, Records = records }
                     );
                 }
 
-                call.Request.TopicData.Add(data);
+                encoded.Request.TopicData.Add(data);
             }
 
-            return call;
+            return encoded;
         }
         catch
         {
-            call.Dispose();
+            encoded.Dispose();
             throw;
         }
     }

@@ -48,6 +48,7 @@ internal sealed class PartitionQueue(TopicPartition partition)
     /// </summary>
     public bool Add(PendingRecord record, int batchBytes, long now)
     {
+        // A closed batch takes no more records, because it is full or has been sent.
         var last = _batches.Last?.Value;
         var overflowsLastBatch = last is not null && !last.IsClosed && last.SizeBytes + record.SizeBytes > batchBytes;
         if (overflowsLastBatch)

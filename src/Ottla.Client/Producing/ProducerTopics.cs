@@ -45,7 +45,7 @@ internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, C
     {
         // If the wait is long, the notice reports its reason to the application.
         using var notice = cluster.StartWaitNotice(deadline);
-        BrokerException? cause = null;
+        BrokerException? lastFailure = null;
         for (var failures = 1; ; failures++)
         {
             try
@@ -64,20 +64,20 @@ internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, C
             }
             catch (BrokerException failed) when (failed.Code.IsRetriable())
             {
-                cause = failed;
+                lastFailure = failed;
                 notice?.RecordFailure(failed);
             }
             catch (TimeoutException)
             {
-                // The deadline check below reports it.
+                // The deadline check below reports the timeout.
             }
 
             if (deadline.Passed)
             {
-                var reason = cause?.Message
+                var reason = lastFailure?.Message
                     ?? $"No response from {string.Join(", ", cluster.Options.BootstrapServers)}.";
                 var message = $"Topic {name} not present in metadata after {options.MaxBlockMs} ms. {reason}";
-                throw new BrokerException(ErrorCode.RequestTimedOut, message, cause);
+                throw new BrokerException(ErrorCode.RequestTimedOut, message, lastFailure);
             }
 
             await deadline.Pause(cluster.RetryBackoff(failures), cancellation).ConfigureAwait(false);

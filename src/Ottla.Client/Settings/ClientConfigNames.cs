@@ -169,12 +169,13 @@ internal static class ClientConfigNames
     /// <summary>
     /// The known name that was probably meant; null if the name is known or is not close to a known one.
     /// </summary>
-    public static string? SuggestCorrection(string name) =>
-        IsKnown(name)
-            ? null
-            : SpellingSuggestion.FindClosest(
-                name.Trim().Trim('"', '\'').ToLowerInvariant().Replace('_', '.').Replace('-', '.'),
-                _names,
-                EditsMax
-            );
+    public static string? SuggestCorrection(string name)
+    {
+        if (IsKnown(name))
+            return null;
+
+        var unquoted = name.Trim().Trim('"', '\'');
+        var normalized = unquoted.ToLowerInvariant().Replace('_', '.').Replace('-', '.');
+        return SpellingSuggestion.FindClosest(normalized, _names, EditsMax);
+    }
 }

@@ -42,6 +42,11 @@ internal sealed class TelemetryReporter(
     /// <summary>Null if the next request must be GetTelemetrySubscriptions.</summary>
     private GetTelemetrySubscriptionsResponse? _subscription;
     private Uuid _clientInstanceId;
+
+    /// <summary>
+    /// The start of the period that the pushed counters (metrics with <c>IsTotal</c>) cover. If the subscription asks
+    /// for deltas, each successful push starts a new period.
+    /// </summary>
     private DateTimeOffset _counterStartTime;
     private Task _loopTask = Task.CompletedTask;
 
@@ -173,6 +178,7 @@ internal sealed class TelemetryReporter(
                 _subscription = null;
                 return Timeout.InfiniteTimeSpan;
             default:
+                // After any other error, fetch the subscription again when the push interval has passed.
                 _subscription = null;
                 break;
         }

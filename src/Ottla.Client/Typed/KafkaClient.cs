@@ -26,6 +26,8 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
 
     private readonly KafkaProducerOptions _producerDefaults;
     private readonly KafkaConsumerOptions _consumerDefaults;
+
+    /// <summary>Settings by their Kafka names, such as <c>linger.ms</c>. They override the typed options.</summary>
     private readonly Dictionary<string, string> _properties;
     private readonly ClientContext _context;
     private readonly AdminClient _admin;
@@ -61,8 +63,8 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         {
             Shutdown = shutdown,
         };
-        // The application registered this client for dependency injection more than once, with different bootstrap
-        // servers, which must all belong to one cluster.
+        // If the application registers this client for dependency injection more than once, with different bootstrap
+        // servers, ReplacedServers has the earlier ones. All of them must belong to one cluster.
         if (options.ReplacedServers.Count > 0)
         {
             var check = new SameClusterCheck(clientOptions, [.. options.ReplacedServers], _context.NewPlatform);
@@ -81,7 +83,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     /// <inheritdoc/>
     public IKafkaProducer<TKey, TValue> CreateProducer<TKey, TValue>(
         Action<KafkaProducerOptions<TKey, TValue>>? configure = null
-    ) => NewProducer(null, configure);
+    ) => NewProducer(valueSerializer: null, configure);
 
     /// <inheritdoc/>
     public IKafkaProducer<TKey, TValue> CreateProducer<TKey, TValue>(
@@ -93,7 +95,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     public IKafkaConsumer<TKey, TValue> CreateConsumer<TKey, TValue>(
         string? groupId,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure = null
-    ) => NewConsumer(groupId, BuildConsumerOptions(null, configure));
+    ) => NewConsumer(groupId, BuildConsumerOptions(valueDeserializer: null, configure));
 
     /// <inheritdoc/>
     public IKafkaConsumer<TKey, TValue> CreateConsumer<TKey, TValue>(
@@ -106,7 +108,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     public IKafkaShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
         string groupId,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure = null
-    ) => NewShareConsumer(groupId, BuildConsumerOptions(null, configure));
+    ) => NewShareConsumer(groupId, BuildConsumerOptions(valueDeserializer: null, configure));
 
     /// <inheritdoc/>
     public IKafkaShareConsumer<TKey, TValue> CreateShareConsumer<TKey, TValue>(
@@ -157,11 +159,13 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
     private KafkaProducer<TKey, TValue> NewProducer<TKey, TValue>(
-        IKafkaSerializer<TValue>? values,
+        IKafkaSerializer<TValue>? valueSerializer,
         Action<KafkaProducerOptions<TKey, TValue>>? configure
     )
     {
-        var options = _producerDefaults.CopyTo(new KafkaProducerOptions<TKey, TValue> { ValueSerializer = values });
+        var options = _producerDefaults.CopyTo(
+            new KafkaProducerOptions<TKey, TValue> { ValueSerializer = valueSerializer }
+        );
         configure?.Invoke(options);
         var properties = _properties
             .Where(property => !options.IgnoredProperties.Contains(property.Key))
@@ -174,11 +178,13 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     }
 
     private KafkaConsumerOptions<TKey, TValue> BuildConsumerOptions<TKey, TValue>(
-        IKafkaDeserializer<TValue>? values,
+        IKafkaDeserializer<TValue>? valueDeserializer,
         Action<KafkaConsumerOptions<TKey, TValue>>? configure
     )
     {
-        var options = _consumerDefaults.CopyTo(new KafkaConsumerOptions<TKey, TValue> { ValueDeserializer = values });
+        var options = _consumerDefaults.CopyTo(
+            new KafkaConsumerOptions<TKey, TValue> { ValueDeserializer = valueDeserializer }
+        );
         configure?.Invoke(options);
         return options;
     }

@@ -119,6 +119,7 @@ internal static class EmbeddedProtocol
         try
         {
             var reader = new MessageReader(data);
+            // A topic has at least the length of its name (2 bytes) and its partition count (4 bytes).
             const int MinBytesPerTopic = 6;
             for (var topics = reader.ReadArrayLength(flexible: false, MinBytesPerTopic); topics > 0; topics--)
             {

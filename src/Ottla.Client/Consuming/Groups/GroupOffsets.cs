@@ -118,7 +118,7 @@ internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupI
             {
                 foreach (var p in topic.Partitions)
                     AddOffset(
-                        new(topic.Name, p.PartitionIndex),
+                        new TopicPartition(topic.Name, p.PartitionIndex),
                         p.CommittedOffset,
                         p.CommittedLeaderEpoch,
                         p.Metadata,
@@ -133,7 +133,7 @@ internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupI
             {
                 foreach (var p in topic.Partitions)
                     AddOffset(
-                        new(topic.Name, p.PartitionIndex),
+                        new TopicPartition(topic.Name, p.PartitionIndex),
                         p.CommittedOffset,
                         p.CommittedLeaderEpoch,
                         p.Metadata,

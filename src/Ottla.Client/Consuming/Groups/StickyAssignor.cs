@@ -71,6 +71,7 @@ internal sealed class StickyAssignor(bool cooperative) : IAssignor
         return claims.Where(c => c.Value.Member is not null).ToDictionary(c => c.Key, c => c.Value.Member!);
     }
 
+    /// <summary>The claim on a partition with the highest generation so far. The member is null after a tie.</summary>
     private readonly record struct Claim(string? Member, int Generation);
 
     /// <summary>The assignment so far, with the members sorted by partition count.</summary>

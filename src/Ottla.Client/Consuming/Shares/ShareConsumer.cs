@@ -7,8 +7,8 @@ namespace Ottla.Client.Consuming.Shares;
 /// <summary>Reads topics as queues, as a member of a share group (KIP-932).</summary>
 /// <remarks>
 /// It is not thread-safe. The next <see cref="Poll"/> or <see cref="Commit"/> accepts the records that the application
-/// has read. <see cref="Acknowledge"/> overrides that, and records that a loop did not reach are released. It does not
-/// renew locks: for slow jobs, use <see cref="IKafkaShareConsumer{TKey, TValue}"/>.
+/// has read. <see cref="Acknowledge"/> overrides that, and records that the application's loop did not reach are
+/// released. It does not renew locks: for slow jobs, use <see cref="IKafkaShareConsumer{TKey, TValue}"/>.
 /// </remarks>
 public sealed class ShareConsumer : IAsyncDisposable
 {
@@ -68,7 +68,8 @@ public sealed class ShareConsumer : IAsyncDisposable
             records.AddRange(fetched.Records);
         }
 
-        return _lastPoll = new(records);
+        _lastPoll = new PolledRecords(records);
+        return _lastPoll;
     }
 
     /// <summary>

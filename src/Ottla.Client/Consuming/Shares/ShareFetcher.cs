@@ -5,10 +5,17 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Consuming.Shares;
 
-/// <summary>
-/// Acquires records for one member of a share group, through a session with each leader. One caller at a time.
-/// </summary>
-/// <remarks>It owns the cluster's connections. It never returns records whose lock has expired.</remarks>
+/// <summary>Acquires records for one member of a share group, through a share session with each leader.</summary>
+/// <remarks>
+/// <para>
+/// A session is idle, then has a fetch in flight, and then holds the completed fetch. It becomes idle again when the
+/// fetch's records are collected.
+/// </para>
+/// <para>
+/// The fetcher is not thread-safe, and owns the cluster's connections. It never returns records whose acquisition lock
+/// has expired.
+/// </para>
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Close disposes the fields.")]
 internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options)
 {
@@ -19,7 +26,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     private readonly ShareMembership _membership = new(cluster, options);
     private readonly TopicChangeDetector _topicChanges = new(cluster);
     private readonly RetryNotifier _retryNotifier = new(cluster.Options.Waiting, cluster.Platform.Time);
-    private readonly Dictionary<int, ShareSession> _sessions = [];
+    private readonly Dictionary<int, ShareSession> _sessionsByLeader = [];
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskCompletionSource _firstFetch = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HashSet<(Uuid Topic, int Partition)> _fetchedOnce = [];
@@ -33,13 +40,14 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     /// The sessions that can send acknowledgements now. A share session allows only one request at a time.
     /// </summary>
     public IEnumerable<ShareSession> SessionsWithoutFetchInFlight =>
-        _sessions.Values.Where(session => session.PendingFetch.IsCompleted);
+        _sessionsByLeader.Values.Where(session => session.PendingFetch.IsCompleted);
 
     /// <summary>Completes when the fetches that are in flight have ended.</summary>
-    public Task InFlightFetches => Task.WhenAll(_sessions.Values.Select(session => session.PendingFetch));
+    public Task InFlightFetches => Task.WhenAll(_sessionsByLeader.Values.Select(session => session.PendingFetch));
 
     /// <summary>
-    /// Completes when each assigned partition has been fetched once, which fixes the start offsets of a new group.
+    /// Completes when each assigned partition has been fetched once, which initializes the start offsets of a new
+    /// group.
     /// </summary>
     public Task FirstFetch => _firstFetch.Task;
 
@@ -73,7 +81,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
                 return records;
             // Wait for a fetch to complete. If none could be started, try again after the backoff.
             using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var wakeEvents = _sessions.Values.Where(s => !s.IsIdle).Select(s => (Task)s.PendingFetch).ToList();
+            var wakeEvents = _sessionsByLeader.Values.Where(s => !s.IsIdle).Select(s => (Task)s.PendingFetch).ToList();
             var pause = wakeEvents.Count == 0 ? TimeSpan.FromMilliseconds(RetryBackoffMs) : deadline.Left;
             wakeEvents.Add(deadline.Pause(pause, waiting.Token));
             await Task.WhenAny(wakeEvents).ConfigureAwait(false);
@@ -114,7 +122,7 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     /// </summary>
     public async ValueTask Close(CancellationToken closeTimeout)
     {
-        foreach (var session in _sessions.Values)
+        foreach (var session in _sessionsByLeader.Values)
         {
             try
             {
@@ -160,12 +168,12 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             if (assignedByTopic.Count == 0)
                 return;
             var isRefreshDue =
-                _sessions.Values.Any(s => s.NeedsMetadataRefresh)
+                _sessionsByLeader.Values.Any(s => s.NeedsMetadataRefresh)
                 && cluster.MetadataAge.TotalMilliseconds >= RetryBackoffMs;
             if (isRefreshDue || cluster.IsMetadataStale)
             {
                 await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
-                foreach (var session in _sessions.Values)
+                foreach (var session in _sessionsByLeader.Values)
                     session.NeedsMetadataRefresh = false;
             }
 
@@ -196,10 +204,10 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             if (leader < 0)
                 continue;
 
-            if (!_sessions.TryGetValue(leader, out var session))
+            if (!_sessionsByLeader.TryGetValue(leader, out var session))
             {
                 session = new ShareSession(cluster, options, _membership.MemberId, leader);
-                _sessions[leader] = session;
+                _sessionsByLeader[leader] = session;
             }
 
             if (session.IsIdle)

@@ -98,7 +98,9 @@ internal sealed class KafkaAdmin(AdminClient admin) : IKafkaAdmin
     {
         ArgumentException.ThrowIfNullOrEmpty(topic);
         var config = (
-            await admin.DescribeConfigs([new(ConfigResourceType.Topic, topic)], cancellationToken).ConfigureAwait(false)
+            await admin
+                .DescribeConfigs([new ConfigResource(ConfigResourceType.Topic, topic)], cancellationToken)
+                .ConfigureAwait(false)
         ).Single();
         ThrowOnError($"describe the configs of topic {topic}", config.Error, config.Message);
         return config.Entries.ToDictionary(entry => entry.Name, entry => entry.Value);
@@ -109,14 +111,14 @@ internal sealed class KafkaAdmin(AdminClient admin) : IKafkaAdmin
         string name,
         string? value,
         CancellationToken cancellationToken = default
-    ) => SetConfig(new(ConfigResourceType.Topic, topic), name, value, cancellationToken);
+    ) => SetConfig(new ConfigResource(ConfigResourceType.Topic, topic), name, value, cancellationToken);
 
     public Task SetGroupConfigAsync(
         string groupId,
         string name,
         string? value,
         CancellationToken cancellationToken = default
-    ) => SetConfig(new(ConfigResourceType.Group, groupId), name, value, cancellationToken);
+    ) => SetConfig(new ConfigResource(ConfigResourceType.Group, groupId), name, value, cancellationToken);
 
     public async Task<KafkaWatermarks> GetWatermarksAsync(
         KafkaPartition partition,
@@ -157,7 +159,7 @@ internal sealed class KafkaAdmin(AdminClient admin) : IKafkaAdmin
     }
 
     public Task<IReadOnlyList<GroupListing>> ListGroupsAsync(CancellationToken cancellationToken = default) =>
-        admin.Groups.List([], [], cancellationToken);
+        admin.Groups.List(states: [], types: [], cancellationToken);
 
     public Task<GroupDescription> DescribeGroupAsync(string groupId, CancellationToken cancellationToken = default)
     {

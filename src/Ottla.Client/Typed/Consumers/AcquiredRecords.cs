@@ -198,7 +198,7 @@ internal sealed class AcquiredRecords(
     }
 
     /// <summary>
-    /// A record and the fetched partition data that it came from, whose records share one acquisition lock.
+    /// A record and the fetch result that it came from.
     /// </summary>
     private readonly record struct AcquiredRecord(ConsumedRecord Record, ShareFetchedRecords FetchResult)
     {

@@ -6,11 +6,16 @@ namespace Ottla.Client;
 
 /// <summary>Reads typed records, at least once each.</summary>
 /// <remarks>
-/// A record is finished when the loop asks for the next one, and only finished records are committed.
+/// <para>
+/// The application reads in an <c>await foreach</c> loop. A record is finished when the loop asks for the next one, and
+/// only finished records are committed.
 /// If the loop ends at a record by an exception, a cancellation or <c>break</c>, that record is delivered again.
+/// </para>
+/// <para>
 /// One loop may run at a time. The other members may be called from the loop, from a rebalance callback or from another
 /// thread. Disposing closes the consumer like <see cref="CloseAsync(CancellationToken)"/>, but logs a failed commit
 /// instead of throwing.
+/// </para>
 /// </remarks>
 public interface IKafkaConsumer<TKey, TValue> : IAsyncDisposable
 {

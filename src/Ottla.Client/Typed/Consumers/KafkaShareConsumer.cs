@@ -9,11 +9,14 @@ using Ottla.Runtime.Platform;
 namespace Ottla.Client;
 
 /// <summary>
-/// Turns <see cref="AcquiredRecords"/> into a stream of typed records, and acknowledges each explicitly.
+/// A share group consumer (KIP-932) that yields typed records one at a time to the consume loop, which is the
+/// application's <c>await foreach</c>. Moving to the next record accepts the current one, and leaving the loop releases
+/// it, unless the application has chosen an acknowledgement itself.
 /// </summary>
 /// <remarks>
 /// The consume loop, a timer and a close from another thread share the records under one semaphore. The timer sends
-/// acknowledgements and renews locks while the application works on a record, however long that takes.
+/// acknowledgements and renews the brokers' acquisition locks while the application works on a record, however long
+/// that takes.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle, and the source has no timer.")]
 internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKey, TValue>
@@ -84,6 +87,8 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         if (!await _lifetime.BeginClose().ConfigureAwait(false))
             return;
         _context.Unregister(this);
+
+        // During a shutdown, all consumers and producers share one timeout, and this wait counts toward it.
         using var shutdownTimer = _context.Shutdown.CountWaitTime();
         using var timeoutRegistration = timeoutSource.Token.Register(_closeTimedOut.Cancel);
         await _recordsGate.WaitAsync(CancellationToken.None).ConfigureAwait(false);
@@ -159,7 +164,9 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         {
             stop.ThrowIfCancellationRequested();
             AcknowledgeCurrent();
-            return _current = await _records.Next(stop).ConfigureAwait(false);
+            var next = await _records.Next(stop).ConfigureAwait(false);
+            _current = next;
+            return next;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -230,6 +237,10 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
         }
     }
 
+    /// <summary>
+    /// Acknowledges the current record when the consume loop ends, and returns the other acquired records to the group.
+    /// If the consumer is closing, the close returns them instead.
+    /// </summary>
     private async Task EndLoop()
     {
         using var shutdownTimer = _context.Shutdown.CountWaitTime();

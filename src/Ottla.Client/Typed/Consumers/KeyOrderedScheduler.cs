@@ -31,14 +31,14 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
     private readonly PriorityQueue<ParallelJob, long> _runnable = new();
     private readonly Dictionary<ConsumedRecord, ParallelJob> _running = new(ReferenceEqualityComparer.Instance);
     private HashSet<TopicPartition> _paused = [];
-    private long _nextSequence;
+    private long _nextArrivalSequence;
 
     /// <summary>The running jobs that have given up their slot while they wait for a retry.</summary>
     private int _suspendedCount;
     private bool _hasFailed;
 
     /// <summary>
-    /// Whether a runnable record is queued for every concurrency slot, so that more records would only take memory.
+    /// Whether a runnable job is queued for every concurrency slot, so that more records would only take memory.
     /// </summary>
     public bool IsSaturated => _runnable.Count >= options.MaxConcurrency;
 
@@ -54,7 +54,7 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
     public void Add(ConsumedRecord record, Func<Task> run)
     {
         var job = GetOrCreateWindow(new TopicPartition(record.Topic, record.Partition))
-            .Add(record, _nextSequence++, run);
+            .Add(record, _nextArrivalSequence++, run);
         var previous = AppendToKeyQueue(job);
         if (previous is null)
             _runnable.Enqueue(job, job.Sequence);
@@ -75,6 +75,7 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
             }
             else if (job.Window.MustWait(job))
             {
+                // Index is the job's arrival order within its partition. Sequence is its order among all partitions.
                 job.Window.BlockedJobs.Enqueue(job, job.Index);
             }
             else
@@ -91,7 +92,7 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
     public ParallelJob RunningJobOf(ConsumedRecord record) => _running[record];
 
     /// <summary>
-    /// Frees the concurrency slot of a running record while it waits for a retry, so that other partitions can use it.
+    /// Frees the concurrency slot of a running job while it waits for a retry, so that other partitions can use it.
     /// </summary>
     public void Suspend()
     {
@@ -99,7 +100,7 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
         Invariant.That(_suspendedCount <= _running.Count);
     }
 
-    /// <summary>Gives a suspended record a concurrency slot again, if one is free.</summary>
+    /// <summary>Gives a suspended job a concurrency slot again, if one is free.</summary>
     public bool TryResume()
     {
         Invariant.That(_suspendedCount > 0);
@@ -186,6 +187,7 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
         return !partitions.Any(partition => _windows.GetValueOrDefault(partition)?.HasWork == true);
     }
 
+    /// <summary>Returns the tracked partitions, including dropped ones that still have a running job.</summary>
     public HashSet<TopicPartition> Partitions() =>
         [.. _windows.Keys, .. _running.Values.Select(job => job.Window.Partition)];
 
@@ -199,7 +201,7 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
         if (_windows.TryGetValue(partition, out var window))
             return window;
 
-        window = new(partition, options.InFlightLimit, options.MaxConcurrency)
+        window = new PartitionWindow(partition, options.InFlightLimit, options.MaxConcurrency)
         {
             IsPaused = _paused.Contains(partition),
         };

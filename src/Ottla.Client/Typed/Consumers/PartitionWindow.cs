@@ -135,6 +135,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     {
         // Concurrent handlers may each seek back to their own record, say to 11 and to 13. The earlier target wins, so
         // that both are delivered again.
+        // A previous seek that no longer waits for any handler is simply replaced.
         if (_pendingSeek is { } pending && ReadySeek is null)
             target = EarlierTarget(pending.Target, target);
 
@@ -178,6 +179,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
         return StartAt.At(Offset.Min(offset, CommitPosition ?? offset));
     }
 
+    /// <summary>A seek that was requested, and that the consumer has not applied yet.</summary>
     /// <param name="LastIndexToFinish">The records up to this index must finish first.</param>
     /// <param name="CommitPosition">
     /// Commits stay here meanwhile, because a handler that seeks may not have processed its record.

@@ -6,6 +6,10 @@ namespace Ottla.Client;
 /// <summary>
 /// Finds valid settings that have no effect, and suggests what to use instead. No message contains a property's value.
 /// </summary>
+/// <remarks>
+/// An option is a typed setting, such as <c>SessionTimeout</c>. A property is a setting by its Kafka name, such as
+/// <c>session.timeout.ms</c>, and overrides the option.
+/// </remarks>
 internal static class IneffectiveSettings
 {
     private static readonly KafkaConsumerOptions Defaults = new();
@@ -65,7 +69,7 @@ internal static class IneffectiveSettings
     /// <summary>Reports the consumer options that a share consumer ignores.</summary>
     /// <param name="inherited">
     /// The client's defaults. They are meant for its regular consumers, so an option that still has its inherited value
-    /// is usually not reported.
+    /// is not reported. The exceptions are the offset reset, the isolation level and a disabled auto-commit.
     /// </param>
     public static IEnumerable<string> FindForShareConsumer<TKey, TValue>(
         string groupId,

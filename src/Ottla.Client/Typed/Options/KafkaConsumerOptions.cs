@@ -46,14 +46,14 @@ public class KafkaConsumerOptions
     /// </summary>
     public KafkaOffsetReset AutoOffsetReset
     {
-        get => ChosenOffsetReset ?? default;
+        get => ChosenOffsetReset ?? KafkaOffsetReset.Earliest;
         set => ChosenOffsetReset = value;
     }
 
     /// <summary>Which records of transactions are read. The default is the committed ones.</summary>
     public KafkaIsolationLevel IsolationLevel
     {
-        get => ChosenIsolationLevel ?? default;
+        get => ChosenIsolationLevel ?? KafkaIsolationLevel.ReadCommitted;
         set => ChosenIsolationLevel = value;
     }
 
@@ -99,7 +99,9 @@ public class KafkaConsumerOptions
     /// </summary>
     public int MaxPollRecords { get; set; } = 500;
 
-    /// <summary>Null unless the application has set the option.</summary>
+    /// <summary>
+    /// Null unless the application has set the option. A share consumer ignores the option, and warns if it was set.
+    /// </summary>
     internal KafkaOffsetReset? ChosenOffsetReset { get; private set; }
 
     /// <inheritdoc cref="ChosenOffsetReset"/>
@@ -129,6 +131,10 @@ public class KafkaConsumerOptions
         return other;
     }
 
+    /// <summary>Builds and validates the options of the low-level consumer.</summary>
+    /// <param name="overrides">
+    /// The client's properties: settings by their Kafka names, which override these options.
+    /// </param>
     internal ConsumerOptions ToConsumerOptions(string? groupId, IDictionary<string, string> overrides)
     {
         var options = ConsumerOptions.From(ToSettings(overrides)) with { GroupId = groupId };

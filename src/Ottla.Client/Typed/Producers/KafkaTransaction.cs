@@ -4,7 +4,7 @@ using Ottla.Client.Producing.Transactions;
 
 namespace Ottla.Client;
 
-/// <summary>One transaction of a <see cref="KafkaProducer{TKey, TValue}"/>. One caller at a time.</summary>
+/// <summary>One transaction of a <see cref="KafkaProducer{TKey, TValue}"/>. It is not thread-safe.</summary>
 /// <remarks>
 /// A commit that was sent cannot be revoked, so a cancellation token cancels only the wait for it. After a timeout, the
 /// next call sends the commit again. The same holds for an abort. Before the next transaction begins,
@@ -87,6 +87,8 @@ internal sealed class KafkaTransaction(
             return;
         _isDisposed = true;
         using var timeoutSource = ClientContext.CreateTimeoutSource(context.CloseTimeLeft, CancellationToken.None);
+
+        // During a shutdown, all consumers and producers share one timeout, and this wait counts toward it.
         using var shutdownTimer = context.Shutdown.CountWaitTime();
         try
         {
@@ -148,7 +150,8 @@ internal sealed class KafkaTransaction(
 
     private async Task SendAbort()
     {
-        // The abort fails the records that are still pending. Those failures and earlier ones are not reported.
+        // The abort fails the records that are still pending. Those failures are not reported, and Take discards the
+        // earlier ones.
         failures.AreExpected = true;
         failures.Take();
         await sendsInPreparation.AllAppended.ConfigureAwait(false);
