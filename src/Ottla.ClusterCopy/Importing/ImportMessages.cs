@@ -58,6 +58,9 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
             var partition = new TopicPartition(reader.ReadString(flexible: true), reader.ReadInt32());
             var fromOffset = new Offset(reader.ReadInt64());
             var batches = reader.ReadBytes(flexible: true);
+
+            // A chunk has four offsets. From is the log end offset that the sender last saw. Start is the log start
+            // offset to set. LostUpTo ends a range of lost records. End is the minimum log end offset after the append.
             chunks.Add(
                 new ImportChunk(partition, fromOffset, batches)
                 {
@@ -68,10 +71,10 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
             );
         }
 
-        return new(step, owner, timeoutMs, chunks);
+        return new ImportRequest(step, owner, timeoutMs, chunks);
     }
 
-    /// <summary>The caller disposes the result.</summary>
+    /// <summary>Encodes the request. The caller disposes the result.</summary>
     public MessageWriter Write()
     {
         // The capacity is a generous estimate, so that the buffer need not grow.
@@ -112,7 +115,7 @@ internal sealed record ImportResult(ErrorCode Error, string? Message = null, Imp
             var start = new Offset(reader.ReadInt64());
             var end = new Offset(reader.ReadInt64());
             var abortedTransactions = reader.ReadInt32();
-            results.Add(new(error, message, new(start, end, abortedTransactions)));
+            results.Add(new ImportResult(error, message, new ImportPosition(start, end, abortedTransactions)));
         }
 
         return results;

@@ -46,10 +46,11 @@ internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
         }
     }
 
-    /// <summary>
-    /// Returns the unstable partitions in which a transaction may be committing. An ongoing transaction has committed
-    /// nothing, so a long one need not delay the copy.
-    /// </summary>
+    /// <summary>Returns the unstable partitions in which a transaction may be committing.</summary>
+    /// <remarks>
+    /// A transaction is open in a partition until its marker is written there. It is ongoing while its coordinator has
+    /// it in the state Ongoing. An ongoing transaction has committed nothing, so a long one need not delay the copy.
+    /// </remarks>
     private async Task<List<TopicPartition>> FindPossiblyCommitting(
         List<TopicPartition> unstable,
         Dictionary<TopicPartition, long> initialHighWatermarks
@@ -59,12 +60,12 @@ internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
             return unstable;
         try
         {
-            var ongoing = await ProducerIdsInState("Ongoing").ConfigureAwait(false);
+            var ongoingProducerIds = await ProducerIdsInState("Ongoing").ConfigureAwait(false);
             List<TopicPartition> committing = [];
             var byLeader = unstable.GroupBy(partition => Cluster.Metadata.Partition(partition)?.Leader ?? -1);
             foreach (var leaderPartitions in byLeader)
             {
-                var open = await ReadProducersWithOpenTransactions(
+                var openProducerIds = await ReadProducersWithOpenTransactions(
                         leaderPartitions.Key,
                         [.. leaderPartitions],
                         initialHighWatermarks
@@ -76,7 +77,8 @@ internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
                 // while it is still above the high watermark.
                 committing.AddRange(
                     leaderPartitions.Where(partition =>
-                        !open.Contains(partition) || !ongoing.IsSupersetOf(open[partition])
+                        !openProducerIds.Contains(partition)
+                        || !ongoingProducerIds.IsSupersetOf(openProducerIds[partition])
                     )
                 );
             }
@@ -110,11 +112,11 @@ internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
                     .Admin.Transactions.Producers(leaderId, partitions, offsets.Cancellation)
                     .ConfigureAwait(false);
         return producers
-            .Where(one =>
-                one.Producer.TransactionStart >= 0
-                && one.Producer.TransactionStart < initialHighWatermarks[one.Partition]
+            .Where(entry =>
+                entry.Producer.TransactionStart >= 0
+                && entry.Producer.TransactionStart < initialHighWatermarks[entry.Partition]
             )
-            .ToLookup(one => one.Partition, one => one.Producer.Id);
+            .ToLookup(entry => entry.Partition, entry => entry.Producer.Id);
     }
 
     private async Task<HashSet<long>> ProducerIdsInState(string state)

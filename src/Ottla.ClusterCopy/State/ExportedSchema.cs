@@ -7,10 +7,13 @@ namespace Ottla.ClusterCopy.State;
 internal readonly record struct SubjectVersion(string Subject, int Version);
 
 /// <summary>One version of a subject in a schema registry.</summary>
-/// <param name="Subject">The subject name, including its context prefix.</param>
+/// <param name="Subject">
+/// The subject name, including its context prefix. A context is a namespace for subjects and schema IDs:
+/// `:.team:orders` is the subject `orders` in the context `team`.
+/// </param>
 /// <param name="Version">The version number, starting at 1.</param>
-/// <param name="Id">Unique within the context.</param>
-/// <param name="IsDeleted">It is soft-deleted, so records can still use its ID.</param>
+/// <param name="Id">The schema ID, which is unique within the context.</param>
+/// <param name="IsDeleted">Whether the version is soft-deleted. Records can still use its ID then.</param>
 /// <param name="Content">The members of a registration request that define the schema.</param>
 internal sealed record ExportedSchema(string Subject, int Version, int Id, bool IsDeleted, JsonElement Content)
 {
@@ -28,7 +31,7 @@ internal sealed record ExportedSchema(string Subject, int Version, int Id, bool 
     internal SubjectVersion Key => new(Subject, Version);
 
     /// <summary>A prefix such as `:.team:`; empty for the default context.</summary>
-    internal string Context => Subject is [':', '.', ..] ? Subject[..(Subject.IndexOf(':', 1) + 1)] : "";
+    internal string Context => HasContextPrefix(Subject) ? Subject[..(Subject.IndexOf(':', 1) + 1)] : "";
 
     /// <summary>
     /// Parses an entry of `GET /schemas`. Registries differ in which default values they return, so the content is
@@ -97,6 +100,8 @@ internal sealed record ExportedSchema(string Subject, int Version, int Id, bool 
     {
         if (subject.StartsWith(DefaultContext, StringComparison.Ordinal))
             return subject[DefaultContext.Length..];
-        return subject is [':', '.', ..] ? subject : Context + subject;
+        return HasContextPrefix(subject) ? subject : Context + subject;
     }
+
+    private static bool HasContextPrefix(string subject) => subject is [':', '.', ..];
 }

@@ -5,6 +5,7 @@ using StateConfigs = Ottla.Configuration.Effective.StateConfigs;
 
 namespace Ottla.ClusterCopy.State;
 
+/// <summary>A source topic's configs, divided into those that are copied and those that are not.</summary>
 /// <param name="Error">Why the topic's configs could not be read.</param>
 /// <param name="Values">The configs to set on a copy of the topic.</param>
 /// <param name="Omitted">The overrides that belong to the source cluster, or that Ottla does not have.</param>
@@ -17,7 +18,7 @@ internal sealed record CopiedConfigs(
 /// <summary>Selects the configs that a copy of a topic needs in another cluster.</summary>
 internal static class TopicConfigCopy
 {
-    /// <summary>A topic's configs take about 4 KiB in a response.</summary>
+    /// <summary>Limits the size of a DescribeConfigs response, in which each topic takes about 4 KiB.</summary>
     private const int TopicsPerRequest = 200;
 
     /// <summary>
@@ -41,7 +42,7 @@ internal static class TopicConfigCopy
     ];
 
     /// <summary>The prefixes of configs that depend on a cluster's brokers, remote storage or registry.</summary>
-    private static readonly string[] _clusterSpecific =
+    private static readonly string[] _clusterSpecificPrefixes =
     [
         "confluent.",
         "follower.",
@@ -59,7 +60,7 @@ internal static class TopicConfigCopy
     public static bool IsCopied(string name) =>
         TopicConfigs.Catalog.Knows(name)
         && !StateConfigs.IsTopicState(name)
-        && !_clusterSpecific.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+        && !_clusterSpecificPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     public static async Task<Dictionary<string, CopiedConfigs>> Read(
         AdminClient source,
@@ -80,7 +81,11 @@ internal static class TopicConfigCopy
 
     private static CopiedConfigs SplitIntoCopiedAndOmitted(ConfigDescription topic)
     {
-        var configs = new CopiedConfigs(topic.Error, new(StringComparer.Ordinal), new(StringComparer.Ordinal));
+        var configs = new CopiedConfigs(
+            topic.Error,
+            Values: new(StringComparer.Ordinal),
+            Omitted: new(StringComparer.Ordinal)
+        );
         foreach (var (name, value, source, _, _) in topic.Entries)
         {
             var isTopicOverride = source == ConfigSource.DynamicTopic;
