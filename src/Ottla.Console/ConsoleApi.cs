@@ -22,23 +22,25 @@ internal static class ConsoleApi
     public static ApiRouteTable Create(ConsoleOptions options, SearchLimits limits, ILogger log)
     {
         var cluster = new ConsoleCluster(options);
-        var api = new Api(options.IsReadOnly, cluster.InvalidateMetadata, new(options.Audit), log);
-        var nodes = new BrokerHttpClient(cluster, options);
-        var growth = new LogSizeMonitor(cluster);
-        var traffic = new TrafficMonitor(cluster, nodes, growth);
+        // Api wraps functions as HTTP handlers. Query handlers are static. The others need this instance for the
+        // read-only flag and the audit log.
+        var api = new Api(options.IsReadOnly, onChanged: cluster.InvalidateMetadata, audit: new(options.Audit), log);
+        var brokerHttp = new BrokerHttpClient(cluster, options);
+        var logSizes = new LogSizeMonitor(cluster);
+        var traffic = new TrafficMonitor(cluster, brokerHttp, logSizes);
         var quorum = new QuorumOutageMonitor(cluster, options);
         var overview = new OverviewApi(cluster, traffic, quorum);
         var voters = new VotersApi(cluster);
         var broker = new BrokerApi(cluster);
 
-        var backlogs = new ShareBacklogReader(cluster, nodes);
+        var backlogs = new ShareBacklogReader(cluster, brokerHttp);
         var groups = new GroupsApi(cluster, backlogs);
 
         // The history chart gets its own TrafficMonitor. A monitor's rates cover the time since its last reading, so
         // with a shared monitor, a point would cover only the time since the overview page last polled.
         var history = new ClusterHistory(
             cluster,
-            new TrafficMonitor(cluster, nodes, new LogSizeMonitor(cluster)),
+            new TrafficMonitor(cluster, brokerHttp, new LogSizeMonitor(cluster)),
             groups
         );
         var events = new ClusterEventDetector(cluster.Time);
@@ -54,11 +56,12 @@ internal static class ConsoleApi
 
         var subjects = new SubjectsApi(options.Registry, options.Platform);
 
+        // The lab routes control the nodes of a test cluster that `ottla lab` started.
         var lab = new LabApi(options.Lab);
         var routes = new ApiRouteTable(cluster.Close);
         AddAccess(routes, api, cluster);
         AddSubjects(routes, api, subjects);
-        AddTopics(routes, api, cluster, nodes, growth);
+        AddTopics(routes, api, cluster, brokerHttp, logSizes);
         AddGroups(routes, api, groups, new QueuesApi(cluster, backlogs));
         AddTransactions(routes, api, new TransactionsApi(cluster));
         AddRecords(routes, api, new RecordsApi(cluster, limits, subjects), new ResendApi(cluster, limits));
@@ -84,12 +87,12 @@ internal static class ConsoleApi
         ApiRouteTable routes,
         Api api,
         ConsoleCluster cluster,
-        BrokerHttpClient nodes,
-        LogSizeMonitor growth
+        BrokerHttpClient brokerHttp,
+        LogSizeMonitor logSizes
     )
     {
-        var topics = new TopicsApi(cluster, growth);
-        var moves = new ReassignmentsApi(cluster);
+        var topics = new TopicsApi(cluster, logSizes);
+        var reassignments = new ReassignmentsApi(cluster);
         var configs = new ConfigsApi(cluster);
         routes
             .Get("/api/topics", Api.QueryHandler(ResponseJson.Default.TopicRowArray, topics.List))
@@ -100,7 +103,7 @@ internal static class ConsoleApi
             .Get("/api/topic", Api.QueryHandler(ResponseJson.Default.TopicResponse, topics.Describe))
             .Get(
                 "/api/segments",
-                Api.QueryHandler(SegmentJson.Default.SegmentRowArray, new SegmentsApi(cluster, nodes).List)
+                Api.QueryHandler(SegmentJson.Default.SegmentRowArray, new SegmentsApi(cluster, brokerHttp).List)
             )
             .Post("/api/topics", api.ChangeHandler(ResponseJson.Default.NewTopicRequest, topics.Create))
             .Post(
@@ -109,17 +112,26 @@ internal static class ConsoleApi
             )
             .Post("/api/topic/purge", api.ChangeHandler(ResponseJson.Default.NameRequest, topics.Purge))
             .Post("/api/topic/delete", api.ChangeHandler(ResponseJson.Default.NameRequest, topics.Delete))
-            .Post("/api/topic/elect", api.ChangeHandler(ResponseJson.Default.NameRequest, moves.ElectPreferredLeaders))
+            .Post(
+                "/api/topic/elect",
+                api.ChangeHandler(ResponseJson.Default.NameRequest, reassignments.ElectPreferredLeaders)
+            )
             .Post(
                 "/api/topic/plan",
                 Api.QueryWithBodyHandler(
                     ResponseJson.Default.PlanRequest,
                     ResponseJson.Default.PlanRowArray,
-                    moves.PlanReassignment
+                    reassignments.PlanReassignment
                 )
             )
-            .Post("/api/topic/move", api.ChangeHandler(ResponseJson.Default.MoveRequest, moves.StartReassignment))
-            .Post("/api/topic/stay", api.ChangeHandler(ResponseJson.Default.NameRequest, moves.CancelReassignment))
+            .Post(
+                "/api/topic/move",
+                api.ChangeHandler(ResponseJson.Default.MoveRequest, reassignments.StartReassignment)
+            )
+            .Post(
+                "/api/topic/stay",
+                api.ChangeHandler(ResponseJson.Default.NameRequest, reassignments.CancelReassignment)
+            )
             .Get("/api/configs", Api.QueryHandler(ResponseJson.Default.ConfigRowArray, configs.Describe))
             .Post("/api/configs", api.ChangeHandler(ResponseJson.Default.ConfigRequest, configs.Alter));
     }

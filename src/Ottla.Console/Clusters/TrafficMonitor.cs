@@ -10,6 +10,7 @@ namespace Ottla.Console.Clusters;
 /// <param name="Requests">All requests, including those between brokers.</param>
 internal sealed record TrafficRow(long In, long Out, long Requests);
 
+/// <summary>The cluster's throughput at the latest scrape.</summary>
 /// <param name="Brokers">The brokers whose throughput is known.</param>
 /// <param name="Total">The total. It is null unless all brokers are known, because a partial sum would mislead.</param>
 /// <param name="LogGrowthBytesPerSecond">
@@ -83,7 +84,9 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
         return Volatile.Read(ref _latest);
     }
 
-    /// <summary>Scrapes twice if there is no previous reading to compute rates from.</summary>
+    /// <summary>
+    /// Updates the snapshot. A rate needs two readings, so without a previous one, the brokers are scraped twice.
+    /// </summary>
     private async Task Refresh(ClusterMetadata metadata)
     {
         // Yield, so that the scrape does not delay the caller's response.
@@ -158,8 +161,8 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
             foreach (var range in text.Span.Split((byte)'\n'))
             {
                 var line = text.Span[range];
-                var isRequest = line.StartsWith("kafka_network_requestmetrics_requests_total{"u8);
-                if (!isRequest && !line.StartsWith("kafka_server_brokertopicmetrics_bytes"u8))
+                var isRequestCounter = line.StartsWith("kafka_network_requestmetrics_requests_total{"u8);
+                if (!isRequestCounter && !line.StartsWith("kafka_server_brokertopicmetrics_bytes"u8))
                     continue;
                 // Skip the FetchConsumer and FetchFollower counters, because the `Fetch` counter already includes both.
                 if (line.IndexOf("FetchConsumer"u8) >= 0 || line.IndexOf("FetchFollower"u8) >= 0)
@@ -172,10 +175,10 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
                 if (words.Length == 0)
                     continue;
 
-                var valueIndex = isRequest || words.Length < 2 ? 0 : 1;
+                var valueIndex = isRequestCounter || words.Length < 2 ? 0 : 1;
                 if (!double.TryParse(words[valueIndex], CultureInfo.InvariantCulture, out var value))
                     continue;
-                if (isRequest)
+                if (isRequestCounter)
                     requests += value;
                 else if (words[0] == TrafficMonitor.BytesInMetric)
                     bytesIn = value;
@@ -188,6 +191,7 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
 
         public TrafficRow RatesSince(Reading before, TimeProvider time)
         {
+            // The lower bound prevents a division by zero.
             var seconds = Math.Max(0.001, time.GetElapsedTime(before.Timestamp, Timestamp).TotalSeconds);
             return new TrafficRow(
                 Rate(BytesIn, before.BytesIn),

@@ -30,7 +30,7 @@ internal readonly record struct Rights(int Bits)
 /// brokers add to responses (KIP-430), because simply trying an operation would log a denial. It is thread-safe.
 /// </summary>
 /// <remarks>The rights only decide what the console requests and offers. The brokers enforce the ACLs.</remarks>
-/// <param name="getAdmin">Returns the identity's client.</param>
+/// <param name="getAdmin">Returns the admin client that connects as that principal.</param>
 /// <param name="time">The clock.</param>
 internal sealed class UserRightsLookup(Func<AdminClient> getAdmin, TimeProvider time)
 {
@@ -39,7 +39,10 @@ internal sealed class UserRightsLookup(Func<AdminClient> getAdmin, TimeProvider 
 
     private readonly CachedRequest<Rights> _clusterRightsCache = new(time, ageSeconds: 2);
 
-    /// <summary>The probe's result is kept for an hour, because the broker logs each denied probe.</summary>
+    /// <summary>
+    /// Whether <see cref="ProbeRequest"/> was allowed. The result is kept for an hour, because the broker logs each
+    /// denied probe.
+    /// </summary>
     private readonly CachedRequest<bool> _canDescribeConfigs = new(time, ageSeconds: 3_600);
     private volatile Task<Rights>? _lastClusterRights;
 
@@ -75,7 +78,7 @@ internal sealed class UserRightsLookup(Func<AdminClient> getAdmin, TimeProvider 
             rights[topic.Name!] =
                 topic.ErrorCode == ErrorCode.TopicAuthorizationFailed
                     ? Rights.None
-                    : new(topic.TopicAuthorizedOperations);
+                    : new Rights(topic.TopicAuthorizedOperations);
         return rights;
     }
 
@@ -93,18 +96,18 @@ internal sealed class UserRightsLookup(Func<AdminClient> getAdmin, TimeProvider 
                 CancellationToken.None
             )
             .ConfigureAwait(false);
-        return new(response.Groups[0].AuthorizedOperations);
+        return new Rights(response.Groups[0].AuthorizedOperations);
     }
 
     private async Task<Rights> FetchClusterRights()
     {
         var response = await SendIfSupported(Apis.DescribeCluster, new() { IncludeClusterAuthorizedOperations = true })
             .ConfigureAwait(false);
-        var rights = response is null ? Rights.Unknown : new(response.ClusterAuthorizedOperations);
+        var rights = response is null ? Rights.Unknown : new Rights(response.ClusterAuthorizedOperations);
         // If the user lacks Describe on the cluster, the broker reports no operations at all, even if others are
         // allowed. So send one DescribeConfigs request, which may be denied, to find out whether the user can access
         // configs.
-        if (rights.Bits == 0)
+        if (rights == Rights.None)
         {
             var canDescribeConfigs = await _canDescribeConfigs
                 .Get(ProbeDescribeConfigs, CancellationToken.None)

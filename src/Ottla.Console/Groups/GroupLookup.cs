@@ -13,6 +13,7 @@ internal readonly record struct GroupPosition(long Offset, long? ReportedLag = n
     public long LagTo(long end) => ReportedLag ?? Math.Max(0, end - Offset);
 }
 
+/// <summary>A group of any type, with its members and offsets.</summary>
 /// <param name="Kind">`consumer` of either protocol, `share` or `streams`.</param>
 /// <param name="Positions">The group's offsets.</param>
 /// <param name="MemberByPartition">Members by the partitions that they read.</param>
@@ -30,6 +31,10 @@ internal sealed record GroupSnapshot(
 /// Describes consumer, share and streams groups in a common form. Only ListGroups returns a group's type, so a lookup
 /// by ID tries each type in turn.
 /// </summary>
+/// <param name="backlogs">
+/// Reads share group offsets from the brokers' metrics. If it is null, only the offsets that the Kafka protocol reports
+/// are returned.
+/// </param>
 internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? backlogs = null)
 {
     /// <exception cref="BrokerException">There is no such group.</exception>
@@ -92,12 +97,14 @@ internal sealed class GroupLookup(ConsoleCluster cluster, ShareBacklogReader? ba
         }
         catch (BrokerException failure)
         {
-            cluster.DeniedGroups.Record(group.Id, failure.Code == ErrorCode.GroupAuthorizationFailed);
+            cluster.DeniedGroups.Record(group.Id, isDenied: failure.Code == ErrorCode.GroupAuthorizationFailed);
             return null;
         }
     }
 
-    /// <summary>Null if the coordinator is unavailable.</summary>
+    /// <summary>
+    /// Returns a listed group's member count, or null if access is denied or its coordinator is unavailable.
+    /// </summary>
     public async Task<int?> GetMemberCount(GroupListing group, CancellationToken cancellation)
     {
         if (group.State is "Empty" or "Dead")

@@ -6,7 +6,10 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Groups;
 
-/// <summary>The backlog of a share group in one partition. A value that no broker reports is null.</summary>
+/// <summary>
+/// The backlog of a share group in one partition. A value that no broker reports is null, except that the in-flight and
+/// delayed counts are then 0.
+/// </summary>
 internal sealed record QueueRow(
     string Topic,
     int Partition,
@@ -23,7 +26,7 @@ internal sealed record QueueRow(
 /// <remarks>
 /// It is thread-safe. All viewers share one reading per second. Apache Kafka brokers have none of these metrics.
 /// </remarks>
-internal sealed class ShareBacklogReader(ConsoleCluster cluster, BrokerHttpClient nodes)
+internal sealed class ShareBacklogReader(ConsoleCluster cluster, BrokerHttpClient brokerHttp)
 {
     private const string Prefix = "ottla_sharegroup_";
     private const string StartOffsetMetric = Prefix + "start_offset";
@@ -37,11 +40,12 @@ internal sealed class ShareBacklogReader(ConsoleCluster cluster, BrokerHttpClien
     private readonly CachedRequest<ILookup<string, Sample>> _samplesByGroup = new(cluster.Time);
 
     /// <summary>Returns no rows if the brokers do not respond soon.</summary>
-    public async Task<QueueRow[]> GetBacklog(string group, CancellationToken cancellation) =>
-        await cluster.AwaitOptionalData(_samplesByGroup.Get(ScrapeBrokers, cancellation)).ConfigureAwait(false)
-            is { } samples
-            ? BuildRows(samples[group])
-            : [];
+    public async Task<QueueRow[]> GetBacklog(string group, CancellationToken cancellation)
+    {
+        var scrape = _samplesByGroup.Get(ScrapeBrokers, cancellation);
+        var samples = await cluster.AwaitOptionalData(scrape).ConfigureAwait(false);
+        return samples is null ? [] : BuildRows(samples[group]);
+    }
 
     /// <summary>
     /// Parses lines of the form <c>NAME{group="G",topic="T",partition="0"} VALUE</c>, and ignores all others.
@@ -131,7 +135,9 @@ internal sealed class ShareBacklogReader(ConsoleCluster cluster, BrokerHttpClien
     {
         try
         {
-            var body = await nodes.Get(broker, ScrapePath, clusterId, CancellationToken.None).ConfigureAwait(false);
+            var body = await brokerHttp
+                .Get(broker, ScrapePath, clusterId, CancellationToken.None)
+                .ConfigureAwait(false);
             return Encoding.UTF8.GetString(body.Span);
         }
         catch (RefusedException)

@@ -17,8 +17,8 @@ internal sealed class RefusedException(string message, int status = StatusCodes.
 }
 
 /// <summary>
-/// Wraps functions as HTTP handlers: reads and writes JSON, turns exceptions into error responses, and logs each
-/// change.
+/// Wraps the web console's functions as HTTP handlers: reads and writes JSON, turns exceptions into error responses,
+/// and logs each change.
 /// </summary>
 internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudit audit, ILogger log)
 {
@@ -142,7 +142,7 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
             .DeserializeAsync(context.Request.Body, type, context.RequestAborted)
             .ConfigureAwait(false)
             ?? throw new RefusedException("The request is empty.");
-        ValidateRequired(request, type, "");
+        ValidateRequired(request, type, name: "");
         return request;
     }
 

@@ -14,21 +14,21 @@ namespace Ottla.Console.Live;
 /// <param name="At">Milliseconds since 1970.</param>
 internal sealed record HistoryPoint(long At, long? In, long? Out, long? Lag);
 
-/// <summary>Throughput and lag over the last hour.</summary>
+/// <summary>Keeps the last hour of throughput and lag for the web console's history chart.</summary>
 /// <remarks>
 /// Sampling starts with the first request and stops an hour after the last request, so an unused console costs nothing.
 /// It is thread-safe.
 /// </remarks>
 internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>> measure)
 {
-    private static readonly TimeSpan _window = TimeSpan.FromHours(1);
+    private static readonly TimeSpan _historyLength = TimeSpan.FromHours(1);
     private static readonly TimeSpan _watchedInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _idleInterval = TimeSpan.FromSeconds(60);
 
     private readonly Lock _lock = new();
     private readonly List<HistoryPoint> _points = [];
     private Task _sampling = Task.CompletedTask;
-    private long _lastRequest;
+    private long _lastRequestAt;
 
     public ClusterHistory(ConsoleCluster cluster, TrafficMonitor traffic, GroupsApi groups)
         : this(cluster.Time, () => Measure(cluster, traffic, groups)) { }
@@ -41,7 +41,7 @@ internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>>
     {
         lock (_lock)
         {
-            _lastRequest = time.GetTimestamp();
+            _lastRequestAt = time.GetTimestamp();
             if (_sampling.IsCompleted)
                 _sampling = SampleUntilUnused();
             RemoveExpired();
@@ -100,7 +100,7 @@ internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>>
 
     private async Task SampleUntilUnused()
     {
-        while (TimeSinceLastRequest() < _window)
+        while (TimeSinceLastRequest() < _historyLength)
         {
             var started = time.GetTimestamp();
             var point = await measure().ConfigureAwait(false);
@@ -126,12 +126,12 @@ internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>>
     private TimeSpan TimeSinceLastRequest()
     {
         lock (_lock)
-            return time.GetElapsedTime(_lastRequest);
+            return time.GetElapsedTime(_lastRequestAt);
     }
 
     private void RemoveExpired()
     {
-        var oldest = (time.GetUtcNow() - _window).ToUnixTimeMilliseconds();
+        var oldest = (time.GetUtcNow() - _historyLength).ToUnixTimeMilliseconds();
         _points.RemoveAll(point => point.At < oldest);
     }
 }

@@ -11,7 +11,8 @@ using Ottla.Security.Sasl;
 namespace Ottla.Console.Logins;
 
 /// <summary>
-/// The credentials of a user who logged in as a Kafka principal. They are kept in memory until the session ends.
+/// The credentials of a user who logged in to the web console as a Kafka principal. They are kept in memory until the
+/// session ends.
 /// </summary>
 /// <remarks>
 /// It is thread-safe. A broker keeps serving a connection whose user was deleted, so the credentials are verified again
@@ -30,7 +31,7 @@ internal sealed class KafkaIdentity
     private readonly KafkaLogin _login;
     private readonly NetworkPlatform _platform;
 
-    /// <summary>Returns the Authorization header for the cluster's registry.</summary>
+    /// <summary>Returns the Authorization header for the cluster's schema registry.</summary>
     private readonly Func<string> _getAuthorizationHeader;
 
     private long _verifiedAt;
@@ -60,7 +61,9 @@ internal sealed class KafkaIdentity
     /// <summary>Null for a login with a password.</summary>
     private OidcTokens? Tokens { get; init; }
 
-    /// <summary>Returns null if the cluster rejects the password for every mechanism.</summary>
+    /// <summary>
+    /// Logs in to a broker with a password. Returns null if the cluster rejects the password for every mechanism.
+    /// </summary>
     /// <exception cref="RefusedException">No broker could be reached.</exception>
     public static async Task<KafkaIdentity?> LogIn(
         KafkaLogin login,
@@ -82,7 +85,9 @@ internal sealed class KafkaIdentity
         return null;
     }
 
-    /// <summary>Returns null if the cluster rejects the token.</summary>
+    /// <summary>
+    /// Logs in to a broker with a single sign-on (OIDC) token. Returns null if the cluster rejects the token.
+    /// </summary>
     /// <exception cref="RefusedException">No broker could be reached.</exception>
     public static async Task<KafkaIdentity?> LogIn(KafkaLogin login, NetworkPlatform platform, OidcTokens tokens)
     {

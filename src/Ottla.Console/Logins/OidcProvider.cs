@@ -45,12 +45,15 @@ internal sealed class OidcProvider(OidcLogin settings, TimeProvider time) : IDoc
         }
     }
 
-    public async Task<string> BuildAuthorizationUrl(OidcAttempt attempt, HttpRequest browserRequest) =>
-        new OpenIdConnectMessage
+    /// <summary>
+    /// Returns the provider's URL at which the browser starts this login attempt (authorization code flow with PKCE).
+    /// </summary>
+    public async Task<string> BuildAuthorizationUrl(OidcAttempt attempt, HttpRequest browserRequest)
+    {
+        var configuration = await GetConfiguration().ConfigureAwait(false);
+        var message = new OpenIdConnectMessage
         {
-            IssuerAddress = RequireSecure(
-                (await GetConfiguration().ConfigureAwait(false)).AuthorizationEndpoint
-            ).AbsoluteUri,
+            IssuerAddress = RequireSecure(configuration.AuthorizationEndpoint).AbsoluteUri,
             EnableTelemetryParameters = false,
             ResponseType = OpenIdConnectResponseType.Code,
             ClientId = settings.ClientId,
@@ -59,7 +62,9 @@ internal sealed class OidcProvider(OidcLogin settings, TimeProvider time) : IDoc
             State = attempt.State,
             Nonce = attempt.Nonce,
             Parameters = { ["code_challenge"] = attempt.CodeChallenge, ["code_challenge_method"] = "S256" },
-        }.CreateAuthenticationRequestUrl();
+        };
+        return message.CreateAuthenticationRequestUrl();
+    }
 
     public Task<OpenIdConnectMessage> RedeemAuthorizationCode(
         string code,
@@ -89,7 +94,7 @@ internal sealed class OidcProvider(OidcLogin settings, TimeProvider time) : IDoc
         var (status, text) = await Send(request).ConfigureAwait(false);
         // If the access token was issued for the brokers as its audience, the UserInfo endpoint may reject it. That is
         // not an error.
-        if (status is 401 or 403 && settings.SendsAccessToken)
+        if (status is (401 or 403) && settings.SendsAccessToken)
             return null;
         var hasClaims = status == 200 && JwtText.ParseObject(text) is not null;
         if (!hasClaims)

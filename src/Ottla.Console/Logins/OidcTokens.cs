@@ -12,7 +12,10 @@ namespace Ottla.Console.Logins;
 /// The tokens of one user's single sign-on. The node sends them only to the identity provider and the cluster. It is
 /// thread-safe.
 /// </summary>
-/// <remarks>The brokers verify the token that they get, and decide the principal and the groups from it.</remarks>
+/// <remarks>
+/// The web console logs in to the brokers with the broker token, which is the ID token or, if so configured, the access
+/// token. The brokers verify it, and take the principal and the groups from it.
+/// </remarks>
 internal sealed class OidcTokens
 {
     private static readonly TimeSpan _retryBackoff = TimeSpan.FromSeconds(5);
@@ -20,6 +23,8 @@ internal sealed class OidcTokens
     private readonly Lock _lock = new();
     private readonly OidcProvider _provider;
     private readonly OidcLogin _settings;
+
+    /// <summary>The `sub` claim of the first ID token, which identifies the user's account.</summary>
     private readonly string _subject;
     private volatile Grant _grant;
     private Task _refreshing = Task.CompletedTask;
@@ -134,8 +139,8 @@ internal sealed class OidcTokens
             // Keep the new refresh token at once. The previous refresh token is no longer valid, even if the
             // verification below fails.
             old = old with { RefreshToken = response.RefreshToken ?? old.RefreshToken };
-            // A provider need not return a new ID token. In that case, stop refreshing, and let the session end when
-            // the current token expires.
+            // The broker token can be missing, because a provider need not return a new ID token. In that case, stop
+            // refreshing, and let the session end when the current token expires.
             if (BrokerTokenOf(response) is null)
                 _grant = old with { RefreshToken = null };
             else
@@ -183,7 +188,7 @@ internal sealed class OidcTokens
                 throw InvalidResponseError(reason);
             var expiry = new DateTimeOffset(jwt.ValidTo, TimeSpan.Zero);
             var refreshAt = Now + (expiry - Now) / 2;
-            return new(claims, jwt.EncodedToken, expiry, response.RefreshToken ?? refreshToken, refreshAt);
+            return new Grant(claims, jwt.EncodedToken, expiry, response.RefreshToken ?? refreshToken, refreshAt);
         }
         catch (Exception invalid) when (invalid is ArgumentException or JsonException or InvalidOperationException)
         {

@@ -6,6 +6,7 @@ using Ottla.Schemas.Text;
 
 namespace Ottla.Console.Records;
 
+/// <summary>A record in the three forms that the web console needs.</summary>
 /// <param name="Stored">The record as it is in the log.</param>
 /// <param name="ForDisplay">What the page shows and filters see; the same object if nothing was decoded.</param>
 /// <param name="ForExport">
@@ -32,7 +33,10 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
     /// <summary>Why records with a schema ID are not decoded; null if they are.</summary>
     public string? RegistryProblem { get; private set; }
 
-    /// <summary>Why the last batch that was skipped could not be decoded; null if none was skipped.</summary>
+    /// <summary>
+    /// Why the last skipped batch could not be decoded; null if none was skipped. The decoder only stores this for its
+    /// caller.
+    /// </summary>
     public string? BatchProblem { get; set; }
 
     /// <summary>

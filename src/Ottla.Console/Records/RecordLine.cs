@@ -3,6 +3,7 @@ using Ottla.Client.Consuming;
 
 namespace Ottla.Console.Records;
 
+/// <summary>The web console's preview of a field: a record's key, its value, or a header value.</summary>
 /// <param name="Text">The start of the field, if it is valid UTF-8.</param>
 /// <param name="Hex">The start of the field otherwise.</param>
 /// <param name="Size">The full size in bytes.</param>
@@ -29,7 +30,7 @@ internal sealed record FieldText(string? Text, string? Hex, int Size)
             shown = shown[..^1];
         try
         {
-            return new FieldText(StrictUtf8.GetString(shown), null, whole.Length);
+            return new FieldText(StrictUtf8.GetString(shown), Hex: null, whole.Length);
         }
         catch (DecoderFallbackException)
         {
@@ -150,7 +151,10 @@ internal sealed record NewHeader(string Key, string Value);
 /// <param name="Headers">The headers in order. A key may occur several times.</param>
 internal sealed record NewRecord(string? Key, string? Value, NewHeader[]? Headers);
 
-/// <summary>With a subject, keys or values are JSON, and are encoded with its latest schema.</summary>
+/// <summary>
+/// The browser's request to produce records. If it names a schema registry subject for the keys or the values, they are
+/// given as JSON, and are encoded with the subject's latest schema.
+/// </summary>
 internal sealed record ProduceRequest(
     string Topic,
     int? Partition,

@@ -11,6 +11,7 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Records;
 
+/// <summary>A record that the user has selected to resend, with any edits.</summary>
 /// <param name="Time">
 /// The record's timestamp as the user saw it. If the stored record has another timestamp, the topic was recreated
 /// meanwhile, and the resend is rejected.
@@ -148,7 +149,7 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
     }
 
     /// <summary>
-    /// Returns the edited text as UTF-8, or else a copy of the stored bytes. The copy keeps a small record from holding
+    /// Returns the edited text as UTF-8, or else the stored bytes in a new array, so that a small record does not hold
     /// a larger buffer in memory.
     /// </summary>
     private static byte[]? EditedOrStoredBytes(string? edited, ReadOnlyMemory<byte>? stored) =>
@@ -180,16 +181,14 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
                 ?? throw new RefusedException(
                     $"Cannot find the selected message at offset {selected.Offset} of {partition}. Nothing was sent. Search again."
                 );
-            var (key, value) = (
-                EditedOrStoredBytes(selected.Key, found.Key),
-                EditedOrStoredBytes(selected.Value, found.Value)
-            );
+            var key = EditedOrStoredBytes(selected.Key, found.Key);
+            var value = EditedOrStoredBytes(selected.Value, found.Value);
             var headerBytes = found.Headers.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
             totalBytes += (key?.Length ?? 0) + (value?.Length ?? 0) + headerBytes;
             if (totalBytes > BytesMax)
                 throw new RefusedException($"The selected messages exceed {BytesMax >> 20} MiB. Nothing was sent.");
             copies.Add(
-                new(request.Target)
+                new ProducerRecord(request.Target)
                 {
                     Partition = keepsPartitions ? found.Partition : null,
                     Key = key,

@@ -61,6 +61,13 @@ internal sealed record SearchRange(
     /// Resolves `topic=`, `partition=`, `from=` and `value=` to offsets. The end offsets are fixed now, so that
     /// producers cannot prolong the search.
     /// </summary>
+    /// <remarks>
+    /// <para>
+    /// `from=earliest` and `from=latest` both cover the whole log, because "latest" means reading it backward.
+    /// </para>
+    /// <para>`from=offset` and `from=time` start at the offset or timestamp in `value`.</para>
+    /// <para>`from=end` starts at the end offset, or resumes at the timestamp in `value` if there is one.</para>
+    /// </remarks>
     /// <param name="cluster">
     /// Each leader is queried separately, so that an unresponsive one affects only its own partitions.
     /// </param>
@@ -77,7 +84,8 @@ internal sealed record SearchRange(
         var topic = request.RequiredQueryText("topic");
         // -1 selects all partitions.
         var requestedPartition = request.QueryNumber("partition", -1);
-        var (from, value) = (request.Query["from"].ToString(), request.QueryNumber("value", 0));
+        var from = request.Query["from"].ToString();
+        var offsetOrTimestamp = request.QueryNumber("value", 0);
         if (from is not ("" or "earliest" or "latest" or "end" or "offset" or "time"))
             throw new RefusedException($"Invalid from='{from}'. Use earliest, latest, end, offset or time.");
         var selected = await SelectPartitions(cluster, topic, requestedPartition, cancellation).ConfigureAwait(false);
@@ -85,10 +93,11 @@ internal sealed record SearchRange(
         var partitionsByLeader = selected
             .Where(partition => partition.Leader >= 0)
             .ToLookup(partition => partition.Leader, partition => new TopicPartition(topic, partition.Index));
-        var isByTime = from == "time" || (from == "end" && value > 0);
+        var resumesLiveSearch = from == "end" && offsetOrTimestamp > 0;
+        var isByTime = from == "time" || resumesLiveSearch;
         var startsTask = ListOffsets(ListOffsetsTimestamp.Earliest);
         // Without a time, byTime is not used, and the start offsets are only a placeholder.
-        var byTimeTask = isByTime ? ListOffsets(Math.Max(0, value)) : startsTask;
+        var byTimeTask = isByTime ? ListOffsets(Math.Max(0, offsetOrTimestamp)) : startsTask;
         var ends = await ListOffsets(ListOffsetsTimestamp.Latest).ConfigureAwait(false);
         var starts = await startsTask.ConfigureAwait(false);
         var byTime = await byTimeTask.ConfigureAwait(false);
@@ -107,13 +116,13 @@ internal sealed record SearchRange(
 
             // A lookup by time returns -1 if no record is at or after the timestamp.
             var isFoundByTime = isByTime && byTime[partition].Value >= 0;
-            var atTime = isFoundByTime ? byTime[partition].Value : end;
+            var offsetAtTimeOrEnd = isFoundByTime ? byTime[partition].Value : end;
             var startOffset = from switch
             {
                 // A resumed live search continues where it stopped, but catches up on a limited number of records.
-                "end" => Math.Max(atTime, end - ResultsMax / selected.Count),
-                "offset" => value,
-                "time" => atTime,
+                "end" => Math.Max(offsetAtTimeOrEnd, end - ResultsMax / selected.Count),
+                "offset" => offsetOrTimestamp,
+                "time" => offsetAtTimeOrEnd,
                 // A search for the latest records reads backward, and may also need the whole log.
                 _ => start,
             };

@@ -10,10 +10,11 @@ using Ottla.Schemas.Text;
 
 namespace Ottla.Console.Subjects;
 
-/// <param name="Url">Null if the console has no registry.</param>
-/// <param name="Compatibility">The global level.</param>
-/// <param name="Subjects">Their names.</param>
-/// <param name="Latest">Their latest versions, as far as the registry lists them.</param>
+/// <summary>The contents of the schema registry, for the web console's list of subjects.</summary>
+/// <param name="Url">The registry's URL, or null if the console has no registry.</param>
+/// <param name="Compatibility">The global compatibility level.</param>
+/// <param name="Subjects">The names of all subjects.</param>
+/// <param name="Latest">The latest version of each subject, as far as the registry lists them.</param>
 internal sealed record SubjectsResponse(string? Url, string? Compatibility, string[] Subjects, LatestVersion[] Latest);
 
 internal sealed record LatestVersion(string Subject, string Type, int Version);
@@ -32,7 +33,8 @@ internal sealed record CompatibilityRequest(string Subject, string Level);
 internal sealed record SubjectRequest(string Subject);
 
 /// <summary>
-/// Subjects, versions and compatibility, through the registry's REST API. Every method can throw a RegistryException.
+/// Serves the web console's requests for subjects, versions and compatibility by calling the schema registry's REST
+/// API. Every method can throw a RegistryException.
 /// </summary>
 internal sealed class SubjectsApi(ConsoleRegistry? registry, NetworkPlatform platform)
 {
@@ -63,7 +65,12 @@ internal sealed class SubjectsApi(ConsoleRegistry? registry, NetworkPlatform pla
             return new SubjectsResponse(Url: null, Compatibility: null, Subjects: [], Latest: []);
         var subjects = await RequiredClient.Get("/subjects", ParseStrings, cancellation).ConfigureAwait(false);
         var level = await RequiredClient.Get("/config", ParseCompatibilityLevel, cancellation).ConfigureAwait(false);
-        return new(endpoint.ToString(), level, subjects, await FetchLatestVersions(cancellation).ConfigureAwait(false));
+        return new SubjectsResponse(
+            endpoint.ToString(),
+            level,
+            subjects,
+            await FetchLatestVersions(cancellation).ConfigureAwait(false)
+        );
     }
 
     public async Task<SubjectResponse> Describe(string subject, CancellationToken cancellation)
@@ -173,7 +180,9 @@ internal sealed class SubjectsApi(ConsoleRegistry? registry, NetworkPlatform pla
         return new(request.Type, request.Text, request.References);
     }
 
-    /// <summary>An empty subject would give the path of another resource, such as the global config.</summary>
+    /// <summary>
+    /// Rejects an empty subject, which would give the path of another resource, such as the global config.
+    /// </summary>
     private static string RequireName(string subject) =>
         subject.Length > 0
             ? subject

@@ -28,9 +28,9 @@ internal sealed record ConfigRequest(string Kind, string Of, string Name, string
 /// </summary>
 internal sealed class ConfigsApi(ConsoleCluster cluster)
 {
-    private const int VisibilityChecksMax = 20;
+    private const int AppliedChecksMax = 20;
 
-    private static readonly TimeSpan _visibilityCheckInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _appliedCheckInterval = TimeSpan.FromMilliseconds(100);
 
     public async Task<ConfigRow[]> Describe(HttpRequest request, CancellationToken cancellation)
     {
@@ -83,7 +83,8 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
     /// immediately.
     /// </summary>
     /// <returns>
-    /// Whether the broker itself shows the value. Any other value may be a secret, and must not reach the log.
+    /// Whether the value may be logged. That is true only if the broker has reported the change, and the config is not
+    /// sensitive. An unconfirmed value may be a secret.
     /// </returns>
     private async Task<bool> WaitUntilApplied(
         ConfigResource resource,
@@ -91,7 +92,7 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
         CancellationToken cancellation
     )
     {
-        for (var attempt = 0; attempt < VisibilityChecksMax; attempt++)
+        for (var attempt = 0; attempt < AppliedChecksMax; attempt++)
         {
             var described = await cluster
                 .Admin.DescribeConfigs([resource], [request.Name], cancellation)
@@ -105,7 +106,7 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
             var isApplied = request.Value is null ? !isOverride : hasNewValue;
             if (isApplied)
                 return !entry.IsSensitive;
-            await Task.Delay(_visibilityCheckInterval, cluster.Time, cancellation).ConfigureAwait(false);
+            await Task.Delay(_appliedCheckInterval, cluster.Time, cancellation).ConfigureAwait(false);
         }
 
         return false;

@@ -7,9 +7,11 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Topics;
 
+/// <summary>A partition's reassignment in progress, which the web console calls a move.</summary>
 /// <param name="Copied">The bytes in the new replicas, or null if their brokers did not respond.</param>
 internal sealed record MoveRow(IReadOnlyList<int> Adding, IReadOnlyList<int> Removing, long? Copied);
 
+/// <summary>Requests a preview of a reassignment of the topic <paramref name="Name"/>.</summary>
 /// <param name="Brokers">The brokers to place the replicas on.</param>
 /// <param name="Replicas">The replication factor.</param>
 internal sealed record PlanRequest(string Name, int[] Brokers, int Replicas);
@@ -50,7 +52,7 @@ internal sealed class ReassignmentsApi(ConsoleCluster cluster)
                 + $"{failed[0].Name} does not: {failed[0].Error.ProtocolName()}.";
     }
 
-    /// <summary>The partitions that a move would change. Nothing is moved.</summary>
+    /// <summary>Returns the partitions that a reassignment would change, without starting it.</summary>
     public async Task<PlanRow[]> PlanReassignment(PlanRequest request, CancellationToken cancellation)
     {
         var metadata = await cluster.Admin.DescribeCluster(cancellation).ConfigureAwait(false);
@@ -144,6 +146,7 @@ internal sealed class ReassignmentsApi(ConsoleCluster cluster)
     private static string FormatPartitionCount(int partitions) =>
         partitions == 1 ? "1 partition" : $"{partitions} partitions";
 
+    /// <summary>Returns the size of each replica in bytes, or null after a broker error or a short timeout.</summary>
     private async Task<Dictionary<(int Broker, TopicPartition Partition), long>?> ReadReplicaSizes(
         int[] brokers,
         TopicPartition[] partitions,

@@ -31,9 +31,9 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
 
     public async Task<SegmentRow[]> List(HttpRequest request, CancellationToken cancellation)
     {
-        var name = request.RequiredQueryText("name");
+        var topicName = request.RequiredQueryText("name");
         var describingCluster = cluster.Admin.Nodes.Describe(cancellation: cancellation);
-        var topics = await cluster.Admin.DescribeTopics([name], cancellation: cancellation).ConfigureAwait(false);
+        var topics = await cluster.Admin.DescribeTopics([topicName], cancellation: cancellation).ConfigureAwait(false);
         var partitionsByLeader = topics
             .SelectMany(topic => topic.Partitions)
             .Where(partition => partition.Leader >= 0)
@@ -44,7 +44,15 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
             .Where(leader => hosts.ContainsKey(leader.Key))
             .Select(async leader =>
             {
-                var fetching = FetchSegments((leader.Key, hosts[leader.Key]), described.ClusterId, name, cancellation);
+                var fetching = FetchSegments(
+                    (leader.Key, hosts[leader.Key]),
+                    described.ClusterId,
+                    topicName,
+                    cancellation
+                );
+
+                // AwaitOptionalData returns null after a broker error or a short timeout, so one broker cannot delay
+                // the page.
                 var segments = await cluster.AwaitOptionalData(fetching).ConfigureAwait(false) ?? [];
 
                 // A node also reports its follower replicas. Keep only the partitions that it leads.
@@ -52,15 +60,15 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
             });
         var responses = await Task.WhenAll(requests).ConfigureAwait(false);
         var rows = responses.SelectMany(response => response).ToList();
-        var unreported = UnreportedByLeader(name, partitionsByLeader, rows);
+        var unreported = UnreportedByLeader(topicName, partitionsByLeader, rows);
         if (unreported.Count > 0)
-            rows.AddRange(await EstimateWholeLogs(name, unreported, cancellation).ConfigureAwait(false));
+            rows.AddRange(await EstimateWholeLogs(topicName, unreported, cancellation).ConfigureAwait(false));
         return [.. rows.OrderBy(row => row.Partition).ThenBy(row => row.First)];
     }
 
     /// <summary>Returns the segments of a node's replicas, or none if the request fails.</summary>
     private async Task<SegmentRow[]> FetchSegments(
-        (int, string) node,
+        (int Id, string Host) node,
         string? clusterId,
         string topic,
         CancellationToken cancellation
@@ -97,7 +105,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
 
     /// <summary>Describes each partition as a single segment, using only Kafka's standard APIs.</summary>
     private async Task<IEnumerable<SegmentRow>> EstimateWholeLogs(
-        string name,
+        string topicName,
         ILookup<int, TopicPartition> partitionsByLeader,
         CancellationToken cancellation
     )
@@ -108,7 +116,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
             cancellation
         );
         var readingEnds = cluster.ListOffsetsByLeader(partitionsByLeader, ListOffsetsTimestamp.Latest, cancellation);
-        var readingRetention = ReadRetentionMs(name, cancellation);
+        var readingRetention = ReadRetentionMs(topicName, cancellation);
         // Timestamp 0 finds the first record that has a timestamp.
         var timestamps = partitionsByLeader.SelectMany(leader => leader).ToDictionary(partition => partition, _ => 0L);
         var firstRecords = await cluster
@@ -126,7 +134,7 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
                 endOffsets[partition].Value,
                 Bytes: null,
                 Newest: null,
-                EarliestExpiry(partition)
+                Due: EarliestExpiry(partition)
             ));
 
         long? EarliestExpiry(TopicPartition partition)
@@ -143,12 +151,12 @@ internal sealed class SegmentsApi(ConsoleCluster cluster, BrokerHttpClient broke
     }
 
     /// <summary>Returns null if the topic has no time-based retention, or if its configs are unavailable.</summary>
-    private async Task<long?> ReadRetentionMs(string name, CancellationToken cancellation)
+    private async Task<long?> ReadRetentionMs(string topicName, CancellationToken cancellation)
     {
         var described = await cluster
             .AwaitOptionalData(
                 cluster.Admin.DescribeConfigs(
-                    [new ConfigResource(ConfigResourceType.Topic, name)],
+                    [new ConfigResource(ConfigResourceType.Topic, topicName)],
                     cancellation: cancellation
                 )
             )

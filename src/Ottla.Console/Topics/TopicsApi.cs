@@ -52,7 +52,8 @@ internal sealed record NewTopicRequest(
 internal sealed record GrowTopicRequest(string Name, int Partitions);
 
 /// <summary>
-/// Topics and their partitions: Metadata, DescribeTopicPartitions, ListOffsets; sizes by DescribeLogDirs.
+/// Serves the web console's requests to list, describe, create, grow, purge and delete topics. A method that changes a
+/// topic returns the message to show to the user.
 /// </summary>
 internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
 {
@@ -143,9 +144,8 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
             ReplicationFactor = topic.Replicas,
             Configs = topic.Configs ?? [],
         };
-        foreach (
-            var result in await cluster.Admin.CreateTopics([newTopic], cancellation: cancellation).ConfigureAwait(false)
-        )
+        var results = await cluster.Admin.CreateTopics([newTopic], cancellation: cancellation).ConfigureAwait(false);
+        foreach (var result in results)
             result.ThrowIfFailed();
         return $"Created topic {topic.Name}.";
     }
@@ -178,11 +178,8 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
             .ToDictionary(partition => new TopicPartition(topic.Name, partition.Index), _ => Offset.None);
         if (deleteBeforeOffsets.Count == 0)
             throw new RefusedException($"Topic {topic.Name} does not exist.");
-        foreach (
-            var (partition, result) in await cluster
-                .Admin.DeleteRecords(deleteBeforeOffsets, cancellation)
-                .ConfigureAwait(false)
-        )
+        var results = await cluster.Admin.DeleteRecords(deleteBeforeOffsets, cancellation).ConfigureAwait(false);
+        foreach (var (partition, result) in results)
         {
             // A DeleteRecords response has no error message, so look up whether the topic is protected from deletion.
             var message = await cluster
@@ -207,6 +204,8 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
         );
         var described = await cluster.AwaitOptionalData(describing).ConfigureAwait(false);
         var owner = described?.SelectMany(resource => resource.Entries).FirstOrDefault()?.Value;
+
+        // ImportState is used only to parse the mirror's name from the config's value.
         return new ImportState(owner, IsSealed: false).Mirror;
     }
 

@@ -16,7 +16,8 @@ namespace Ottla.Console.Transactions;
 internal sealed class HangingTransactions(ConsoleCluster cluster)
 {
     /// <summary>
-    /// The default `transaction.max.timeout.ms`. The coordinator may still end a younger transaction.
+    /// How long a producer must have been idle before its transaction can count as hanging. It is the default
+    /// `transaction.max.timeout.ms`, because the coordinator may still end a younger transaction.
     /// </summary>
     private const long AgeMinMs = 15 * 60_000;
 
@@ -112,11 +113,10 @@ internal sealed class HangingTransactions(ConsoleCluster cluster)
         var knownToCoordinators = new HashSet<(long, TopicPartition)>();
         if (producers.Length == 0)
             return knownToCoordinators;
-        foreach (
-            var listed in await cluster
-                .Admin.Transactions.List(producerIds: producers, cancellation: cancellation)
-                .ConfigureAwait(false)
-        )
+        var transactions = await cluster
+            .Admin.Transactions.List(producerIds: producers, cancellation: cancellation)
+            .ConfigureAwait(false);
+        foreach (var listed in transactions)
         {
             foreach (var partition in await PartitionsOfTransaction(listed.Id, cancellation).ConfigureAwait(false))
                 knownToCoordinators.Add((listed.ProducerId, partition));

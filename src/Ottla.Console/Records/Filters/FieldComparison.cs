@@ -154,9 +154,10 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
                 return null;
             return ExactNumber.Parse($"{date.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay}");
         }
+        const int NanosecondDigits = 9;
         var fraction = text.AsSpan(decimalPointAt + 1).TrimEnd('Z');
         if (
-            fraction.Length > 9
+            fraction.Length > NanosecondDigits
             || !int.TryParse(fraction, NumberStyles.None, CultureInfo.InvariantCulture, out var units)
         )
             return null;
@@ -171,7 +172,8 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
         bytes is { } data ? Encoding.UTF8.GetString(data.Span) : null;
 
     /// <summary>
-    /// The JSON value at the path, read no further than needed. Null if it is missing or the bytes are not JSON.
+    /// Returns the JSON value at the path, read no further than needed, or null if it is missing or the bytes are not
+    /// JSON. With an empty path, returns all bytes as text.
     /// </summary>
     private string? FindJsonValue(ReadOnlyMemory<byte>? bytes)
     {
