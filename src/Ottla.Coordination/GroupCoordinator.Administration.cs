@@ -6,7 +6,7 @@ namespace Ottla.Broker.Coordination;
 
 // ListGroups, DescribeGroups and DeleteGroups. Each request runs on the event loop of a shard, which holds the groups
 // of one partition of __consumer_offsets. RunOnGroupShard takes a function that builds an error response, and then the
-// operation itself.
+// operation itself. The operation fills a Decision with the records to append and the response to send afterwards.
 public sealed partial class GroupCoordinator
 {
     /// <summary>
@@ -27,11 +27,11 @@ public sealed partial class GroupCoordinator
             .ConfigureAwait(false);
         // A partition that this node has just given up contributes no groups, which is not an error.
         var error = shardResponses
-            .Select(static l => l.ErrorCode)
-            .FirstOrDefault(static e => e is not (ErrorCode.None or ErrorCode.NotCoordinator));
+            .Select(static response => response.ErrorCode)
+            .FirstOrDefault(static code => code is not (ErrorCode.None or ErrorCode.NotCoordinator));
         return error != ErrorCode.None
             ? new ListGroupsResponse { ErrorCode = error }
-            : new ListGroupsResponse { Groups = [.. shardResponses.SelectMany(static l => l.Groups)] };
+            : new ListGroupsResponse { Groups = [.. shardResponses.SelectMany(static response => response.Groups)] };
     }
 
     /// <summary>DescribeGroups, versions 0 to 6. The handler fills in the authorized operations.</summary>
@@ -68,7 +68,7 @@ public sealed partial class GroupCoordinator
     private async Task<DeleteGroupsResponse.DeletableGroupResult> DeleteSingleGroup(string groupId, Caller context)
     {
         var result = await DeleteUnlessShareStateExists(groupId, context).ConfigureAwait(false);
-        // A share group is deleted only after its state in the share coordinator.
+        // A share group is deleted only after its state in the share coordinator has been deleted.
         if (result.ErrorCode == ShareGroup.MustDeleteStateFirst)
             result.ErrorCode = await DeleteShareGroup(groupId, context).ConfigureAwait(false);
         return result;

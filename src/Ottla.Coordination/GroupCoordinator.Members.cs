@@ -6,7 +6,8 @@ namespace Ottla.Broker.Coordination;
 
 // The requests of the classic group protocol. Each runs on the event loop of the group's shard, which holds the groups
 // of one partition of __consumer_offsets. If that loop is idle and `canRunInline` returns true, the request runs on its
-// connection's thread instead.
+// connection's thread instead. The shard fills a Decision with the records to append and the response to send
+// afterwards.
 public sealed partial class GroupCoordinator
 {
     /// <summary>

@@ -11,8 +11,8 @@ namespace Ottla.Broker.Coordination;
 public sealed partial class GroupCoordinator
 {
     /// <summary>
-    /// OffsetCommit, versions 2 to 10. Unknown topics get their error here. The handler has already removed the topics
-    /// that the client is not authorized to read.
+    /// OffsetCommit, versions 2 to 10. The coordinator reports the errors for unknown topics. The broker's request
+    /// handler has already removed the topics that the client is not authorized to read.
     /// </summary>
     /// <remarks>
     /// A small, lone commit runs on its connection's thread. Under load, commits share appends on the shard's loop.

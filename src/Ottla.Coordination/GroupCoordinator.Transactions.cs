@@ -68,6 +68,7 @@ public sealed partial class GroupCoordinator
                 static error => new(error),
                 (_, reply, decision) =>
                 {
+                    // The decision has no records of its own. The shard appends the marker, and then responds.
                     decision.Transaction = marker;
                     decision.Respond(reply, MarkerResult.Success);
                 }

@@ -67,7 +67,7 @@ public sealed record GroupSettings
     public MigrationPolicy ConsumerMigrationPolicy { get; init; } = MigrationPolicy.Bidirectional;
 
     /// <summary>
-    /// What a group's own configuration (`kafka-configs --entity-type groups`) overrides; null where it has none.
+    /// Returns a group's own configs (`kafka-configs --entity-type groups`) by its ID, or null if it has none.
     /// </summary>
     public Func<string, GroupOverrides?> Overrides { get; init; } = static _ => null;
 

@@ -25,11 +25,12 @@ internal static class GroupSizeEstimator
     /// </summary>
     private const int MembersPerExtrapolation = 32;
 
-    /// <summary>An object header and a reference, or an entry of an array.</summary>
+    /// <summary>The estimated size of an object header with a reference, or of an entry of an array.</summary>
     private const int EntryBytes = 32;
 
     /// <summary>
-    /// An assigned partition or task, with its entries in the target assignment and the table of owners.
+    /// The estimated size of an assigned partition or task, with its entries in the target assignment and the table of
+    /// owners.
     /// </summary>
     private const int AssignedPartitionBytes = 128;
 

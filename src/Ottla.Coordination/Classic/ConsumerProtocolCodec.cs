@@ -10,7 +10,7 @@ namespace Ottla.Broker.Coordination.Classic;
 /// </summary>
 internal static class ConsumerProtocolCodec
 {
-    /// <summary>The newest version of both messages.</summary>
+    /// <summary>The newest known version of both the subscription and the assignment.</summary>
     private const short VersionMax = 3;
 
     /// <summary>
@@ -64,7 +64,7 @@ internal static class ConsumerProtocolCodec
         }
     }
 
-    /// <summary>Reads an assignment with its leading version. Null: malformed.</summary>
+    /// <summary>Parses a version-prefixed assignment. Returns null if it is malformed.</summary>
     public static ConsumerProtocolAssignment? ParseAssignment(ReadOnlyMemory<byte> bytes)
     {
         try

@@ -73,8 +73,8 @@ internal static class ConsumerRecords
                 MemberEpoch = member.Epoch,
                 PreviousMemberEpoch = member.PreviousEpoch,
                 State = (sbyte)member.State,
-                AssignedPartitions = Partitions(member.Assigned),
-                PartitionsPendingRevocation = Partitions(member.PendingRevocation),
+                AssignedPartitions = ToTopicPartitions(member.Assigned),
+                PartitionsPendingRevocation = ToTopicPartitions(member.PendingRevocation),
             }
         );
 
@@ -92,7 +92,10 @@ internal static class ConsumerRecords
                 }
         );
 
-    /// <summary>Uses the order that replay expects: the assignments first, and the member last.</summary>
+    /// <summary>
+    /// Adds the tombstones that delete a member to the decision, which collects the records to write. They have the
+    /// order that replay expects: the assignments first, and the member last.
+    /// </summary>
     public static void AppendMemberTombstones(Decision decision, string groupId, string member)
     {
         decision.Append(CurrentAssignmentTombstone(groupId, member));
@@ -121,7 +124,7 @@ internal static class ConsumerRecords
         return new() { SessionTimeoutMs = classic.SessionTimeoutMs, SupportedProtocols = [.. protocols] };
     }
 
-    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> Partitions(
+    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> ToTopicPartitions(
         MemberAssignment assignment
     )
     {

@@ -11,6 +11,9 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// </summary>
 internal sealed class MemberLookup(GroupTable table)
 {
+    /// <summary>
+    /// Identifies a sender that has no instance ID. The sender is valid only if the status has no error.
+    /// </summary>
     public HeartbeatStatus FindDynamicMember(
         ConsumerGroup group,
         ConsumerGroupHeartbeatRequest request,
@@ -21,13 +24,13 @@ internal sealed class MemberLookup(GroupTable table)
         var existing = group.FindMember(request.MemberId);
         sender = default;
         if (existing is null && !isJoining)
-            return new(
+            return new HeartbeatStatus(
                 ErrorCode.UnknownMemberId,
                 $"Member {Quote.Of(request.MemberId)} is not a member of group {Quote.Of(group.Id)}."
             );
         if (existing is null && IsFull(group, out var capacityError))
             return capacityError;
-        sender = new(
+        sender = new RequestSender(
             group,
             existing ?? new ConsumerMember(GetOrGenerateMemberId(request.MemberId)),
             ReplacedMemberId: null
@@ -56,7 +59,7 @@ internal sealed class MemberLookup(GroupTable table)
                 return capacityError;
 
             member ??= new ConsumerMember(GetOrGenerateMemberId(request.MemberId));
-            sender = new(group, member, ReplacedMemberId: null);
+            sender = new RequestSender(group, member, ReplacedMemberId: null);
             return HeartbeatStatus.Ok;
         }
 
@@ -68,7 +71,7 @@ internal sealed class MemberLookup(GroupTable table)
         var status = CheckInstance(existing, request.MemberId, instanceId);
         if (status.Error != ErrorCode.None)
             return status;
-        sender = new(group, existing!, ReplacedMemberId: null);
+        sender = new RequestSender(group, existing!, ReplacedMemberId: null);
         return CheckEpoch(existing!, request);
     }
 
@@ -83,7 +86,7 @@ internal sealed class MemberLookup(GroupTable table)
         sender = default;
         if (!CanBeReplaced(owner))
         {
-            return new(
+            return new HeartbeatStatus(
                 ErrorCode.UnreleasedInstanceId,
                 $"Static member {Quote.Of(requestedId)} with instance id {Quote.Of(instanceId)} cannot join the group "
                     + $"because the instance id is owned by {Quote.Of(owner.Id)} member."
@@ -96,7 +99,7 @@ internal sealed class MemberLookup(GroupTable table)
             Epoch = ConsumerMember.JoinEpoch,
             PreviousEpoch = 0,
         };
-        sender = new(group, replacement, ReplacedMemberId: owner.Id);
+        sender = new RequestSender(group, replacement, ReplacedMemberId: owner.Id);
         return HeartbeatStatus.Ok;
     }
 
@@ -131,18 +134,19 @@ internal sealed class MemberLookup(GroupTable table)
     public static HeartbeatStatus CheckInstance(ConsumerMember? existing, string memberId, string instanceId)
     {
         if (existing is null)
-            return new(ErrorCode.UnknownMemberId, $"Instance id {Quote.Of(instanceId)} is unknown.");
+            return new HeartbeatStatus(ErrorCode.UnknownMemberId, $"Instance id {Quote.Of(instanceId)} is unknown.");
         if (existing.Id == memberId)
             return HeartbeatStatus.Ok;
 
-        return new(
+        return new HeartbeatStatus(
             ErrorCode.FencedInstanceId,
             $"Static member {Quote.Of(memberId)} with instance id {Quote.Of(instanceId)} was fenced by member {Quote.Of(existing.Id)}."
         );
     }
 
     /// <summary>
-    /// The partitions that the member reports as owned. The sequence is lazy, because most heartbeats never read it.
+    /// The partitions that the member reports as owned, or null if the heartbeat omits them. The sequence is lazy,
+    /// because most heartbeats never read it.
     /// </summary>
     public static IEnumerable<TopicIdPartition>? OwnedPartitions(ConsumerGroupHeartbeatRequest request) =>
         request.TopicPartitions?.SelectMany(
@@ -165,7 +169,7 @@ internal sealed class MemberLookup(GroupTable table)
         if (request.MemberEpoch < member.Epoch && missedLastResponse)
             return HeartbeatStatus.Ok;
         var comparison = request.MemberEpoch > member.Epoch ? "greater" : "smaller";
-        return new(
+        return new HeartbeatStatus(
             ErrorCode.FencedMemberEpoch,
             $"The consumer group member has a {comparison} member epoch ({request.MemberEpoch}) than the one known by the group coordinator ({member.Epoch}). "
                 + "The member must abandon all its partitions and rejoin."

@@ -8,7 +8,9 @@ namespace Ottla.Broker.Coordination.Consumer;
 /// Starts and cancels the timeouts of the members of consumer groups (KIP-848). It runs on the loop that owns the
 /// groups' partition of __consumer_offsets.
 /// </summary>
-/// <remarks>A <see cref="Decision"/> collects the records of the current request, and has its time.</remarks>
+/// <remarks>
+/// A <see cref="Decision"/> collects the records of the current request, and provides the current time.
+/// </remarks>
 internal sealed class MemberTimers(GroupTable table)
 {
     private static DeadlineKey SessionTimerKey(string group, string member) =>
@@ -82,8 +84,9 @@ internal sealed class MemberTimers(GroupTable table)
     public void UpdateRevocationTimer(string groupId, ConsumerMember after, ConsumerMember before, Decision decision)
     {
         var key = RevocationTimerKey(groupId, after.Id);
-        // A classic member has a rejoin timeout instead.
-        if (after.State != MemberState.UnrevokedPartitions || after.ClassicInfo is not null)
+        // Only a member of the consumer protocol has this timer. A classic member has the JoinGroup timer instead.
+        var needsTimer = after.State == MemberState.UnrevokedPartitions && after.ClassicInfo is null;
+        if (!needsTimer)
             table.Deadlines.Cancel(key);
         else if (before.State != MemberState.UnrevokedPartitions || !after.HasSameAssignmentState(before))
             table.Deadlines.Set(key, decision.MonotonicMs + after.RebalanceTimeoutMs);

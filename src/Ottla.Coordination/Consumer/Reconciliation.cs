@@ -82,7 +82,7 @@ internal sealed record Reconciliation(
         var kept = Member.Assigned.Where(p => Target.Contains(p) && IsSubscribed(p));
         var revoked = Member.Assigned.Where(p => !kept.Contains(p));
         if (revoked.Count > 0 && StillOwns(revoked))
-            return Revoking(epochWhileRevoking, kept, revoked);
+            return WithPendingRevocation(epochWhileRevoking, kept, revoked);
 
         var hasUnreleased = false;
         List<TopicIdPartition> acquired = [];
@@ -112,14 +112,14 @@ internal sealed record Reconciliation(
         var kept = Member.Assigned.Where(IsSubscribed);
         var revoked = Member.PendingRevocation.Union(unsubscribed);
         return StillOwns(revoked)
-            ? Revoking(Member.Epoch, kept, revoked)
+            ? WithPendingRevocation(Member.Epoch, kept, revoked)
             : WithEpoch(Member.Epoch) with
             {
                 Assigned = kept,
             };
     }
 
-    private ConsumerMember Revoking(int epoch, MemberAssignment kept, MemberAssignment revoked) =>
+    private ConsumerMember WithPendingRevocation(int epoch, MemberAssignment kept, MemberAssignment revoked) =>
         WithEpoch(epoch) with
         {
             State = MemberState.UnrevokedPartitions,

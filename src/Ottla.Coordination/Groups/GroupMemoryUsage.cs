@@ -4,12 +4,14 @@ using Ottla.Runtime.Capacity;
 namespace Ottla.Broker.Coordination.Groups;
 
 /// <summary>The estimated memory of one group, without its offsets.</summary>
-/// <param name="GroupBytes">What remains when all members have left.</param>
+/// <param name="GroupBytes">The memory that the group still needs when all members have left.</param>
 /// <param name="MemberBytes">The members, with their subscriptions and assignments.</param>
-/// <param name="MemberCount">Their number, including pending ones.</param>
+/// <param name="MemberCount">
+/// The number of members, including those that got an ID and have not joined with it yet.
+/// </param>
 /// <param name="SharePartitionCount">The partitions for which a share group has state.</param>
 /// <param name="ExtrapolationCount">
-/// How often <paramref name="MemberBytes"/> was extrapolated since it was last measured.
+/// How often <paramref name="MemberBytes"/> was extrapolated from the average member size since it was last measured.
 /// </param>
 internal readonly record struct GroupSize(
     long GroupBytes,
@@ -104,7 +106,8 @@ internal sealed class GroupMemoryUsage(ShardMemoryUsage shardUsage)
 
     /// <summary>
     /// Returns the additional bytes that an existing member needs to replace its metadata or assignment. Negative if it
-    /// shrinks.
+    /// shrinks. Only the part above <see cref="AlwaysAdmittedBytes"/> counts, so growing from 1,000 to 5,000 bytes
+    /// needs 904.
     /// </summary>
     public static long GrowthOf(int oldBytes, int newBytes) =>
         Math.Max(newBytes, AlwaysAdmittedBytes) - Math.Max(oldBytes, AlwaysAdmittedBytes);
@@ -126,7 +129,8 @@ internal sealed class GroupMemoryUsage(ShardMemoryUsage shardUsage)
             return shardUsage.Reserve(kind, bytes, decision, heldBytes);
 
         // A group that this decision has admitted counts as existing, so its first commit is not cut off at the limit.
-        if (decision.ReservedBytesByKind?.ContainsKey(StateKind.Groups) == true)
+        var isGroupAlreadyAdmitted = decision.ReservedBytesByKind?.ContainsKey(StateKind.Groups) == true;
+        if (isGroupAlreadyAdmitted)
             return shardUsage.Reserve(kind, bytes, decision, heldBytes);
         // A new group passes no held bytes, so it gets no headroom. Both the state and the group itself must fit.
         var error = shardUsage.Reserve(kind, bytes, decision)

@@ -4,6 +4,8 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Offsets;
 
+// Handles OffsetFetch on the event loop of the group's __consumer_offsets partition. `table` has that partition's
+// groups and the cluster's topics, and `Store` has the committed and the pending transactional offsets.
 internal sealed partial class OffsetManager
 {
     /// <summary>

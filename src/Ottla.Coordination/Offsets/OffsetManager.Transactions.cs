@@ -95,7 +95,8 @@ internal sealed partial class OffsetManager
             || request.MemberId.Length > 0
             || request.GroupInstanceId is not null;
 
-        // A client without a generation or epoch is not a member, and its commit creates an unknown group.
+        // If the group does not exist, only a client without a generation or epoch may commit. Its commit creates the
+        // group.
         if (!table.TryGet<Group>(request.GroupId, out var group))
             return request.GenerationIdOrMemberEpoch < 0 ? CommitValidation.Accepted : ErrorCode.IllegalGeneration;
         // A share group has no committed offsets, so it always goes through the validation, which rejects the commit.

@@ -94,6 +94,9 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
 
         _parts.Add(part);
         Transaction = part.Decision.Transaction;
+
+        // Scope is what the step operated on. ChangedScope is what its records change, which can be the whole key even
+        // if the step was for one member.
         var changed = part.ChangedScope;
         if (changed.Key is null)
             _affectsAllKeys = true;

@@ -63,8 +63,8 @@ internal enum DeadlineKind : byte
 }
 
 /// <summary>
-/// Identifies a deadline. The member is empty if the deadline applies to the whole key, and the key is empty if it
-/// applies to the whole shard.
+/// Identifies a deadline. The key is, for example, a group ID. The member is empty if the deadline applies to the whole
+/// key, and the key is empty if it applies to the whole shard.
 /// </summary>
 internal readonly record struct DeadlineKey(DeadlineKind Kind, string Key, string Member)
 {
@@ -110,7 +110,7 @@ internal sealed class Deadlines
             entry = entry with { DueMs = dueMs };
             return;
         }
-        entry = new Entry(dueMs, dueMs);
+        entry = new Entry(DueMs: dueMs, QueuedMs: dueMs);
         _queue.Enqueue(key, dueMs);
         CompactIfNeeded();
     }

@@ -77,14 +77,14 @@ internal sealed class Decision(long nowMs, long clockMs)
     public ReadOnlySpan<Action> CommitCallbacks => CollectionsMarshal.AsSpan(_commitCallbacks);
 
     /// <summary>Appends a record; the state changes when it is replayed.</summary>
-    public void Append(CoordinatorRecord record) => (_records ??= new(1)).Add((record, true));
+    public void Append(CoordinatorRecord record) => (_records ??= new(1)).Add((record, Replay: true));
 
     /// <summary>
     /// Appends a record whose state is already in memory, and must not be replayed. A classic group changes in memory
     /// and stores only its completed generations. Replaying such a record would replace the live group and lose its
     /// pending requests.
     /// </summary>
-    public void AppendWithoutReplay(CoordinatorRecord record) => (_records ??= new(1)).Add((record, false));
+    public void AppendWithoutReplay(CoordinatorRecord record) => (_records ??= new(1)).Add((record, Replay: false));
 
     /// <summary>
     /// Registers a callback that runs after the append, whether or not it succeeded. The callback gets the error to

@@ -7,10 +7,12 @@ namespace Ottla.Broker.Coordination.Shards;
 /// may be split into several of these parts. Each part is appended atomically.
 /// </summary>
 /// <remarks>
-/// It is created on the shard's loop before any part is appended, so a record that cannot be serialized fails the
-/// decision while nothing has changed.
+/// A shard is the in-memory state of one partition of the coordinator's topic. Its event loop creates all parts of a
+/// decision before it appends any, so a record that cannot be serialized fails the decision while nothing has changed.
 /// </remarks>
-/// <param name="Scope">The key that the step operated on.</param>
+/// <param name="Scope">
+/// The key, such as a group ID, that the step operated on, and optionally one member of that group.
+/// </param>
 /// <param name="Decision">The whole decision.</param>
 /// <param name="FirstRecordIndex">The index of this part's first record in the decision.</param>
 /// <param name="Records">The records of this part.</param>
@@ -26,7 +28,7 @@ internal sealed record DecisionPart(
 )
 {
     /// <summary>The key, or the single member, that the records change.</summary>
-    public StepScope ChangedScope => Decision.AffectsOnlyMember ? Scope : new(Scope.Key);
+    public StepScope ChangedScope => Decision.AffectsOnlyMember ? Scope : new StepScope(Scope.Key);
 
     /// <summary>Serializes a decision's records and queues its parts. If it throws, nothing is queued.</summary>
     /// <param name="scope">The key that the step operated on.</param>

@@ -10,7 +10,7 @@ namespace Ottla.Broker.Coordination.Shards;
 /// A <see cref="Decision"/> holds the records of one request. Many decisions share an append, and the state changes
 /// only afterwards, so each decision reserves the memory of what it will create.
 /// </remarks>
-/// <param name="limits">Null if there are none.</param>
+/// <param name="limits">The node's limits, or null if it has none.</param>
 internal sealed class ShardMemoryUsage(StateLimits? limits)
 {
     private readonly Dictionary<StateKind, long> _bytesByKind = [];
@@ -59,10 +59,11 @@ internal sealed class ShardMemoryUsage(StateLimits? limits)
     }
 
     /// <summary>
-    /// Returns the error message if the headroom above a kind's limit is nearly used up, otherwise null.
+    /// Returns the error message if more than half of the headroom above a kind's limit is in use, otherwise null.
+    /// `IsReserveLow` refers to that headroom, not to the reservations of decisions.
     /// </summary>
     public string? CheckHeadroom(StateKind kind, Decision decision) =>
-        _limits?[kind].IsReserveLow == true ? CheckCapacity(kind, 1, decision) : null;
+        _limits?[kind].IsReserveLow == true ? CheckCapacity(kind, items: 1, decision) : null;
 
     /// <summary>Releases what the decision has reserved. The caller then adds the actual usage.</summary>
     public void Release(Decision decision)

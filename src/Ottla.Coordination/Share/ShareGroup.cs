@@ -91,8 +91,8 @@ internal sealed class ShareGroup(string id) : EpochGroup(id)
     public override void AppendTombstones(Decision decision)
     {
         Invariant.That(IsEmpty);
-        decision.Append(new(new ShareGroupTargetAssignmentMetadataKey { GroupId = Id }, null));
-        decision.Append(new(new ShareGroupStatePartitionMetadataKey { GroupId = Id }, null));
-        decision.Append(new(new ShareGroupMetadataKey { GroupId = Id }, null));
+        decision.Append(new CoordinatorRecord(new ShareGroupTargetAssignmentMetadataKey { GroupId = Id }, null));
+        decision.Append(new CoordinatorRecord(new ShareGroupStatePartitionMetadataKey { GroupId = Id }, null));
+        decision.Append(new CoordinatorRecord(new ShareGroupMetadataKey { GroupId = Id }, null));
     }
 }

@@ -110,8 +110,14 @@ internal static class ShareRecords
     /// </summary>
     public static void AppendMemberTombstones(Decision decision, string group, string member)
     {
-        decision.Append(new(new ShareGroupCurrentMemberAssignmentKey { GroupId = group, MemberId = member }, null));
-        decision.Append(new(new ShareGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member }, null));
-        decision.Append(new(new ShareGroupMemberMetadataKey { GroupId = group, MemberId = member }, null));
+        decision.Append(
+            new CoordinatorRecord(new ShareGroupCurrentMemberAssignmentKey { GroupId = group, MemberId = member }, null)
+        );
+        decision.Append(
+            new CoordinatorRecord(new ShareGroupTargetAssignmentMemberKey { GroupId = group, MemberId = member }, null)
+        );
+        decision.Append(
+            new CoordinatorRecord(new ShareGroupMemberMetadataKey { GroupId = group, MemberId = member }, null)
+        );
     }
 }

@@ -15,8 +15,10 @@ internal static class SimpleAssignor
     public const string Name = "simple";
 
     /// <param name="members">All members of the group.</param>
-    /// <param name="assignable">The initialized partitions of each subscribed topic, by its name.</param>
-    /// <param name="previousTargetOf">Returns a member's current target.</param>
+    /// <param name="assignable">
+    /// The partitions whose state is initialized at the share coordinators, by subscribed topic name.
+    /// </param>
+    /// <param name="previousTargetOf">Returns a member's previous target assignment, by member ID.</param>
     public static Dictionary<string, PartitionSet> Assign(
         IReadOnlyList<ShareMember> members,
         IReadOnlyDictionary<string, List<TopicIdPartition>> assignable,

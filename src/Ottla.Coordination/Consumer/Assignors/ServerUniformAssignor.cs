@@ -2,13 +2,20 @@ using System.Runtime.InteropServices;
 
 namespace Ottla.Broker.Coordination.Consumer.Assignors;
 
-/// <summary>Balances partitions over all topics and moves as few as it can.</summary>
+/// <summary>
+/// The coordinator's `uniform` assignor (KIP-848). It balances partitions over all topics and moves as few as it can.
+/// </summary>
 /// <remarks>
-/// With equal subscriptions, one pass gives each member the floor or ceiling of the mean: it keeps as much of its
-/// assignment as it can and takes the rest from the unassigned partitions.
+/// <para>
+/// If all members subscribe to the same topics (homogeneous), each gets the mean number of partitions, rounded down or
+/// up. A member keeps as much of its previous target assignment as it can, and takes the rest from the unassigned
+/// partitions.
+/// </para>
+/// <para>
 /// Otherwise members keep their partitions, unassigned ones go to the least loaded subscriber, and then single
 /// partitions move from the most to the least loaded subscriber. Every move makes the distribution more even, so this
 /// terminates.
+/// </para>
 /// </remarks>
 internal sealed class ServerUniformAssignor : IServerAssignor
 {
@@ -22,7 +29,7 @@ internal sealed class ServerUniformAssignor : IServerAssignor
         foreach (var topic in spec.Topics.Values)
         {
             for (var partition = 0; partition < topic.Partitions; partition++)
-                allPartitions.Add(new(topic.Id, partition));
+                allPartitions.Add(new TopicIdPartition(topic.Id, partition));
         }
         return spec.IsHomogeneous
             ? AssignHomogeneous(spec.Members, [.. allPartitions])
@@ -35,15 +42,16 @@ internal sealed class ServerUniformAssignor : IServerAssignor
         // counts down as members take them.
         var (minPerMember, extraSlots) = Math.DivRem(allPartitions.Count, members.Length);
         var isKept = new bool[allPartitions.Count];
-        // First, each member keeps as many of its partitions as its quota allows.
-        var partitionsByMember = Array.ConvertAll(members, RetainCurrent);
+        // First, each member keeps as many of its partitions as its quota allows. This fills isKept, and uses up extra
+        // slots.
+        var partitionsByMember = Array.ConvertAll(members, KeepPreviousPartitions);
         var assignment = new Dictionary<string, PartitionSet>(members.Length);
         var nextIndex = 0;
         // Then fill every member up to the minimum.
         foreach (var memberPartitions in partitionsByMember)
         {
             while (memberPartitions.Count < minPerMember)
-                memberPartitions.Add(NextUnassigned());
+                memberPartitions.Add(TakeNextUnassigned());
         }
         // Finally, hand out the remaining extra slots.
         for (var i = 0; i < members.Length; i++)
@@ -51,14 +59,14 @@ internal sealed class ServerUniformAssignor : IServerAssignor
             if (partitionsByMember[i].Count == minPerMember && extraSlots > 0)
             {
                 extraSlots--;
-                partitionsByMember[i].Add(NextUnassigned());
+                partitionsByMember[i].Add(TakeNextUnassigned());
             }
 
             assignment[members[i].Id] = PartitionSet.Of(CollectionsMarshal.AsSpan(partitionsByMember[i]));
         }
         return assignment;
 
-        List<TopicIdPartition> RetainCurrent(MemberSpec member)
+        List<TopicIdPartition> KeepPreviousPartitions(MemberSpec member)
         {
             var memberPartitions = new List<TopicIdPartition>(minPerMember + 1);
             foreach (var partition in member.PreviousTarget)
@@ -80,7 +88,7 @@ internal sealed class ServerUniformAssignor : IServerAssignor
             return memberPartitions;
         }
 
-        TopicIdPartition NextUnassigned()
+        TopicIdPartition TakeNextUnassigned()
         {
             while (isKept[nextIndex])
                 nextIndex++;

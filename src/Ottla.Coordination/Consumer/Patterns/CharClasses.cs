@@ -1,6 +1,9 @@
 namespace Ottla.Broker.Coordination.Consumer.Patterns;
 
-/// <summary>The named character classes of RE2/J: Perl, POSIX and Unicode 6.</summary>
+/// <summary>
+/// The named character classes (Perl, POSIX and Unicode 6) of RE2/J, the regex dialect in which consumers subscribe to
+/// topics (KIP-848).
+/// </summary>
 /// <remarks>
 /// U+017F (long s) and U+212A (the Kelvin sign) appear because they are the only non-ASCII letters that case-fold to
 /// ASCII.

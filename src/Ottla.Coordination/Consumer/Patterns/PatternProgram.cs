@@ -1,7 +1,8 @@
 namespace Ottla.Broker.Coordination.Consumer.Patterns;
 
 /// <summary>
-/// A pattern compiled to NFA instructions. The matcher follows all alternatives at once, so it never backtracks.
+/// A topic subscription regex, compiled to NFA instructions (steps). The matcher follows all alternatives at once, so
+/// it never backtracks.
 /// </summary>
 internal sealed class PatternProgram
 {
