@@ -15,7 +15,7 @@ namespace Ottla.Backup.Format;
 /// </remarks>
 internal static class ManifestFile
 {
-    /// <summary>Enough for about three million data files.</summary>
+    /// <summary>The maximum size of a manifest, which is enough to list about three million data files.</summary>
     public const int BytesMax = 512 << 20;
 
     private const string FormatName = "ottla-backup";
@@ -58,7 +58,7 @@ internal static class ManifestFile
     private static byte[] WithHeader(int version, byte[] body)
     {
         var header = JsonSerializer.SerializeToUtf8Bytes(
-            new(FormatName, version, Checksum(body)),
+            new ManifestHeader(FormatName, version, Checksum(body)),
             ManifestJson.Default.ManifestHeader
         );
         return [.. header, (byte)'\n', .. body, (byte)'\n'];

@@ -63,13 +63,8 @@ internal static class ConfigRestore
             foreach (var (name, error, message) in await admin.AlterConfigs(request, options.IsDryRun, cancellation))
             {
                 var configs = string.Join(',', changesByTopic[name].Select(change => $"{change.Name}={change.Value}"));
-                results.Add(
-                    new(
-                        name,
-                        error,
-                        error == ErrorCode.None ? configs : $"{configs}: {message ?? error.ProtocolName()}"
-                    )
-                );
+                var description = error == ErrorCode.None ? configs : $"{configs}: {message ?? error.ProtocolName()}";
+                results.Add(new Result(name, error, description));
             }
         }
 
@@ -88,13 +83,13 @@ internal static class ConfigRestore
     )
     {
         var cluster = await admin.DescribeAll(cancellation);
-        var savedIds = manifest.Topics.Select(topic => topic.Id).ToHashSet();
-        var names = changesByTopic.Keys.Where(name =>
+        var originalTopicIds = manifest.Topics.Select(topic => topic.Id).ToHashSet();
+        var existingTopicsToChange = changesByTopic.Keys.Where(name =>
             changesByTopic[name].Count > 0 && cluster.Topic(name) is not null
         );
         List<string> problems = [];
         foreach (
-            var chunk in names
+            var chunk in existingTopicsToChange
                 .Select(name => new ConfigResource(ConfigResourceType.Topic, name))
                 .Chunk(TopicsPerRequest)
         )
@@ -106,7 +101,7 @@ internal static class ConfigRestore
                 var limits = topic.Entries.Where(entry => entry.Value != Unlimited);
                 if (topic.Error != ErrorCode.None)
                     problems.Add($"Cannot read the configs of topic {name}: {topic.Error.ProtocolName()}.");
-                else if (savedIds.Contains(cluster.Topics[name].Id.ToString()))
+                else if (originalTopicIds.Contains(cluster.Topics[name].Id.ToString()))
                     problems.Add($"Topic {name} is the original, not a restored copy.");
                 else if (limits.Any(limit => WouldChange(changesByTopic[name], limit.Name, limit.Value)))
                     problems.Add($"Topic {name} has a retention that the restore did not set.");

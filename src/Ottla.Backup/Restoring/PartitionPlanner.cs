@@ -28,12 +28,12 @@ internal sealed class PartitionPlanner(
         var offsetsAfterCut = partitions.Sum(partition => (decimal)partition.Saved.End - partition.End);
         if (offsetsAfterCut > 0)
             notes.Add(
-                new(
+                new Note(
                     Note.NotRestored,
                     $"{offsetsAfterCut} offset(s) of {topic.Name}, from each partition's first record after --until on."
                 )
             );
-        return new(options.TargetNameOf(topic), topic, partitions);
+        return new PlannedTopic(options.TargetNameOf(topic), topic, partitions);
     }
 
     private async Task<PlannedPartition> PlanPartition(SavedTopic topic, int index)
@@ -43,15 +43,15 @@ internal sealed class PartitionPlanner(
         var damaged = options.SkipsDamaged ? await FindDamaged(files) : [];
         var end = saved.End;
         var cutFinder = options.UntilMs is { } untilMs ? new TimeCutFinder(_buffer, untilMs, cancellation) : null;
-        if (cutFinder is not null && await cutFinder.FindCut([.. files.Except(damaged.Keys)], saved.Start) is { } found)
+        if (cutFinder is not null && await cutFinder.FindCut([.. files.Except(damaged.Keys)], saved.Start) is { } cut)
         {
-            end = found.End;
-            if (found.OutOfOrderCount > 0)
+            end = cut.End;
+            if (cut.OutOfOrderCount > 0)
             {
                 notes.Add(
-                    new(
+                    new Note(
                         Note.Gap,
-                        $"{topic.Name}-{index}: offset {end} has a timestamp after --until, so at least {found.OutOfOrderCount} "
+                        $"{topic.Name}-{index}: offset {end} has a timestamp after --until, so at least {cut.OutOfOrderCount} "
                             + "later offset(s) with earlier timestamps are left out. Use a later time to restore them."
                     )
                 );
@@ -63,16 +63,18 @@ internal sealed class PartitionPlanner(
         // records below its start.
         var filesBeforeEnd = saved.Files.Count(file => file.End < end);
         files = [.. files.Take(filesBeforeEnd + 1)];
-        var lost = files.Where(damaged.ContainsKey).ToHashSet();
-        var effect = topic.IsCompacted ? " Keys that were changed or deleted there have their earlier values." : "";
+        var damagedFilesInRange = files.Where(damaged.ContainsKey).ToHashSet();
+        var compactionWarning = topic.IsCompacted
+            ? " Keys that were changed or deleted there have their earlier values."
+            : "";
         notes.AddRange(
-            lost.Select(file => new Note(
+            damagedFilesInRange.Select(file => new Note(
                 Note.Gap,
-                $"{damaged[file]} It is left out, and the transactions that were open before it are aborted.{effect}"
+                $"{damaged[file]} It is left out, and the transactions that were open before it are aborted.{compactionWarning}"
             ))
         );
         var target = new TopicPartition(options.TargetNameOf(topic), index);
-        return new PlannedPartition(target, saved, end, files) { LostFiles = lost };
+        return new PlannedPartition(target, saved, end, files) { LostFiles = damagedFilesInRange };
     }
 
     /// <summary>

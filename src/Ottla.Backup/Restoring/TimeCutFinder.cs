@@ -31,11 +31,11 @@ internal sealed class TimeCutFinder(FileBuffer buffer, long untilMs, Cancellatio
             var batches = BatchEdits.ConvertLegacyMessages(contents[0]);
             if (FindCutInFile(batches.Span, start) is not { } cut)
                 continue;
-            var (end, inRangeAfterCut) = cut;
+            var (end, outOfOrderCount) = cut;
             var laterFilesWithEarlierTimes = files
                 .Select(other => other.File)
                 .Where(other => other.Start > end && other.MaxTimestamp <= untilMs);
-            return (end, inRangeAfterCut + laterFilesWithEarlierTimes.Sum(other => other.End - other.Start));
+            return (end, outOfOrderCount + laterFilesWithEarlierTimes.Sum(other => other.End - other.Start));
         }
 
         return null;
@@ -48,7 +48,7 @@ internal sealed class TimeCutFinder(FileBuffer buffer, long untilMs, Cancellatio
     private (long End, long OutOfOrderCount)? FindCutInFile(ReadOnlySpan<byte> batches, long start)
     {
         long? end = null;
-        var inRangeAfterCut = 0L;
+        var outOfOrderCount = 0L;
         for (var reader = new BatchReader(batches); reader.Next(); )
         {
             if (end is null && reader.Header.MaxTimestamp <= untilMs)
@@ -58,11 +58,11 @@ internal sealed class TimeCutFinder(FileBuffer buffer, long untilMs, Cancellatio
                 if (timestamp > untilMs && offset >= start)
                     end ??= offset;
                 else if (end is not null)
-                    inRangeAfterCut++;
+                    outOfOrderCount++;
             }
         }
 
-        return end is null ? null : (end.Value, inRangeAfterCut);
+        return end is null ? null : (end.Value, outOfOrderCount);
     }
 
     /// <summary>
@@ -85,7 +85,9 @@ internal sealed class TimeCutFinder(FileBuffer buffer, long untilMs, Cancellatio
         }
         catch (MalformedMessageException)
         {
-            return [(Math.Clamp(start, header.BaseOffset.Value, header.LastOffset.Value), header.MaxTimestamp)];
+            // The caller never cuts below the log start offset. If the log starts inside this batch, use that offset.
+            var firstOffset = Math.Clamp(start, header.BaseOffset.Value, header.LastOffset.Value);
+            return [(firstOffset, header.MaxTimestamp)];
         }
     }
 }

@@ -18,7 +18,7 @@ namespace Ottla.Backup.Saving;
 /// </remarks>
 internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
 {
-    private const int WaitMs = 500;
+    private const int FetchMaxWaitMs = 500;
 
     private NodeLink? _leaderLink;
 
@@ -59,14 +59,14 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
         if (_leaderLink?.Address != leader.Address)
         {
             _leaderLink?.Dispose();
-            _leaderLink = new(leader.Address, cluster.Options.ToLinkOptions(), cluster.Platform);
+            _leaderLink = new NodeLink(leader.Address, cluster.Options.ToLinkOptions(), cluster.Platform);
         }
 
         var offsets = copies.ToDictionary(
             copy => copy.Partition,
             copy => new Offset(copy.FetchOffset(EpochOf(copy.Partition)))
         );
-        var request = ReplicaReads.Request(metadata, offsets, bytesMax, WaitMs);
+        var request = ReplicaReads.Request(metadata, offsets, bytesMax, FetchMaxWaitMs);
         request.MaxBytes = bytesMax;
         foreach (var topic in request.Topics)
         {
@@ -82,7 +82,7 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
             Apis.Fetch,
             request,
             cancellation,
-            WaitMs + cluster.Options.RequestTimeoutMs
+            FetchMaxWaitMs + cluster.Options.RequestTimeoutMs
         );
 
         LeaderEpoch EpochOf(TopicPartition partition) => metadata.Partition(partition)!.LeaderEpoch;

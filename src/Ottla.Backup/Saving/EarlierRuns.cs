@@ -12,6 +12,7 @@ namespace Ottla.Backup.Saving;
 /// <param name="PreviousBackup">
 /// The newest backup of the same series, that is, of the same cluster and selection of topics.
 /// </param>
+/// <param name="Listing">The data files that are in the store now.</param>
 internal sealed record EarlierRuns(
     Dictionary<string, SavedTopic> TopicsById,
     Manifest? PreviousBackup,
@@ -76,13 +77,9 @@ internal sealed record EarlierRuns(
     public IEnumerable<Note> NotesOnMissingTopics(ClusterMetadata metadata, IEnumerable<string> requested)
     {
         var previousTopics = PreviousBackup?.Topics ?? [];
-        foreach (
-            var name in previousTopics
-                .Select(topic => topic.Name)
-                .Union(requested)
-                .Where(name => metadata.Topic(name) is null)
-        )
-            yield return new(
+        var expectedNames = previousTopics.Select(topic => topic.Name).Union(requested);
+        foreach (var name in expectedNames.Where(name => metadata.Topic(name) is null))
+            yield return new Note(
                 Note.NotSaved,
                 $"Topic {name}, which does not exist now, or which this user may not describe."
             );

@@ -103,24 +103,24 @@ internal sealed class FinalCut(
         List<PartitionCopy> stage,
         OrderedSourceReader source,
         SourceProgress progress,
-        bool needsMarkers
+        bool needsCommitMarkers
     )
     {
         var nowMs = copies.NowMs;
         // Wait for open transactions to end, unless an earlier stage has already waited in vain.
-        var waitMs =
-            needsMarkers && PartitionWithOpenTransaction is null
-                ? copies.OffsetReader.Admin.Calls.Options.ApiTimeoutMs
-                : 0;
+        var shouldWait = needsCommitMarkers && PartitionWithOpenTransaction is null;
+        var waitMs = shouldWait ? copies.OffsetReader.Admin.Calls.Options.ApiTimeoutMs : 0;
         var ends = await source.ReadEndOffsets(stage.ConvertAll(copy => copy.Partition), waitMs);
         // The transactions of these partitions were still open when the wait ended.
-        if (needsMarkers && ends.PartitionsAwaitingMarkers.Count > 0)
+        if (needsCommitMarkers && ends.PartitionsAwaitingMarkers.Count > 0)
             PartitionWithOpenTransaction ??= ends.PartitionsAwaitingMarkers.First();
         foreach (var copy in stage)
         {
             var start = Math.Max(progress.LogStartOffsets.GetValueOrDefault(copy.Partition), copy.LogStartOffset);
+
+            // The start and end offsets are read separately, so the start is capped at the end.
             if (ends.Offsets.TryGetValue(copy.Partition, out var end))
-                copy.ExtendTo(new(Math.Min(start, end), end, nowMs));
+                copy.ExtendTo(new SourceRange(Math.Min(start, end), end, nowMs));
             else
                 copies.FailForUnreadableOffsets(copy);
         }

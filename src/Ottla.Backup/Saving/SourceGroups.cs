@@ -66,12 +66,12 @@ internal sealed class SourceGroups(
                 savedLogStartOffsets.Add(new(topic.Name, index), partition.Start);
         }
 
-        var names = topics.Select(topic => topic.Name).ToHashSet();
+        var savedTopicNames = topics.Select(topic => topic.Name).ToHashSet();
         List<SavedGroup> chosen = [];
         List<string> groupsWithDeletedInput = [];
         var latestGroups = LatestKnownGroups(progress, previousGroups)
             .DistinctBy(group => group.Id)
-            .Select(group => group.WithOffsetsFor(names));
+            .Select(group => group.WithOffsetsFor(savedTopicNames));
         foreach (var group in latestGroups)
         {
             var previousOffsets = previousGroups.GetValueOrDefault(group.Id)?.Offsets ?? [];
@@ -83,8 +83,10 @@ internal sealed class SourceGroups(
             foreach (var latest in group.Offsets.Select(ToGroupOffset))
             {
                 var start = savedLogStartOffsets.GetValueOrDefault(latest.Partition);
-                // This is the safe offset, raised to the log start offset if necessary, but never beyond the latest
+                // Save the safe offset, raised to the log start offset if necessary, but never beyond the latest
                 // offset.
+                // For example, with safe offset 50 and log start offset 70, this is 70 if the group is at 90, and 60 if
+                // it is at 60.
                 var offset = SafePosition.Of(latest, safeOffsetByPartition.GetValueOrDefault(latest.Partition), start);
                 var wasDeletedDuringBackup =
                     offset.Offset < start && start > progress.LogStartOffsets.GetValueOrDefault(latest.Partition);
@@ -105,7 +107,7 @@ internal sealed class SourceGroups(
         new(one.Partition.Topic, one.Partition.Partition, one.Offset, one.Metadata);
 
     private static GroupOffset ToGroupOffset(SavedOffset one) =>
-        new(new(one.Topic, one.Partition), one.Offset, one.Metadata);
+        new(new TopicPartition(one.Topic, one.Partition), one.Offset, one.Metadata);
 
     /// <summary>
     /// The current groups, with those of the previous backup as a fallback. If a group appears twice, the first entry
@@ -118,7 +120,7 @@ internal sealed class SourceGroups(
         {
             if (error == ErrorCode.None)
             {
-                groups.Add(new(id, IsShareGroup: false, [.. offsets.Select(ToSavedOffset)]));
+                groups.Add(new SavedGroup(id, IsShareGroup: false, [.. offsets.Select(ToSavedOffset)]));
                 continue;
             }
 

@@ -72,6 +72,10 @@ internal static class SourceTopics
     public static Note CreateDeletedNote(string topic) =>
         new(Note.NotSaved, $"Topic {topic} was deleted during the backup.");
 
+    /// <summary>
+    /// Whether the topic is internal and never backed up. The schema registry's topic is exempt, because it is backed
+    /// up when its schemas cannot be exported.
+    /// </summary>
     private static bool IsBrokerOwned(TopicMetadata topic) =>
         topic.Name != RegistryLocator.Topic && (topic.IsInternal || TopicName.IsCreatedByBroker(topic.Name));
 
@@ -81,10 +85,10 @@ internal static class SourceTopics
     private static short ReplicationFactorOf(TopicMetadata topic) =>
         (short)topic.Partitions.Min(partition => partition.Replicas.Count);
 
-    /// <summary>
-    /// Filters the configs that a restore reports instead of setting. It drops those in which brokers store a topic's
-    /// internal state.
-    /// </summary>
+    /// <summary>Drops the configs in which brokers store a topic's internal state.</summary>
+    /// <param name="omitted">
+    /// The topic's config overrides that depend on the source cluster. A restore reports them instead of setting them.
+    /// </param>
     private static Dictionary<string, string> WithoutInternalState(IReadOnlyDictionary<string, string> omitted) =>
         omitted.Where(config => !StateConfigs.IsTopicState(config.Key)).ToDictionary();
 

@@ -99,7 +99,7 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
         [EnumeratorCancellation] CancellationToken cancellation
     )
     {
-        foreach (var stored in await FindManifests(null, cancellation))
+        foreach (var stored in await FindManifests(id: null, cancellation))
         {
             Manifest manifest;
             try
@@ -161,7 +161,8 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
                     throw new BackupException($"Cannot {action}: {failure.Message}.") { IsStoreFailure = true };
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(100 * attempt * attempt), time, cancellation);
+            var backoffMs = 100 * attempt * attempt;
+            await Task.Delay(TimeSpan.FromMilliseconds(backoffMs), time, cancellation);
         }
     }
 }

@@ -39,7 +39,8 @@ internal sealed class IndexFiles(BackupStore store)
         // Start a new chain if the previous one is full or has an unreadable copy.
         if (chain.Count == ManifestIndex.PartsMax || (await FindUnreadableCopies(chain, cancellation)).Count > 0)
             chain = [];
-        var delta = ManifestDelta.Encode(await Read(chain, cancellation), manifestBytes);
+        var previousBytes = await Read(chain, cancellation);
+        var delta = ManifestDelta.Encode(previousBytes, manifestBytes);
         var part = new IndexPart(manifest.Id, delta.Length, Crc32C.Compute(delta));
         foreach (var key in part.Keys)
             await store.Put(key, delta, cancellation);
@@ -47,6 +48,9 @@ internal sealed class IndexFiles(BackupStore store)
         return (ManifestFile.Write(index), index.Parts);
     }
 
+    /// <summary>
+    /// Rebuilds the bytes of a manifest by applying its chain of deltas. An empty chain gives no bytes.
+    /// </summary>
     public async Task<byte[]> Read(IReadOnlyList<IndexPart> chain, CancellationToken cancellation)
     {
         var deltas = await Task.WhenAll(
