@@ -90,8 +90,10 @@ public sealed class ClusterSnapshot
         var directories = await admin
             .Replicas.DescribeLogDirs([.. metadata.Brokers.Keys], cancellation: cancellation)
             .ConfigureAwait(false);
-        var stored = directories.Values.SelectMany(TopicsIn);
-        var hidden = await HiddenTopics.Find(admin, metadata.Topics.Keys, stored, cancellation).ConfigureAwait(false);
+        var topicsOnDisk = directories.Values.SelectMany(TopicsIn);
+        var hidden = await HiddenTopics
+            .Find(admin, metadata.Topics.Keys, topicsOnDisk, cancellation)
+            .ConfigureAwait(false);
         var internalTopics = await InternalTopics.Read(admin, metadata, cancellation).ConfigureAwait(false);
         var moving = reassignmentsAfter.UnionBy(reassignmentsBefore, entry => entry.Key).ToDictionary();
         return new ClusterSnapshot(metadata, registered, moving, directories, hidden, internalTopics);
@@ -120,7 +122,8 @@ public sealed class ClusterSnapshot
     /// <param name="drained">Brokers to empty, in addition to those whose log directories are all cordoned.</param>
     public ClusterLayout Layout(IReadOnlyCollection<int> drained, bool ignoreRacks = false)
     {
-        return new([.. _logDirsByBroker.Keys.Concat(OfflineBrokers).Order().Select(BuildBrokerLayout)], _partitions)
+        var brokerIds = _logDirsByBroker.Keys.Concat(OfflineBrokers).Order();
+        return new ClusterLayout([.. brokerIds.Select(BuildBrokerLayout)], _partitions)
         {
             MinReplicationFactors = InternalTopics.TargetReplicationFactors,
         };
@@ -167,13 +170,13 @@ public sealed class ClusterSnapshot
     /// <remarks>An upper bound: directories on one volume each report the whole volume.</remarks>
     public long? UsableBytes(int broker)
     {
-        var open = _logDirsByBroker
+        var usableDirectories = _logDirsByBroker
             .GetValueOrDefault(broker, [])
             .Where(directory => directory is { Error: ErrorCode.None, IsCordoned: false })
             .ToList();
-        return open.Count > 0 && open.TrueForAll(directory => directory.UsableBytes >= 0)
-            ? open.Sum(directory => directory.UsableBytes)
-            : null;
+        var isFreeSpaceKnown =
+            usableDirectories.Count > 0 && usableDirectories.TrueForAll(directory => directory.UsableBytes >= 0);
+        return isFreeSpaceKnown ? usableDirectories.Sum(directory => directory.UsableBytes) : null;
     }
 
     /// <summary>

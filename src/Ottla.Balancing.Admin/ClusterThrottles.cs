@@ -19,12 +19,16 @@ namespace Ottla.Balancing.Admin;
 /// </remarks>
 internal sealed class ClusterThrottles
 {
+    /// <summary>The value of a config that is set, but whose actual value could not be read.</summary>
+    private const string UnknownValue = "";
+
+    /// <summary>The name in a <see cref="ThrottleConfig"/> that only identifies a topic or broker.</summary>
+    private const string NoConfigName = "";
+
     private readonly AdminClient _admin;
     private readonly MoveThrottles _changePlanner = new();
 
-    /// <summary>
-    /// The throttle configs that are set. An empty string means that the config is set but its value is unknown.
-    /// </summary>
+    /// <summary>The throttle configs that are set, each with its value or <see cref="UnknownValue"/>.</summary>
     private readonly Dictionary<ThrottleConfig, string> _currentConfigs = [];
 
     private ClusterThrottles(AdminClient admin) => _admin = admin;
@@ -39,20 +43,20 @@ internal sealed class ClusterThrottles
         foreach (var topics in metadata.Topics.Keys.Chunk(MoveQueue.BatchMax))
             await throttles
                 .LoadConfigs(
-                    [.. topics.Select(topic => ThrottleConfig.OfTopic(topic, ""))],
+                    [.. topics.Select(topic => ThrottleConfig.OfTopic(topic, NoConfigName))],
                     ThrottleConfig.TopicNames,
                     cancellation
                 )
                 .ConfigureAwait(false);
         foreach (var broker in metadata.Brokers.Keys)
             await throttles
-                .LoadConfigs([ThrottleConfig.OfBroker(broker, "")], ThrottleConfig.BrokerNames, cancellation)
+                .LoadConfigs([ThrottleConfig.OfBroker(broker, NoConfigName)], ThrottleConfig.BrokerNames, cancellation)
                 .ConfigureAwait(false);
         // An offline broker cannot report its rates. If an earlier run left a marker for one of its rates, assume that
         // the rate is still set.
         var marked = MoveThrottles.MarkedRates(throttles._currentConfigs).ToList();
         foreach (var rate in marked.Where(rate => !metadata.Brokers.ContainsKey(rate.Broker)))
-            throttles._currentConfigs[rate] = "";
+            throttles._currentConfigs[rate] = UnknownValue;
         return throttles;
     }
 
@@ -143,7 +147,8 @@ internal sealed class ClusterThrottles
                 BrokerException.ThrowIf(described.Error, described.Message);
             // Older Kafka versions report the rates as sensitive, without a value.
             foreach (var entry in described.Entries.Where(entry => !entry.IsDefault && names.Contains(entry.Name)))
-                _currentConfigs[byResource[described.Resource] with { Name = entry.Name }] = entry.Value ?? "";
+                _currentConfigs[byResource[described.Resource] with { Name = entry.Name }] = entry.Value
+                    ?? UnknownValue;
         }
     }
 

@@ -32,7 +32,10 @@ internal sealed class InternalTopics
     private InternalTopics(List<InternalTopicTarget> targets, int brokersAcceptingReplicas) =>
         (_targets, _brokersAcceptingReplicas) = (targets, brokersAcceptingReplicas);
 
-    /// <summary>The topics that brokers create for their own state.</summary>
+    /// <summary>
+    /// The topics that brokers create for their own state. Only the names of the targets are used here, so an empty
+    /// config is enough.
+    /// </summary>
     public static IReadOnlyList<string> Names { get; } =
     [.. InternalTopicTarget.Of(Configuration.Sources.StaticConfig.Empty).Select(target => target.Topic)];
 
@@ -62,7 +65,7 @@ internal sealed class InternalTopics
         if (existing.Count == 0)
             return new InternalTopics(targets: [], brokersAcceptingReplicas: 0);
         var status = await BalancerStatus.Read(admin, cancellation).ConfigureAwait(false);
-        var reported = new List<InternalTopicTarget>();
+        var reportedTargets = new List<InternalTopicTarget>();
         var brokersAcceptingReplicas = 0;
         foreach (var broker in metadata.Brokers.Keys)
         {
@@ -76,13 +79,15 @@ internal sealed class InternalTopics
             var values = described
                 .SelectMany(configs => configs.Entries)
                 .ToDictionary(entry => entry.Name, entry => entry.Value);
-            reported.AddRange(InternalTopicTarget.Parse(values.GetValueOrDefault(InternalTopicTarget.ConfigName)));
+            reportedTargets.AddRange(
+                InternalTopicTarget.Parse(values.GetValueOrDefault(InternalTopicTarget.ConfigName))
+            );
             var isFullyCordoned = values.GetValueOrDefault(CordonedName) == "*";
             if (!isFullyCordoned && !status.Drained.Contains(broker))
                 brokersAcceptingReplicas++;
         }
 
-        var highest = reported
+        var highestTargets = reportedTargets
             .Where(target => existing.ContainsKey(target.Topic))
             .GroupBy(target => target.Topic)
             .Select(topic => new InternalTopicTarget(
@@ -90,7 +95,7 @@ internal sealed class InternalTopics
                 topic.Max(target => target.ReplicationFactor),
                 topic.Max(target => target.MinIsr)
             ));
-        return new([.. highest], brokersAcceptingReplicas);
+        return new([.. highestTargets], brokersAcceptingReplicas);
     }
 
     public static async Task RaiseMinIsr(AdminClient admin, InternalTopicTarget target, CancellationToken cancellation)

@@ -80,7 +80,7 @@ internal sealed class Assignment
             foreach (var node in ReplicasOf(partition))
             {
                 _partitionsByNode[node].Add(partition);
-                AddToTotals(partition, node, 1);
+                AddToTotals(partition, node, sign: 1);
             }
         }
 
@@ -139,8 +139,8 @@ internal sealed class Assignment
     public bool IsPinned(int partition) => _rows[partition].IsPinned;
 
     /// <summary>
-    /// A quick check that avoids searches which cannot succeed: once a partition has one replica in every rack, none of
-    /// them can change its rack.
+    /// Returns false if no replica can move between the nodes, so that the caller can skip its search. That is the case
+    /// if the nodes are in different racks and each partition on the source needs exactly one replica in every rack.
     /// </summary>
     public bool MayMoveAny(int from, int to) =>
         Nodes[from].Rack == Nodes[to].Rack || _replicasAbleToChangeRack[from] > 0;
@@ -183,14 +183,14 @@ internal sealed class Assignment
             _movedPartitionsByNode[from].RemoveAt(arrivalIndex);
         if (!Partitions[partition].OriginalNodes.Contains(to))
             _movedPartitionsByNode[to].Insert(~_movedPartitionsByNode[to].BinarySearch(partition), partition);
-        AddToTotals(partition, from, -1);
-        AddToTotals(partition, to, 1);
+        AddToTotals(partition, from, sign: -1);
+        AddToTotals(partition, to, sign: 1);
     }
 
     /// <summary>The number of different racks that these nodes are in.</summary>
     public int CountRacks(ReadOnlySpan<int> nodes)
     {
-        var spread = 0;
+        var rackCount = 0;
         for (var at = 0; at < nodes.Length; at++)
         {
             // Count each rack at its first node, which needs no allocation.
@@ -200,10 +200,10 @@ internal sealed class Assignment
                 firstInRack++;
 
             if (firstInRack == at && rack != Node.UnknownRack)
-                spread++;
+                rackCount++;
         }
 
-        return spread;
+        return rackCount;
     }
 
     private void AddToTotals(int partition, int node, int sign)

@@ -62,15 +62,15 @@ public static class BalancePlanner
     /// </summary>
     public static BalancePlan PlanLeaders(ClusterLayout cluster)
     {
-        // The copy leaves out the minimum replication factors, which would add replicas.
+        // This copy of the layout leaves out the minimum replication factors, which would add replicas.
         var assignment = BuildAssignment(new ClusterLayout(cluster.Brokers, cluster.Partitions));
-        foreach (var (partition, item) in assignment.Partitions.Index())
+        foreach (var (partition, plannerPartition) in assignment.Partitions.Index())
         {
-            if (!Array.TrueForAll(item.OriginalNodes, node => assignment.Nodes[node].AcceptsReplicas))
+            if (!Array.TrueForAll(plannerPartition.OriginalNodes, node => assignment.Nodes[node].AcceptsReplicas))
                 assignment.Pin(partition);
         }
 
-        return BalanceLeadersAndBuildPlan(cluster, assignment, []);
+        return BalanceLeadersAndBuildPlan(cluster, assignment, diskMoves: []);
     }
 
     private static BalancePlan BalanceLeadersAndBuildPlan(
@@ -82,7 +82,8 @@ public static class BalancePlanner
         int[][] targetReplicas =
         [
             .. assignment.Partitions.Select(
-                (item, partition) => KeepReplicaOrder(item.OriginalNodes, assignment.ReplicasOf(partition))
+                (plannerPartition, partition) =>
+                    KeepReplicaOrder(plannerPartition.OriginalNodes, assignment.ReplicasOf(partition))
             ),
         ];
         new LeaderBalancer(assignment, targetReplicas).Run();
@@ -99,7 +100,7 @@ public static class BalancePlanner
 
     private static Assignment BuildAssignment(ClusterLayout cluster)
     {
-        var racks = new Numbering();
+        var rackNumbers = new Numbering();
         var nodeByBrokerId = cluster.Brokers.Index().ToDictionary(broker => broker.Item.Id, broker => broker.Index);
         var nonDrainingBrokerCount = cluster.Brokers.Count(broker => !broker.IsDraining);
         // A replica that does not exist yet starts on an extra draining node, so it is placed like any other that has
@@ -112,11 +113,14 @@ public static class BalancePlanner
         );
 
         // As in Kafka's placement, the brokers without a rack form one rack.
-        Node NodeOf(BrokerLayout broker) =>
-            new(
-                broker is { Rack: null, IsDraining: true } ? Node.UnknownRack : racks.Of(broker.Rack ?? ""),
-                !broker.IsDraining
-            );
+        Node NodeOf(BrokerLayout broker)
+        {
+            // A draining broker without a rack is the exception: it does not count towards a partition's rack spread.
+            var rack = broker is { Rack: null, IsDraining: true }
+                ? Node.UnknownRack
+                : rackNumbers.Of(broker.Rack ?? "");
+            return new Node(rack, AcceptsReplicas: !broker.IsDraining);
+        }
 
         PlannerPartition ToPlannerPartition(PartitionLayout partition, int index)
         {
@@ -156,14 +160,18 @@ public static class BalancePlanner
         ILookup<int, DiskMove> diskMoves
     )
     {
+        // The array is indexed by layout index, which restores the caller's order. Unchanged partitions stay null.
         var moves = new PartitionMove?[targetReplicas.Length];
-        foreach (var (partition, item) in assignment.Partitions.Index())
+        foreach (var (partition, plannerPartition) in assignment.Partitions.Index())
         {
             var target = targetReplicas[partition];
-            if (target.AsSpan().SequenceEqual(item.OriginalNodes) && !diskMoves.Contains(item.LayoutIndex))
+            if (
+                target.AsSpan().SequenceEqual(plannerPartition.OriginalNodes)
+                && !diskMoves.Contains(plannerPartition.LayoutIndex)
+            )
                 continue;
-            Invariant.That(assignment.CountRacks(target) >= assignment.CountRacks(item.OriginalNodes));
-            var layout = cluster.Partitions[item.LayoutIndex];
+            Invariant.That(assignment.CountRacks(target) >= assignment.CountRacks(plannerPartition.OriginalNodes));
+            var layout = cluster.Partitions[plannerPartition.LayoutIndex];
 
             // A pinned partition keeps its replicas. Its target can still contain the placeholder node, which is no
             // broker.
@@ -171,9 +179,14 @@ public static class BalancePlanner
                 ? layout.Replicas
                 : Array.ConvertAll(target, node => cluster.Brokers[node].Id);
             Invariant.That(brokers.Distinct().Count() == brokers.Count && brokers.Count >= layout.Replicas.Count);
-            moves[item.LayoutIndex] = new PartitionMove(layout.Partition, layout.Replicas, brokers, layout.Bytes)
+            moves[plannerPartition.LayoutIndex] = new PartitionMove(
+                layout.Partition,
+                layout.Replicas,
+                brokers,
+                layout.Bytes
+            )
             {
-                Disks = [.. diskMoves[item.LayoutIndex]],
+                Disks = [.. diskMoves[plannerPartition.LayoutIndex]],
             };
         }
 

@@ -64,6 +64,7 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
             var heavy = nodesByBytes[at];
             foreach (var light in nodesByBytes)
             {
+                // A step gains at most half of the gap, so a gap below twice the minimum gain allows no useful step.
                 var toleratedGap = Math.Max(2 * _gainMin, tolerance * bytes[heavy]);
                 if (bytes[heavy] - bytes[light] <= toleratedGap)
                     break;
@@ -135,7 +136,7 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
     private Step BestSwap(List<int> onHeavyNode, List<int> onLightNode, int heavy, int light)
     {
         var gap = assignment.BytesByNode[heavy] - assignment.BytesByNode[light];
-        var smallest = FindNearestInSize(onLightNode, 0, light, heavy);
+        var smallest = FindNearestInSize(onLightNode, bytes: 0, from: light, to: heavy);
         if (smallest == NoPartition)
             return default;
         // The search starts with the pair that closes the gap with the least copying. It tries smaller replicas while
@@ -154,6 +155,7 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
         {
             if (!assignment.CanMove(large, heavy, light))
                 return;
+            // This search always finds a partition, because at least `smallest` can move.
             var small = FindNearestInSize(onLightNode, Size(large) - (gap / 2), light, heavy);
             var gain = Gain(Size(large) - Size(small), gap);
             if (gain > best.Gain)

@@ -20,6 +20,12 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
 
     private const int NoNode = -1;
 
+    /// <summary>
+    /// The smallest difference between two counts that a move reduces. With a difference of 1, the nodes would only
+    /// swap counts.
+    /// </summary>
+    private const int UnevenGapMin = 2;
+
     private readonly int[] _nodesByCount = [.. openNodes];
 
     public void Run()
@@ -59,7 +65,7 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
     {
         foreach (var to in _nodesByCount)
         {
-            if (counts[from] - counts[to] < 2)
+            if (counts[from] - counts[to] < UnevenGapMin)
                 break;
             if (hasSearchFailed[from, to])
                 continue;
@@ -87,7 +93,7 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
         {
             var source = _nodesByCount[at];
             var emptiest = _nodesByCount[0];
-            if (counts[source] - counts[emptiest] < 2)
+            if (counts[source] - counts[emptiest] < UnevenGapMin)
                 break;
             if (reachedBy[source] is not null)
                 continue;
@@ -116,7 +122,7 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
                     continue;
                 reachedBy[to] = new ChainLink(from, partition);
                 queue.Enqueue(to);
-                if (counts[source] - counts[to] < 2)
+                if (counts[source] - counts[to] < UnevenGapMin)
                     continue;
                 ApplyChain(to, reachedBy);
                 return true;
@@ -143,18 +149,20 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
         public static ChainLink Start => new(NoNode, NoPartition);
     }
 
-    /// <summary>Insertion sort: only two nodes have changed since the last call.</summary>
+    /// <summary>
+    /// Sorts the nodes, emptiest first. Insertion sort suits this, because a step changes the counts of only two nodes.
+    /// </summary>
     private void SortNodesByCount()
     {
         for (var next = 1; next < _nodesByCount.Length; next++)
         {
             var (node, at) = (_nodesByCount[next], next);
-            for (; at > 0 && IsLighter(node, _nodesByCount[at - 1]); at--)
+            for (; at > 0 && SortsBefore(node, _nodesByCount[at - 1]); at--)
                 _nodesByCount[at] = _nodesByCount[at - 1];
             _nodesByCount[at] = node;
         }
     }
 
-    private bool IsLighter(int node, int other) =>
+    private bool SortsBefore(int node, int other) =>
         counts[node] != counts[other] ? counts[node] < counts[other] : weights[node] < weights[other];
 }

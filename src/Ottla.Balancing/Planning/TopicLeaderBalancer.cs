@@ -67,7 +67,11 @@ internal sealed class TopicLeaderBalancer
             hasMoved = false;
             foreach (var (partition, follower) in ResetSearchAndFindImprovements())
             {
-                if (TopicLeaderSurplus(partition, follower) >= 2 && TryTransferWithChain(partition, follower))
+                // Check the surplus again, because earlier steps of this round may have changed the counts.
+                if (TopicLeaderSurplus(partition, follower) < 2)
+                    continue;
+
+                if (TryTransferWithChain(partition, follower))
                     hasMoved = true;
             }
         }
@@ -90,18 +94,19 @@ internal sealed class TopicLeaderBalancer
                 // With a surplus of 1, a transfer leaves the topic equally even, so it can be part of a chain. With
                 // more, it is an improvement.
                 if (surplus == 1)
-                    Push(partition, follower);
+                    MarkTransferable(partition, follower);
                 else if (surplus > 1)
                     improvements.Add((partition, follower));
             }
         }
 
-        // Pushed last, so that a chain evens out a second topic where it can.
+        // The improvements go on top of the stacks, so that a chain tries them first and evens out a second topic where
+        // it can.
         foreach (var (partition, follower) in improvements)
-            Push(partition, follower);
+            MarkTransferable(partition, follower);
         return improvements;
 
-        void Push(int partition, int follower) =>
+        void MarkTransferable(int partition, int follower) =>
             (_transferablePartitions[_replicas[partition][0], follower] ??= new()).Push(partition);
     }
 
@@ -174,7 +179,8 @@ internal sealed class TopicLeaderBalancer
         for (var stack = _transferablePartitions[from, to]; stack is { Count: > 0 }; stack.Pop())
         {
             var partition = stack.Peek();
-            if (_replicas[partition][0] != from || TopicLeaderSurplus(partition, to) < 1)
+            var isStale = _replicas[partition][0] != from || TopicLeaderSurplus(partition, to) < 1;
+            if (isStale)
                 continue;
             _reachedBy[to] = new Transfer(from, partition);
             _reached.Add(to);
