@@ -26,6 +26,8 @@ public sealed partial class BrokerServer
             new NetworkMetrics(_brokerListeners.Concat(_controllerListeners), _requestMemory),
             new SecurityMetrics(_security),
         };
+
+        // On a controller-only node, _broker is null.
         sources.Add(
             new ProcessMetrics(_host.Transport, _host.Time, _host.OpenFilesMax, _broker is null ? null : BrokerState)
         );
@@ -38,10 +40,11 @@ public sealed partial class BrokerServer
             sources.AddRange(_broker.MetricSources());
             sources.Add(new InternalTopicMetrics(() => _publishedMetadata.Image, _settings.Config.Static));
         }
+        var hasStaticVoters = _settings.Node.Voters.Count > 0;
         sources.Add(
             new QuorumMetrics(
                 _controller,
-                _settings.Node.Voters.Count > 0,
+                hasStaticVoters,
                 () => _broker is null ? _controller.Image : _publishedMetadata.Image,
                 _host.Time
             )
@@ -81,6 +84,8 @@ public sealed partial class BrokerServer
             return $"Node {_settings.NodeId} has not caught up with the metadata log.";
 
         var replicaLagReason = InSyncCheck.GetLagReason(_controller.Image.Topics.ById.Values, _settings.NodeId);
+
+        // After startup, the node also waits a limited time for all live peers to be able to connect to it.
         return replicaLagReason ?? _clusterMember.ReachabilityWait.WaitReason;
     }
 

@@ -18,10 +18,10 @@ namespace Ottla.Broker;
 /// </remarks>
 public sealed class NodeStatus
 {
-    private readonly TaskCompletionSource<Func<string, TlsContext>> _tls = new(
+    private readonly TaskCompletionSource<Func<string, TlsContext>> _tlsContextLookup = new(
         TaskCreationOptions.RunContinuationsAsynchronously
     );
-    private readonly Lazy<RevokedCertificates> _revoked = new(() => new());
+    private readonly Lazy<RevokedCertificates> _revoked = new(() => new RevokedCertificates());
     private volatile Func<string?> _notReadyReason = static () => "The node has not started yet.";
     private volatile RunningNode? _node;
 
@@ -37,7 +37,7 @@ public sealed class NodeStatus
     /// <summary>Null before the node is up.</summary>
     public NodeMetrics? Metrics => _node?.Metrics();
 
-    /// <summary>`CLUSTER/NODE`; null before the node is up.</summary>
+    /// <summary>The cluster ID and node ID as `CLUSTER/NODE`; null before the node is up.</summary>
     public string? Identity => _node?.Identity;
 
     /// <summary>The segments of a topic's partitions on this node, by partition; none before it is up.</summary>
@@ -47,7 +47,8 @@ public sealed class NodeStatus
     /// Returns the current TLS context of a listener, and waits until the node has loaded it. Pass the name
     /// `ottla.http.listener` for the HTTP listener.
     /// </summary>
-    public async Task<TlsContext> TlsOf(string listener) => (await _tls.Task.ConfigureAwait(false))(listener);
+    public async Task<TlsContext> TlsOf(string listener) =>
+        (await _tlsContextLookup.Task.ConfigureAwait(false))(listener);
 
     /// <summary>Writes an event to the node's audit log, if it has one.</summary>
     internal void Audit(AuditEvent audited) => AuditSink?.Invoke(audited);
@@ -60,14 +61,17 @@ public sealed class NodeStatus
 
     internal Action<AuditEvent>? AuditSink { get; set; }
 
-    /// <summary>The certificates in the node's revocation lists; null if it has none configured.</summary>
+    /// <summary>
+    /// Returns the node's single, shared set of revoked certificates, or null if no revocation list is configured. This
+    /// method does not load the lists.
+    /// </summary>
     internal RevokedCertificates? RevokedCertificatesOf(BrokerSettings settings) =>
         string.IsNullOrWhiteSpace(settings.Config.Static[OwnConfig.CrlName]) ? null : _revoked.Value;
 
     /// <summary>Whether the metadata has a user's credential for a SCRAM mechanism.</summary>
     internal Func<ScramHash, string, bool>? HasScramUser { get; set; }
 
-    internal void SetTlsContexts(Func<string, TlsContext> contextOf) => _tls.TrySetResult(contextOf);
+    internal void SetTlsContexts(Func<string, TlsContext> contextOf) => _tlsContextLookup.TrySetResult(contextOf);
 
     /// <summary>Reports the current step of startup or shutdown.</summary>
     internal void SetNotReady(string reason) => _notReadyReason = () => reason;

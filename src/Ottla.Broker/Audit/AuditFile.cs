@@ -12,8 +12,8 @@ namespace Ottla.Broker.Audit;
 /// Appends audit lines to a file in the background, so that no request waits for that disk. Any thread.
 /// </summary>
 /// <remarks>
-/// The file is opened for each batch, so logrotate can rename it. The node never deletes lines: a flood could otherwise
-/// erase the past. Lines that cannot be written go to the node's log instead.
+/// The file is opened for each batch, so logrotate can rename it. The node never deletes lines: a flood of events could
+/// otherwise push out older audit lines. Lines that cannot be written go to the node's log instead.
 /// </remarks>
 internal sealed partial class AuditFile
 {
@@ -52,7 +52,7 @@ internal sealed partial class AuditFile
     {
         (_files, _path, _writeToNodeLog) = (host.Files, Path.GetFullPath(path), fallback);
         _standardStream = StandardOutput.Of(path);
-        _loop = new("audit", host.Fault, host.Loops);
+        _loop = new EventLoop("audit", host.Fault, host.Loops);
         _log = host.Logs.CreateLogger(nameof(AuditFile));
         _failureLogLimiter = new(host.Time, TimeSpan.FromMinutes(1));
         // Open the file now, so that an unusable path fails at startup.
@@ -95,7 +95,8 @@ internal sealed partial class AuditFile
             }
             catch (IOException failure)
             {
-                if (_failureLogLimiter.MaySay(out _))
+                var shouldLogFailure = _failureLogLimiter.MaySay(out _);
+                if (shouldLogFailure)
                     LogNotWritten(_log, _path, failure.Message);
                 foreach (var (line, _) in batch)
                     _writeToNodeLog(line);

@@ -6,10 +6,12 @@ using Ottla.Security;
 namespace Ottla.Broker.Audit;
 
 /// <summary>
-/// A node's audit log: one JSON line for each change, denial and failed login. Any thread; it never blocks.
+/// A node's audit log: one JSON line for each change, denial and failed login. Any thread may write an event, without
+/// waiting for the disk.
 /// </summary>
 /// <remarks>
-/// Lines beyond the <see cref="AuditBudget"/> are counted, and a line with the count follows within one window.
+/// <see cref="AuditBudget"/> limits the events per time window. Events beyond that limit are dropped and counted, and a
+/// line with the count follows within one window.
 /// </remarks>
 internal sealed partial class AuditLog : IDisposable
 {
@@ -40,7 +42,7 @@ internal sealed partial class AuditLog : IDisposable
         try
         {
             if (path is not null)
-                _file = new(path, host, line => LogLine(_log, line));
+                _file = new AuditFile(path, host, fallback: line => LogLine(_log, line));
         }
         catch (Exception failure) when (failure is IOException or ArgumentException or NotSupportedException)
         {

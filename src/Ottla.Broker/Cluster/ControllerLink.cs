@@ -65,14 +65,15 @@ internal sealed class ControllerLink(
         where TApi : IControllerApi<TRequest, TResponse>
     {
         // Try the local controller first. It returns NOT_CONTROLLER if this node is not the active controller.
+        // Otherwise, TApi.Decide computes the metadata records and the response.
         var result = await service
             .Run(controller => TApi.Decide(controller, request, version), requester)
             .ConfigureAwait(false);
         if (result.Error == ErrorCode.NotController && remote is not null)
         {
-            var limitMessage = Limits?.Admit(request, creator: new(requester.User ?? "", requester.ClientId));
-            if (limitMessage is not null)
-                return (TApi.Refuse(request, version, ErrorCode.PolicyViolation, limitMessage), ErrorCode.None);
+            var limitViolation = Limits?.Admit(request, creator: new(requester.User ?? "", requester.ClientId));
+            if (limitViolation is not null)
+                return (TApi.Refuse(request, version, ErrorCode.PolicyViolation, limitViolation), ErrorCode.None);
             return await remote
                 .Send<TRequest, TResponse, TApi>(request, version, client, cancellation)
                 .ConfigureAwait(false);

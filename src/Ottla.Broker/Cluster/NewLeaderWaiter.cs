@@ -17,6 +17,7 @@ namespace Ottla.Broker.Cluster;
 internal sealed class NewLeaderWaiter(PublishedMetadata cluster, BrokerLinks links, TimeProvider time)
 {
     private const int WaitMsMax = 2_000;
+    private const int FirstBackoffMs = 1;
     private const int BackoffMsMax = 50;
     private const int ConsumerReplicaId = -1;
     private const long EarliestTimestamp = -2;
@@ -52,7 +53,7 @@ internal sealed class NewLeaderWaiter(PublishedMetadata cluster, BrokerLinks lin
         }
         catch (OperationCanceledException)
         {
-            // Clients retry, as they do with Apache Kafka.
+            // The wait has timed out. A client that produces too early retries, as clients do with Apache Kafka.
         }
     }
 
@@ -75,8 +76,8 @@ internal sealed class NewLeaderWaiter(PublishedMetadata cluster, BrokerLinks lin
                     requests.Add(leader, request);
                 }
 
-                var isNewTopic = request.Topics.Count == 0 || request.Topics[^1].Name != topic.Name;
-                if (isNewTopic)
+                var needsTopicEntry = request.Topics.Count == 0 || request.Topics[^1].Name != topic.Name;
+                if (needsTopicEntry)
                     request.Topics.Add(new() { Name = topic.Name });
                 request.Topics[^1].Partitions.Add(new() { PartitionIndex = number, Timestamp = EarliestTimestamp });
             }
@@ -102,7 +103,7 @@ internal sealed class NewLeaderWaiter(PublishedMetadata cluster, BrokerLinks lin
                 .Any(IsNotYetServed);
             if (!hasUnservedPartition)
                 return;
-            var backoffMs = ExponentialDelay.After(failures, 1, BackoffMsMax);
+            var backoffMs = ExponentialDelay.After(failures, FirstBackoffMs, BackoffMsMax);
             await Task.Delay(TimeSpan.FromMilliseconds(backoffMs), time, timeout).ConfigureAwait(false);
         }
     }

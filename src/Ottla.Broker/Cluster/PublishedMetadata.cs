@@ -9,11 +9,15 @@ namespace Ottla.Broker.Cluster;
 /// The metadata that this broker serves to clients: the newest image whose partition changes it has applied.
 /// </summary>
 /// <remarks>
+/// <para>
 /// An image is published with one volatile write after its partitions exist here, so a client that sees this broker as
 /// leader finds it leading. Any thread can read.
+/// </para>
+/// <para>
 /// During two faults, clients see a modified image. If a hung disk keeps the broker from applying metadata, heartbeat
 /// responses bring the new partition leaders, which replace the old ones in the image (the leader overlay). If the
 /// broker reaches no other node, the partitions that may have new leaders are shown as leaderless (they are suspended).
+/// </para>
 /// </remarks>
 internal sealed class PublishedMetadata(string clusterId, BrokerId self)
 {
@@ -157,7 +161,7 @@ internal sealed class PublishedMetadata(string clusterId, BrokerId self)
         _image =
             _suspendedPartitions.Count == 0
                 ? image
-                : LeaderUpdate.Overlay(image, _suspendedPartitions, static (known, record) =>
+                : LeaderUpdate.Overlay(image, _suspendedPartitions, replaces: static (known, record) =>
                     known.PartitionEpoch == record.PartitionEpoch
                 );
     }

@@ -38,7 +38,7 @@ internal sealed class BrokerLoggers(LogLevels levels)
             var isRequested = names is null || names.Contains(name);
             if (!isRequested || !TryGetLevel(name, out var level))
                 continue;
-            // A log level is neither read-only nor sensitive, and has no synonyms.
+
             entries.Add(
                 new ConfigEntry(
                     name,
@@ -47,7 +47,7 @@ internal sealed class BrokerLoggers(LogLevels levels)
                     IsReadOnly: false,
                     IsSensitive: false,
                     ConfigType.Unknown,
-                    []
+                    Synonyms: []
                 )
             );
         }
@@ -80,7 +80,7 @@ internal sealed class BrokerLoggers(LogLevels levels)
             // A deletion gives a null level, after which the logger uses the root level again.
             LogLevel? level = change.Operation == ConfigOperation.Set ? ParseLevel(change.Value!) : null;
             var name = KafkaLoggers.ToCategory(change.Name);
-            // Validate has rejected a deletion of the root level, so the level is not null here.
+            // Validate has rejected a deletion of the root level, so the level is never null for the root logger.
             if (name == Root)
                 levels.Root = level!.Value;
             else

@@ -15,6 +15,7 @@ namespace Ottla.Broker.Configs;
 /// </remarks>
 internal sealed partial class IgnoredConfigWarnings(BrokerSettings settings, ILogger log) : IMetadataSubscriber
 {
+    /// <summary>Called for each new metadata image. Logs the ignored configs that were added or changed.</summary>
     public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta)
     {
         if (delta.ChangedConfigs.Count == 0)
@@ -38,8 +39,8 @@ internal sealed partial class IgnoredConfigWarnings(BrokerSettings settings, ILo
         foreach (var (name, resources) in resourcesByIgnoredConfig)
         {
             var first = resources.MinBy(resource => resource.Name, StringComparer.Ordinal)!;
-            var where = Describe(first) + (resources.Count > 1 ? $" and {resources.Count - 1} more" : "");
-            LogIgnored(log, name, where, ReasonIgnored(first, name, image)!);
+            var resourceDescription = Describe(first) + (resources.Count > 1 ? $" and {resources.Count - 1} more" : "");
+            LogIgnored(log, name, resourceDescription, ReasonIgnored(first, name, image)!);
         }
     }
 

@@ -11,6 +11,9 @@ namespace Ottla.Broker.Configs;
 /// </remarks>
 internal static class KafkaLoggers
 {
+    /// <summary>
+    /// Ottla's log categories, each with the Kafka logger names that map to it, separated by whitespace.
+    /// </summary>
     private static readonly (string Category, string KafkaNames)[] Table =
     [
         (BrokerLoggers.Root, "kafka org.apache.kafka"),
@@ -77,7 +80,7 @@ internal static class KafkaLoggers
         ),
     ];
 
-    private static readonly Dictionary<string, string> ByName = Table
+    private static readonly Dictionary<string, string> CategoryByKafkaName = Table
         .SelectMany(
             static row => row.KafkaNames.Split([' ', '\n', '\r'], StringSplitOptions.RemoveEmptyEntries),
             static (row, kafkaName) => (kafkaName, row.Category)
@@ -85,8 +88,8 @@ internal static class KafkaLoggers
         .ToDictionary(StringComparer.Ordinal);
 
     /// <summary>All Kafka logger names that have an equivalent in Ottla.</summary>
-    public static IReadOnlyCollection<string> Names => ByName.Keys;
+    public static IReadOnlyCollection<string> Names => CategoryByKafkaName.Keys;
 
     /// <summary>Returns Ottla's category for a Kafka logger name. Any other name is returned unchanged.</summary>
-    public static string ToCategory(string name) => ByName.GetValueOrDefault(name, name);
+    public static string ToCategory(string name) => CategoryByKafkaName.GetValueOrDefault(name, name);
 }

@@ -14,7 +14,7 @@ internal sealed class FetchPlan
 
     private readonly FetchSession? _session;
     private readonly bool _isIncremental;
-    private FetchWatch? _watch;
+    private FetchWatch? _sessionlessWatch;
 
     private FetchPlan(List<FetchEntry> entries, FetchSession? session, bool isIncremental)
     {
@@ -46,7 +46,7 @@ internal sealed class FetchPlan
     /// Wakes the waiting fetch when a partition changes. It belongs to the session; a sessionless fetch creates its own
     /// when it first waits.
     /// </summary>
-    public FetchWatch Watch => _session?.Watch ?? (_watch ??= new());
+    public FetchWatch Watch => _session?.Watch ?? (_sessionlessWatch ??= new());
 
     /// <summary>Null for a sessionless fetch.</summary>
     public FetchSession? Session => _session;
@@ -65,7 +65,7 @@ internal sealed class FetchPlan
         {
             foreach (var partition in topic.Partitions)
             {
-                var entry = new FetchEntry(new(topic.TopicId, topic.Topic, partition.Partition));
+                var entry = new FetchEntry(new FetchKey(topic.TopicId, topic.Topic, partition.Partition));
                 entry.Update(partition);
                 entries.Add(entry);
             }

@@ -48,6 +48,8 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     public void AdvanceEpoch(long timestamp)
     {
         LastUsedTimestamp = timestamp;
+
+        // The epoch wraps to 1, because 0 requests a new session and -1 closes one.
         NextEpoch = NextEpoch == int.MaxValue ? 1 : NextEpoch + 1;
     }
 
@@ -58,7 +60,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
         {
             foreach (var partition in topic.Partitions)
             {
-                if (!_entriesByKey.Remove(new(topic.TopicId, topic.Topic, partition), out var entry))
+                if (!_entriesByKey.Remove(new FetchKey(topic.TopicId, topic.Topic, partition), out var entry))
                     continue;
                 MarkIdle(entry);
                 Watch.Remove(entry);
@@ -89,6 +91,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
         foreach (var entry in Watch.TakeChangedPartitions())
             ActivateUnlessRemoved(entry);
 
+        // The periodic full scan finds the changes that wake no fetch, such as retention moving the log start offset.
         if (now - _lastFullScan >= fullScanInterval)
         {
             _lastFullScan = now;
@@ -118,6 +121,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     {
         if (_entriesByKey.GetValueOrDefault(entry.Key) != entry)
             return;
+        // Removing the entry from the active list and adding it again puts it last.
         MarkIdle(entry);
         Activate(entry);
     }

@@ -8,7 +8,7 @@ namespace Ottla.Broker.Fetching;
 /// <summary>Up to where a fetch may read.</summary>
 internal enum FetchIsolation
 {
-    /// <summary>A follower: all that is in the log.</summary>
+    /// <summary>A follower, or a repair that requests it: up to the log end offset.</summary>
     LogEnd,
 
     /// <summary>A consumer: below the high watermark.</summary>
@@ -70,6 +70,8 @@ internal sealed record FetchSource(
             );
         var isolation =
             request.IsolationLevel == ReadCommitted ? FetchIsolation.Committed : FetchIsolation.HighWatermark;
+
+        // A broker that repairs its replica fetches like a consumer, without a replica ID, and adds a tagged field.
         var repair = RepairTags.ReadFetchMode(request);
         if (repair == RepairFetchMode.ToLogEnd)
             isolation = FetchIsolation.LogEnd;

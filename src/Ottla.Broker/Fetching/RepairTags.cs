@@ -42,35 +42,36 @@ internal static class RepairTags
     private const int Tag = 10_002;
 
     /// <summary>
-    /// The size of a notice's last epoch and end of damage. An optional byte for damaged segments follows.
+    /// The size of the required part of a <see cref="DonorLogStatus"/>: the last epoch (int32) and the end of the
+    /// damage (int64). An optional byte follows, which is 1 if the donor has damaged segments.
     /// </summary>
-    private const int NoticeBytes = sizeof(int) + sizeof(long);
+    private const int RequiredStatusBytes = sizeof(int) + sizeof(long);
 
-    public static UnknownTag WriteFetchMode(RepairFetchMode read) => new(Tag, new[] { (byte)read });
+    public static UnknownTag WriteFetchMode(RepairFetchMode mode) => new(Tag, new[] { (byte)mode });
 
     public static RepairFetchMode ReadFetchMode(FetchRequest request) =>
-        FindTagData(request.UnknownTags) is [var read, ..] ? (RepairFetchMode)read : RepairFetchMode.None;
+        FindTagData(request.UnknownTags) is [var mode, ..] ? (RepairFetchMode)mode : RepairFetchMode.None;
 
     public static UnknownTag WriteDonorLogStatus(PartitionLog log, Offset fetchOffset)
     {
-        var bytes = new byte[NoticeBytes + 1];
-        bytes[NoticeBytes] = log.Integrity.HasDamagedSegments ? (byte)1 : (byte)0;
+        var bytes = new byte[RequiredStatusBytes + 1];
+        bytes[RequiredStatusBytes] = log.Integrity.HasDamagedSegments ? (byte)1 : (byte)0;
         var lastEpoch = log.State.LoadedEpochs?.EpochAt(log.LogEndOffset - 1) ?? LeaderEpoch.None;
         BinaryPrimitives.WriteInt32BigEndian(bytes, lastEpoch.Value);
         BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(sizeof(int)), EndOfBlockingDamage(log, fetchOffset));
         return new(Tag, bytes);
     }
 
-    /// <summary>Returns null if the donor is Apache Kafka or an older version of Ottla, which send no notice.</summary>
+    /// <summary>Returns null if the donor is Apache Kafka or an older version of Ottla, which send no status.</summary>
     public static DonorLogStatus? ReadDonorLogStatus(FetchResponse.PartitionData response)
     {
         var bytes = FindTagData(response.UnknownTags);
-        if (bytes.Length < NoticeBytes)
+        if (bytes.Length < RequiredStatusBytes)
             return null;
 
         var lastEpoch = new LeaderEpoch(BinaryPrimitives.ReadInt32BigEndian(bytes));
         var damagedUpTo = BinaryPrimitives.ReadInt64BigEndian(bytes[sizeof(int)..]);
-        bool? hasDamagedSegments = bytes.Length > NoticeBytes ? bytes[NoticeBytes] != 0 : null;
+        bool? hasDamagedSegments = bytes.Length > RequiredStatusBytes ? bytes[RequiredStatusBytes] != 0 : null;
         return new(lastEpoch, damagedUpTo, hasDamagedSegments);
     }
 
@@ -95,7 +96,8 @@ internal static class RepairTags
                 atLeastOneBatch: true
             );
             readBeforeDamage.Records?.Dispose();
-            return readBeforeDamage is { Error: ErrorCode.None, Records: null } ? range.To : 0;
+            var hasNoBatchBeforeDamage = readBeforeDamage is { Error: ErrorCode.None, Records: null };
+            return hasNoBatchBeforeDamage ? range.To : 0;
         }
         catch (IOException)
         {

@@ -19,7 +19,8 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
 {
     public async Task<byte[]> Serve(ReadOnlyMemory<byte> message, RequestContext context)
     {
-        // Checksums and writes of several megabytes would delay the other sockets of the polling thread.
+        // Move to the thread pool. Checksums and writes of several megabytes would delay the other sockets of the
+        // polling thread.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         var request = ImportRequest.Read(message);
         using var deadline = CommitDeadline.Of(request.TimeoutMs, time, context.RequestAborted);
@@ -27,7 +28,7 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         if (request.Step == ImportStep.PersistLogStartOffsets)
         {
             var error = await deadline.AwaitOrTimeOut(storeLogStarts()).ConfigureAwait(false);
-            return ImportResult.Write([new(error)]);
+            return ImportResult.Write([new ImportResult(error)]);
         }
 
         var results = await Task.WhenAll(request.Chunks.Select(chunk => RunStepOnPartition(request, chunk, deadline)))
@@ -54,10 +55,13 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         }
 
         await partition.WriteMonitor.SwitchToDiskThreadIfSlow().ConfigureAwait(false);
+
+        // The owner identifies the restore or mirror, and must match the topic's config. Before the closing step, the
+        // tool seals the import through a topic config, so that no more batches are accepted.
         var import = new PartitionImport(partition, request.Owner, time);
         var result =
             request.Step == ImportStep.Append
-                ? import.Append(chunk, LeaderEpoch.None, out var committed)
+                ? import.Append(chunk, sourceEpoch: LeaderEpoch.None, out var committed)
                 : import.FinishSealedImport(
                     abortsOpenTransactions: request.Step == ImportStep.AbortOpenTransactions,
                     out committed

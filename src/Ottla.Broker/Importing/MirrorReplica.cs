@@ -17,6 +17,7 @@ namespace Ottla.Broker.Importing;
 /// original offsets. Each stored batch also remembers the leader epoch that it had in the source (its source epoch), so
 /// that the mirror can detect a truncation of the source's log.
 /// </remarks>
+/// <param name="owner">Identifies the mirror. Appends are rejected unless the topic's config names this owner.</param>
 internal sealed class MirrorReplica(Partition partition, string owner, TimeProvider time) : IMirrorReplica
 {
     private readonly PartitionImport _import = new(partition, owner, time);

@@ -50,6 +50,7 @@ internal sealed class MirrorService(Func<MirrorManager> manager, AuditLog? audit
     /// </summary>
     private static string AuditDetailOf(MirrorRequest request)
     {
+        // Drop everything up to the last @, as in user:password@host:9092.
         var serversWithoutCredentials = request.Source?.GetValueOrDefault("bootstrap.servers")?.Split('@')[^1];
         // Omitted topics mean "unchanged" in an Alter request, and "all" otherwise.
         var defaultTopics = request.Action == MirrorAction.Alter ? null : MirrorDefinition.All;
@@ -75,7 +76,7 @@ internal sealed class MirrorService(Func<MirrorManager> manager, AuditLog? audit
     {
         if (audit is null || request.IsReadOnly)
             return await manager().Serve(request, context.RequestAborted).ConfigureAwait(false);
-        var source = context.ToAuditSource();
+        var requester = context.ToAuditSource();
         // The outcome stays unknown if the call throws, or if the command is still pending.
         var outcome = AuditEvent.Unknown;
         try
@@ -91,7 +92,7 @@ internal sealed class MirrorService(Func<MirrorManager> manager, AuditLog? audit
             audit.Write(
                 new AuditEvent(
                     AuditKind.Change,
-                    source,
+                    requester,
                     $"{request.Action}Mirror",
                     $"Mirror:{Quote.Of(request.Name ?? "")}",
                     outcome,

@@ -45,11 +45,11 @@ internal sealed class MirrorViewCache(PublishedMetadata cluster)
         {
             var image = cluster.Image;
             // A new image reuses the parts that have not changed, so comparing references is enough.
-            var isSame =
+            var isCacheCurrent =
                 ReferenceEquals(image.Configs, _cachedImage?.Configs)
                 && ReferenceEquals(image.Topics, _cachedImage?.Topics)
                 && ReferenceEquals(image.Cluster, _cachedImage?.Cluster);
-            if (isSame)
+            if (isCacheCurrent)
                 return _cachedView!;
             int[] activeBrokerIds =
             [
@@ -58,9 +58,9 @@ internal sealed class MirrorViewCache(PublishedMetadata cluster)
                     .Select(broker => broker.Id.Value)
                     .Order(),
             ];
-            _cachedView = new(MirrorsOf(image), TopicsOf(image), activeBrokerIds, name =>
-                image.Topics.Find(name) is not null
-            );
+            bool TopicExists(string name) => image.Topics.Find(name) is not null;
+
+            _cachedView = new MirrorView(MirrorsOf(image), TopicsOf(image), activeBrokerIds, TopicExists);
             _cachedImage = image;
             return _cachedView;
         }

@@ -53,8 +53,8 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
                 $"The log ends at offset {logEndOffset}, although {chunk.From} had been imported. Run the command again."
             );
         var plan = new ImportPlan(logEndOffset);
-        // The source no longer has the offsets below this one, because they are below its log start or were lost. The
-        // log skips them.
+        // The source no longer has the offsets below firstAvailable, because they are below its log start or were lost.
+        // The log skips them.
         var firstToCopy = ImportBatches.FirstOffsetToCopy(chunk.Batches.Span, chunk.Start);
         var firstAvailable = Offset.Max(firstToCopy, chunk.LostUpTo);
         if (firstAvailable > logEndOffset)
@@ -66,7 +66,7 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
 
     /// <summary>
     /// Checks that this leader's metadata shows the import as sealed, and optionally aborts the open transactions.
-    /// Until it does, the result is a retriable error.
+    /// Until the metadata shows the seal, the result is a retriable error.
     /// </summary>
     public ImportResult FinishSealedImport(bool abortsOpenTransactions, out Task<ErrorCode> committed)
     {

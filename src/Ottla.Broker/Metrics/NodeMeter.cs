@@ -8,8 +8,9 @@ namespace Ottla.Broker.Metrics;
 /// an exporter over all instruments.
 /// </summary>
 /// <remarks>
-/// The exporter reads the instruments sequentially on its own thread, which may be blocked. The first instrument of a
-/// collection computes all metrics, and the others take their values from that result.
+/// The exporter reads the instruments sequentially on its own thread, so this class may block while it computes the
+/// metrics. The first instrument of a collection computes all metrics, and the others take their values from that
+/// result.
 /// .NET has no summaries, so a summary becomes a gauge of its quantiles and two counters.
 /// </remarks>
 public sealed class NodeMeter : IDisposable
@@ -48,10 +49,11 @@ public sealed class NodeMeter : IDisposable
     {
         // .NET does not signal the start of a collection. A repeated read of an instrument shows that a new one has
         // begun.
-        if (_readInstruments.Count == 0 || _readInstruments.Contains(name))
+        var isNewCollection = _readInstruments.Count == 0 || _readInstruments.Contains(name);
+        if (isNewCollection)
         {
             _unreadMeasurements.Clear();
-            _metrics.Read(ReadAll, CancellationToken.None).GetAwaiter().GetResult();
+            _metrics.Read(CollectMeasurements, CancellationToken.None).GetAwaiter().GetResult();
             _readInstruments.Clear();
         }
 
@@ -59,7 +61,7 @@ public sealed class NodeMeter : IDisposable
         return _unreadMeasurements.Remove(name, out var measurements) ? measurements : [];
     }
 
-    private Task ReadAll()
+    private Task CollectMeasurements()
     {
         foreach (var metric in _metrics.All)
             metric.Read(new MeasurementSink(metric.Name, _unreadMeasurements));

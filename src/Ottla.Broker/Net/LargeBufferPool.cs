@@ -2,11 +2,12 @@ using System.Numerics;
 
 namespace Ottla.Broker.Net;
 
-/// <summary>Pools the buffers of large frames while such frames keep arriving.</summary>
+/// <summary>Pools the buffers of large requests while such requests keep arriving.</summary>
 /// <remarks>
 /// A producer with several partitions sends megabytes per request, and the page faults of a fresh buffer cost as much
-/// as the copy into the log. The shared pool would keep rare sizes forever; this one drops buffers that were unused
-/// between two calls of <see cref="DropUnused"/>. It is LIFO, so unused buffers collect at the front. Thread-safe.
+/// as the copy into the log. .NET's shared array pool would keep rare sizes forever. This pool drops buffers that were
+/// unused between two calls of <see cref="DropUnused"/>. It is LIFO, so unused buffers collect at the front.
+/// Thread-safe.
 /// It keeps at most <paramref name="keptBytesMax"/> in total and <see cref="KeptBufferBytesMax"/> per buffer, and
 /// leaves the rest to the GC.
 /// </remarks>

@@ -45,14 +45,15 @@ internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, IL
     /// <summary>Opens and closes broker listeners to match the dynamic configs.</summary>
     public void Apply(BrokerSettings settings)
     {
-        string? reason = null;
-        // A dynamic `listeners` config of this broker replaces the static one. It yields null if it is invalid.
+        string? invalidReason = null;
+        // A dynamic `listeners` config of this broker replaces the static one. DynamicListeners.Of returns null if that
+        // config is invalid.
         var configured = settings.Config.Broker.ContainsKey("listeners")
-            ? DynamicListeners.Of(settings.Config, out reason)
+            ? DynamicListeners.Of(settings.Config, out invalidReason)
             : settings.Node.Listeners;
         if (configured is null)
         {
-            LogNotObeyed(log, reason!);
+            LogNotObeyed(log, invalidReason!);
             return;
         }
 
@@ -74,7 +75,7 @@ internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, IL
                     continue;
                 var isOpen = _open.Exists(open => open.Address == address);
                 if (!isOpen)
-                    TryAdd(address);
+                    AddOrLogFailure(address);
             }
         }
     }
@@ -96,7 +97,7 @@ internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, IL
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    private void TryAdd(ListenerAddress address)
+    private void AddOrLogFailure(ListenerAddress address)
     {
         try
         {

@@ -53,6 +53,8 @@ internal readonly struct BatchAdmission
         var refusal = CheckDestination(partition, data.Index);
         if (refusal is null)
         {
+            // CheckDestination refuses a partition that is not hosted here, so neither the topic nor the partition is
+            // null.
             prepared = PreparedBatch.From(
                 data.Records.Memory,
                 _hostedTopic!.Policy,
@@ -66,7 +68,7 @@ internal readonly struct BatchAdmission
         _topicResponse.PartitionResponses.Add(result);
         _hostedTopic?.Traffic.RecordProduceRequest();
         if (refusal is null)
-            return new(partition!, prepared, result);
+            return new AdmittedBatch(partition!, prepared, result);
 
         prepared.Dispose();
         _hostedTopic?.Traffic.RecordProduceFailure(refusal.ErrorCode, data.Records.Length);

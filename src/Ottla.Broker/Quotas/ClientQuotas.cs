@@ -43,7 +43,8 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
     public bool HasQuota(QuotaKind kind) => _table.Has(kind);
 
     /// <summary>
-    /// Returns the config of a kind of quota, and a description of the limit that applies to a client.
+    /// Returns the config name of a quota type, and a description of the limit that applies to the client. The
+    /// description is null if no limit applies.
     /// </summary>
     public (string Config, string? Limit) Describe(QuotaKind kind, string user, string? clientId)
     {
@@ -89,7 +90,7 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
     public (bool IsAllowed, int ThrottleMs) TryRecordFetch(string user, string? clientId, long bytes) =>
         GetOrAddMeter(QuotaKind.Fetch, user, clientId, out var limit) is { } meter
             ? meter.TryRecord(bytes, limit, NowMs)
-            : (true, 0);
+            : (IsAllowed: true, ThrottleMs: 0);
 
     /// <summary>Records bytes that a share consumer is sent, and returns the throttle time in ms.</summary>
     public int RecordShareFetch(string user, string? clientId, int bytes) =>

@@ -94,7 +94,10 @@ internal sealed class ConnectionAdmission(
             {
                 var throttleMs = quotas.RecordConnection(host);
                 if (throttleMs > 0)
-                    return new("this host exceeded its connection rate (connection_creation_rate)", throttleMs);
+                    return new Admission(
+                        Refusal: "this host exceeded its connection rate (connection_creation_rate)",
+                        DelayMs: throttleMs
+                    );
             }
 
             _connectionsByHost[host] = _connectionsByHost.GetValueOrDefault(host) + 1;

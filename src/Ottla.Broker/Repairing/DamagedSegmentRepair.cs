@@ -34,6 +34,11 @@ internal sealed class DamagedSegmentRepair(
 
     public bool IsNeeded(Partition partition) => partition.Log?.Integrity.IsDamaged == true;
 
+    /// <summary>
+    /// Returns a message for the operator about each damaged range. Without such a range, the damage is in a
+    /// transaction index.
+    /// </summary>
+    /// <param name="obstacle">Why the repair is blocked, or null.</param>
     public IEnumerable<string> Describe(Partition partition, string? obstacle)
     {
         var segments = partition.Log?.State.Segments ?? [];
@@ -60,7 +65,8 @@ internal sealed class DamagedSegmentRepair(
             await DeleteTemporaryFiles(repair).ConfigureAwait(false);
             if (fault is IOException diskFault && !repair.Context.Log.IsClosed)
                 partition.ReportStorageFailure(repair.Context.Log, diskFault, "repairing");
-            result = new(Obstacle: fault.Message.TrimEnd('.'));
+            // The obstacle explains to the operator why the repair is blocked.
+            result = new RepairResult(Obstacle: fault.Message.TrimEnd('.'));
         }
 
         await RequestOtherLeaderIfDue(partition, repair).ConfigureAwait(false);

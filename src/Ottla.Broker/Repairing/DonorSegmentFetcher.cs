@@ -57,7 +57,7 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
     {
         var offset = copy.NextOffset;
         var reply = await context
-            .Donors.Fetch(context.Partition, donor, new(offset), RepairFetchMode.BelowHighWatermark)
+            .Donors.Fetch(context.Partition, donor, new Offset(offset), RepairFetchMode.BelowHighWatermark)
             .ConfigureAwait(false);
         // A change of the local log invalidates the copy.
         if (copy.IsStale)
@@ -68,15 +68,19 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
             _firstRemovalNotice ??= reply.RemovalNotice;
             if (HasDonorRemovedTombstonesSinceFirstFetch(reply.RemovalNotice, offset))
                 return AbandonCopy(RepairResult.AttemptFinished);
-            if (!await context.DiskLoop.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false))
+            var hasSpace = await context.DiskLoop.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false);
+            if (!hasSpace)
                 return AbandonCopy(new RepairResult(Obstacle: RepairContext.NoSpaceMessage));
 
+            // Two replicas share their history if both are in sync and the copied offsets are committed. Their records
+            // are then known to match.
             var records = reply.AsRecords(context.SharesHistory(donor, copy.EndOffset));
-            if (await context.DiskLoop.Call(() => copy.AppendFromDonor(records)).ConfigureAwait(false))
+            var hasAdvanced = await context.DiskLoop.Call(() => copy.AppendFromDonor(records)).ConfigureAwait(false);
+            if (hasAdvanced)
                 return null;
             // The records were invalid. This fetch asks the donor to check its segment.
             await context
-                .Donors.Fetch(context.Partition, donor, new(offset), RepairFetchMode.AfterInvalidRecords)
+                .Donors.Fetch(context.Partition, donor, new Offset(offset), RepairFetchMode.AfterInvalidRecords)
                 .ConfigureAwait(false);
         }
 

@@ -23,8 +23,8 @@ internal sealed record LossDecision(string? Obstacle, long MissingUpTo = 0, bool
 /// </summary>
 /// <remarks>
 /// Giving up lost records leaves a gap in the log's offsets. With `ottla scrub --accept-loss`, the operator can end the
-/// wait for offline replicas. A reply's notice is a tagged field in which an Ottla donor reports its own damage; Apache
-/// Kafka sends none.
+/// wait for offline replicas. A reply's <c>LogStatus</c> is a tagged field in which an Ottla donor reports its own
+/// damage; Apache Kafka sends none.
 /// </remarks>
 internal sealed class RecordLossVerifier(RepairContext context)
 {
@@ -43,7 +43,7 @@ internal sealed class RecordLossVerifier(RepairContext context)
         // Start with the whole range as missing. Each reply can only narrow it. For example, if offsets 100 to 199 are
         // damaged and a donor's records resume at 150, only 100 to 149 are missing.
         var decision = new LossDecision(Obstacle: null, MissingUpTo: range.To, WasDeleted: replies.Count > 0);
-        List<DonorReply> awaited = [];
+        List<DonorReply> unconfirmedReplies = [];
         foreach (var reply in replies.OrderBy(reply => reply.Broker))
         {
             if (await ConfirmMissing(reply, offset).ConfigureAwait(false) is { } missing)
@@ -55,14 +55,14 @@ internal sealed class RecordLossVerifier(RepairContext context)
                     OfflineBrokers = [.. decision.OfflineBrokers, reply.Broker],
                 };
             else
-                awaited.Add(reply);
+                unconfirmedReplies.Add(reply);
         }
 
-        if (awaited.Count > 0)
-            return new(DescribeWait(offset, awaited));
+        if (unconfirmedReplies.Count > 0)
+            return new LossDecision(Obstacle: DescribeWait(offset, unconfirmedReplies));
 
         return FindOtherObstacle(range, offset, replies, decision.MissingUpTo) is { } obstacle
-            ? new(obstacle)
+            ? new LossDecision(obstacle)
             : decision;
     }
 
@@ -71,9 +71,9 @@ internal sealed class RecordLossVerifier(RepairContext context)
     {
         // If the leader is damaged here too, it must give up the records first, so that all replicas get the same gap.
         // An older Ottla version, recognizable by a null HasDamagedSegments, cannot do that and is not waited for.
-        var leader = replies.Find(reply => reply.Broker == context.Partition.Registration?.Leader);
-        if (leader?.LogStatus is { DamagedUpTo: > 0, HasDamagedSegments: not null })
-            return $"its leader, broker {leader.Broker}, lacks offset {offset} too, and must settle the loss first";
+        var leaderReply = replies.Find(reply => reply.Broker == context.Partition.Registration?.Leader);
+        if (leaderReply?.LogStatus is { DamagedUpTo: > 0, HasDamagedSegments: not null })
+            return $"its leader, broker {leaderReply.Broker}, lacks offset {offset} too, and must settle the loss first";
 
         if (context.IsLossAccepted)
             return null;
@@ -106,10 +106,13 @@ internal sealed class RecordLossVerifier(RepairContext context)
         context.IsLossAccepted
         || (range.Kind != DamageKind.Corrupt && context.Partition.Topic.Policy.AllowsUncleanElections);
 
-    private string DescribeWait(long offset, List<DonorReply> awaited)
+    private string DescribeWait(long offset, List<DonorReply> unconfirmedReplies)
     {
-        var problems = $"it needs offset {offset} from another replica, but {DonorReply.JoinUnusableReasons(awaited)}";
-        var areAllOffline = awaited.TrueForAll(reply => context.Donors.IsOffline(context.Partition, reply.Broker));
+        var problems =
+            $"it needs offset {offset} from another replica, but {DonorReply.JoinUnusableReasons(unconfirmedReplies)}";
+        var areAllOffline = unconfirmedReplies.TrueForAll(reply =>
+            context.Donors.IsOffline(context.Partition, reply.Broker)
+        );
         return areAllOffline ? $"{problems}. {context.HowToAcceptLoss}" : problems;
     }
 
@@ -120,7 +123,7 @@ internal sealed class RecordLossVerifier(RepairContext context)
     private async Task<LossDecision?> ConfirmMissing(DonorReply reply, long offset)
     {
         if (reply.LogStatus?.DamagedUpTo > offset)
-            return new(Obstacle: null, MissingUpTo: reply.LogStatus.DamagedUpTo);
+            return new LossDecision(Obstacle: null, MissingUpTo: reply.LogStatus.DamagedUpTo);
         if (!reply.Records.IsEmpty)
             return await ConfirmGapOrRequestCheck(reply, offset).ConfigureAwait(false);
         if (reply.Error is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
@@ -130,10 +133,10 @@ internal sealed class RecordLossVerifier(RepairContext context)
         if (bounds.Error != ErrorCode.None)
             return null;
         if (bounds.Start.Value > offset)
-            return new(Obstacle: null, MissingUpTo: bounds.Start.Value, WasDeleted: true);
+            return new LossDecision(Obstacle: null, MissingUpTo: bounds.Start.Value, WasDeleted: true);
         var endsBeforeOffset = bounds.End.Value <= offset;
         // A replica that ends before the offset has no later one either, so it does not limit the missing range.
-        return endsBeforeOffset ? new(Obstacle: null, MissingUpTo: long.MaxValue) : null;
+        return endsBeforeOffset ? new LossDecision(Obstacle: null, MissingUpTo: long.MaxValue) : null;
     }
 
     /// <summary>
@@ -145,11 +148,11 @@ internal sealed class RecordLossVerifier(RepairContext context)
     {
         var mayHaveGaps = reply.LogStatus is null || reply.RemovalNotice.HasGaps;
         if (mayHaveGaps && reply.FirstOffset is { } first && first.Value > offset)
-            return new(Obstacle: null, MissingUpTo: first.Value);
+            return new LossDecision(Obstacle: null, MissingUpTo: first.Value);
 
         if (_requestedChecks.Add((reply.Broker, offset)))
             await context
-                .Donors.Fetch(context.Partition, reply.Broker, new(offset), RepairFetchMode.AfterInvalidRecords)
+                .Donors.Fetch(context.Partition, reply.Broker, new Offset(offset), RepairFetchMode.AfterInvalidRecords)
                 .ConfigureAwait(false);
         return null;
     }

@@ -57,7 +57,7 @@ internal sealed class ScrubService(
         var request = ScrubRequest.Parse(message.Span);
         using var locked = _lock.EnterScope();
         if (request.StartsPass)
-            Start(request, context);
+            StartScrub(request, context);
 
         return GetStatus(request).Format();
     }
@@ -78,14 +78,18 @@ internal sealed class ScrubService(
         var events = monitor.RecentEvents.Where(damageEvent =>
             damageEvent.At >= _lastScrubStartedAt && request.Includes(damageEvent.Partition.Topic)
         );
-        var blocked = unrepaired.Where(damage => damage.IsBlocked).Select(damage => damage.Summary).ToList();
-        string[] summaries = [.. events.Select(damageEvent => damageEvent.Summary)];
-        var repairingCount = unrepaired.Count - blocked.Count + finishingCount;
+        var blockedRepairSummaries = unrepaired
+            .Where(damage => damage.IsBlocked)
+            .Select(damage => damage.Summary)
+            .ToList();
+        string[] eventSummaries = [.. events.Select(damageEvent => damageEvent.Summary)];
+        var repairingCount = unrepaired.Count - blockedRepairSummaries.Count + finishingCount;
+        var wasScrubStarted = _lastScrubStartedAt is not null;
         return new ScrubStatus(
-            _lastScrubStartedAt is not null,
+            wasScrubStarted,
             progress,
-            summaries,
-            [.. blocked.Take(StatusLinesMax)],
+            eventSummaries,
+            [.. blockedRepairSummaries.Take(StatusLinesMax)],
             repairingCount
         );
     }
@@ -121,7 +125,7 @@ internal sealed class ScrubService(
             acceptedLosses.ExpireUndamaged();
     }
 
-    private void Start(ScrubRequest request, RequestContext context)
+    private void StartScrub(ScrubRequest request, RequestContext context)
     {
         _lastScrubStartedAt = time.GetUtcNow();
         foreach (var scrubber in scrubbers.All)

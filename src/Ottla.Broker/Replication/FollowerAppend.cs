@@ -21,6 +21,13 @@ namespace Ottla.Broker.Replication;
 /// </remarks>
 internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, PartitionLog log, ReplicaContext context)
 {
+    /// <summary>
+    /// Appends the fetched records. Returns CORRUPT_MESSAGE if they begin with an offset gap that is refused.
+    /// </summary>
+    /// <param name="command">
+    /// The leader's response for this partition: its records, high watermark and log start offset.
+    /// </param>
+    /// <param name="batchBuffer">Scratch space. Its length limits how many batches one write appends.</param>
     public ErrorCode Apply(in FollowerCommand command, PendingBatch[] batchBuffer)
     {
         var records = SelectRecordsToAppend(command);
@@ -141,6 +148,9 @@ internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, P
         if (start <= log.LogStartOffset)
             return;
         log.DeleteRecords(start);
+
+        // Request an early checkpoint of the log start offsets, so that a crash does not bring the deleted records
+        // back.
         hosted.Directory.HasNewLogStarts = true;
     }
 

@@ -67,7 +67,8 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     /// <summary>
     /// Records a fetch. If the fetch offset is the leader's log end, the follower is caught up now. If it has reached
     /// the log end as of the previous fetch, the follower was caught up at the time of that fetch. Without the second
-    /// rule, no follower would be in sync under continuous writes.
+    /// rule, no follower would be in sync under continuous writes. For example, if the log ended at 100 during the
+    /// previous fetch and now ends at 120, a fetch from 100 counts as caught up at the time of the previous fetch.
     /// </summary>
     public void RecordFetch(in FollowerFetch fetch, Offset leaderEnd, long nowMs)
     {
@@ -93,8 +94,8 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     public void OnLeaderAppended(long nowMs)
     {
         LatencyMeter.OnFellBehind(nowMs);
-        if (_sessionLastFetchTime is { } clock)
-            LastCaughtUpMs = Math.Max(LastCaughtUpMs, clock.LastMs);
+        if (_sessionLastFetchTime is { } sessionFetchTime)
+            LastCaughtUpMs = Math.Max(LastCaughtUpMs, sessionFetchTime.LastMs);
     }
 
     /// <summary>

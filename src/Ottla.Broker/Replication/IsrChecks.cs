@@ -43,7 +43,8 @@ internal sealed partial class IsrChecks : IDisposable
     public void ScheduleCheck()
     {
         // A check that is already queued will see the change too.
-        if (_loop.Waiting == 0)
+        var isCheckQueued = _loop.Waiting != 0;
+        if (!isCheckQueued)
             _loop.Post(CheckAll);
     }
 

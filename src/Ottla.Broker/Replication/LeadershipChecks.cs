@@ -37,20 +37,20 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
                 return Task.FromResult(error);
             if (partition.Leader.IsSoleReplica)
                 return OffsetWaits.Completed;
-            if (partition.Leader.IsrState is not { } replicas)
+            if (partition.Leader.IsrState is not { } isrState)
                 return OffsetWaits.NotLeader;
             if (partition.Leader.IsUnderMinIsr)
                 return Task.FromResult(ErrorCode.NotEnoughReplicas);
-            lock (replicas)
+            lock (isrState)
             {
                 // Each leader epoch has its own ISR state, so a different instance means that this leadership has
                 // ended.
-                if (partition.Leader.IsrState != replicas)
+                if (partition.Leader.IsrState != isrState)
                     return OffsetWaits.NotLeader;
-                var checkNumber = replicas.BeginLeadershipCheck(context.NowMs);
+                var checkNumber = isrState.BeginLeadershipCheck(context.NowMs);
                 confirmed = _confirmations.WaitUntil(new Offset(checkNumber));
                 // If the leader is the only ISR member, the check is confirmed already.
-                CompleteConfirmed(replicas);
+                CompleteConfirmed(isrState);
             }
         }
 
@@ -59,17 +59,23 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
         return confirmed;
     }
 
-    /// <inheritdoc cref="InSyncReplicas.RecordFetchForCheck"/>
+    /// <summary>
+    /// Counts a follower's fetch toward the pending checks. Returns true if the fetch must get an immediate response,
+    /// because a check waits for the follower's next fetch.
+    /// </summary>
+    /// <param name="isFirstRead">
+    /// A waiting fetch is read again each time it wakes, and only its first read counts.
+    /// </param>
     public bool RecordFetchForCheck(int broker, bool isFirstRead)
     {
-        if (partition.Leader.IsrState is not { LeadershipCheckCount: > 0 } replicas)
+        if (partition.Leader.IsrState is not { LeadershipCheckCount: > 0 } isrState)
             return false;
-        lock (replicas)
+        lock (isrState)
         {
-            if (partition.Leader.IsrState != replicas)
+            if (partition.Leader.IsrState != isrState)
                 return false;
-            var isAwaited = replicas.RecordFetchForCheck(broker, isFirstRead, context.NowMs);
-            CompleteConfirmed(replicas);
+            var isAwaited = isrState.RecordFetchForCheck(broker, isFirstRead, context.NowMs);
+            CompleteConfirmed(isrState);
             return isAwaited;
         }
     }
@@ -78,15 +84,13 @@ internal sealed class LeadershipChecks(Partition partition, ReplicaContext conte
 
     /// <summary>
     /// Completes the callers whose checks all ISR members have confirmed. The caller must hold the lock on
-    /// <paramref name="replicas"/>.
+    /// <paramref name="isrState"/>.
     /// </summary>
-    public void CompleteConfirmed(InSyncReplicas replicas)
+    public void CompleteConfirmed(InSyncReplicas isrState)
     {
         if (_confirmations.IsEmpty)
             return;
-        _confirmations.CompleteUpTo(
-            new(replicas.LastConfirmedCheck(partition.Topic.Policy.MinInsyncReplicas)),
-            ErrorCode.None
-        );
+        var lastConfirmedCheck = isrState.LastConfirmedCheck(partition.Topic.Policy.MinInsyncReplicas);
+        _confirmations.CompleteUpTo(new Offset(lastConfirmedCheck), ErrorCode.None);
     }
 }

@@ -7,10 +7,12 @@ namespace Ottla.Broker.Replication;
 /// A queue of requests that wait for a partition's high or low watermark to reach an offset, in offset order.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Thread-safe. Without waiters, no queue is allocated. Waiters continue on the thread pool or at the end of a polling
 /// round, never inside the call that moved the watermark.
-/// Each connection adds up to five waiters, one per pipelined Produce request. If a stalled partition has
-/// <see cref="WaitingMax"/> of them, further requests get REQUEST_TIMED_OUT immediately instead of later.
+/// A polling round, or turn, is one pass of a network thread over its ready sockets.</para>
+/// <para>Each connection adds up to five waiters, one per pipelined Produce request. If a stalled partition has
+/// <see cref="WaitingMax"/> of them, further requests get REQUEST_TIMED_OUT immediately instead of later.</para>
 /// </remarks>
 internal sealed class OffsetWaits
 {

@@ -34,6 +34,10 @@ internal sealed class PartitionFinder(
 
     public bool FollowersServeConsumers => isRackAware;
 
+    /// <summary>
+    /// Finds a hosted topic. Depending on its version, a request has either the topic's name or its ID, and
+    /// <paramref name="byId"/> selects which is used.
+    /// </summary>
     public HostedTopic? FindTopic(string name, Uuid id, bool byId) =>
         byId ? hostedTopics.Find(id) : hostedTopics.Find(name);
 

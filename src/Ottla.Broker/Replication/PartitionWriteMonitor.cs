@@ -72,31 +72,34 @@ internal sealed class PartitionWriteMonitor(Partition partition, ReplicaContext 
     /// caller must release the lock.
     /// </summary>
     public bool TryEnterWriterLock(HostedLog hosted) =>
-        hosted.Writer.TryEnter() || (!IsSlow && hosted.Writer.TryEnter(DiskActivity.Slow));
+        hosted.Writer.TryEnter() || (!IsSlow && hosted.Writer.TryEnter(timeout: DiskActivity.Slow));
 
     /// <summary>Takes the writer lock for an append, and times it until the result is disposed.</summary>
     public TimedWrite EnterWriterLockAndTimeWrite(HostedLog hosted, long bytes) => new(this, hosted, bytes);
 
+    /// <summary>
+    /// Holds the writer lock until it is disposed. The measured time includes the wait for that lock.
+    /// </summary>
     public readonly ref struct TimedWrite
     {
-        private readonly PartitionWriteMonitor _stalls;
+        private readonly PartitionWriteMonitor _monitor;
         private readonly HostedLog _hosted;
         private readonly DiskActivity.Operation _directoryWriteTimer;
         private readonly long _bytes;
         private readonly Offset _logEndBefore;
 
-        public TimedWrite(PartitionWriteMonitor stalls, HostedLog hosted, long bytes)
+        public TimedWrite(PartitionWriteMonitor monitor, HostedLog hosted, long bytes)
         {
-            (_stalls, _hosted, _bytes) = (stalls, hosted, bytes);
+            (_monitor, _hosted, _bytes) = (monitor, hosted, bytes);
             _directoryWriteTimer = hosted.Directory.Writes.Begin(bytes);
             hosted.Writer.Enter();
             _logEndBefore = hosted.Log.LogEndOffset;
-            Volatile.Write(ref stalls._writingSince, _directoryWriteTimer.Started);
+            Volatile.Write(ref monitor._writingSince, _directoryWriteTimer.Started);
         }
 
         public void Dispose()
         {
-            _stalls.OnWriteEnded(
+            _monitor.OnWriteEnded(
                 _hosted,
                 _directoryWriteTimer.Started,
                 _bytes,
@@ -109,6 +112,7 @@ internal sealed class PartitionWriteMonitor(Partition partition, ReplicaContext 
 
     private void OnWriteEnded(HostedLog hosted, long started, long bytes, bool hasAppended)
     {
+        // Once enough bytes have accumulated, this schedules their writeback from the page cache.
         partition.PageCache.NoteWritten(hosted.Place, bytes);
         _slowWritePredictor.RecordWrite(started, bytes, hasAppended, context.Time);
         Volatile.Write(ref _writingSince, 0);

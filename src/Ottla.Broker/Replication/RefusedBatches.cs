@@ -10,22 +10,24 @@ namespace Ottla.Broker.Replication;
 /// earlier batch.
 /// </summary>
 /// <remarks>
-/// For example, if sequence 10 gets NOT_ENOUGH_REPLICAS, the in-flight batches 11 and 12 get the same error.
+/// <para>For example, if sequence 10 gets NOT_ENOUGH_REPLICAS, the in-flight batches 11 and 12 get the same error.
 /// OUT_OF_ORDER_SEQUENCE_NUMBER would also be accurate, but librdkafka then bumps its epoch and resends batches that
 /// other partitions may have written. Also, a log that does not know the producer would accept batch 11 as the
 /// producer's first.
-/// Thread-safe, because a former leader rejects batches while a stalled write still holds the writer lock.
+/// </para>
+/// <para>Thread-safe, because a former leader rejects batches while a stalled write still holds the writer lock.</para>
 /// </remarks>
 internal sealed class RefusedBatches
 {
     /// <summary>
-    /// The default `request.timeout.ms`. A producer that has not retried by then may have given the batch up.
+    /// How long a refusal is remembered, which is the default `request.timeout.ms`. A producer that has not retried by
+    /// then may have given the batch up.
     /// </summary>
     private const int RetentionMs = 30_000;
 
     /// <summary>
-    /// A few KB per partition. Beyond this, the oldest producer is evicted and gets the same errors as from Apache
-    /// Kafka.
+    /// The most producers that are remembered, which takes a few KB per partition. Beyond this, the oldest producer is
+    /// evicted and gets the same errors as from Apache Kafka.
     /// </summary>
     private const int ProducersMax = 128;
 
@@ -52,8 +54,8 @@ internal sealed class RefusedBatches
     }
 
     /// <summary>
-    /// Marks batches before the log appends them: the retry of a refused batch as such, and the same producer's later
-    /// batches with the error of that refusal.
+    /// Marks batches before the log appends them. The retry of a producer's first refused batch gets
+    /// <c>IsOldestRetry</c>. The producer's later batches get the error of that refusal in <c>RefusalBefore</c>.
     /// </summary>
     public void MarkRetriesAndSuccessors(Span<PendingBatch> batches, long nowMs)
     {

@@ -12,8 +12,8 @@ namespace Ottla.Broker.Replication;
 /// detector's loop.
 /// </summary>
 /// <remarks>
-/// The failure detector looks for slow or hung disks and slow followers. Follower latencies are merged per group, which
-/// is all the replicas in one log directory of one follower.
+/// The failure detector looks for slow or hung disks and slow followers. Follower latencies are merged over all the
+/// replicas in one log directory of one follower.
 /// </remarks>
 internal sealed class ReplicaHealth(
     Partitions partitions,
@@ -29,7 +29,10 @@ internal sealed class ReplicaHealth(
     /// </summary>
     private const int FailedAfterMs = 30_000;
 
-    private readonly Dictionary<(FollowerDirectory Group, bool IsInSync), LatencySample> _samplesByGroup = [];
+    private readonly Dictionary<
+        (FollowerDirectory Directory, bool IsInSync),
+        LatencySample
+    > _samplesByFollowerDirectory = [];
 
     public IEnumerable<LogDirectory> Directories => logs.All.Where(directory => directory.IsOnline);
 
@@ -49,22 +52,26 @@ internal sealed class ReplicaHealth(
 
     public IReadOnlyList<FollowerSample> SampleFollowers()
     {
-        _samplesByGroup.Clear();
+        _samplesByFollowerDirectory.Clear();
         // Sample this leader's own delays first, including its slowest disk read, so that they are not blamed on
         // followers.
         leaderDelays.Sample(logs.All.Max(directory => directory.Reads.TakeSample().LongestMs));
         var nowMs = context.NowMs;
         foreach (var partition in partitions.All)
         {
-            if (partition.Leader.IsrState is not { HasFetchActivity: true } replicas)
+            if (partition.Leader.IsrState is not { HasFetchActivity: true } isrState)
                 continue;
-            lock (replicas)
-                AddFollowerSamples(partition, replicas, nowMs);
+            lock (isrState)
+                AddFollowerSamples(partition, isrState, nowMs);
         }
 
         return
         [
-            .. _samplesByGroup.Select(entry => new FollowerSample(entry.Key.Group, entry.Key.IsInSync, entry.Value)),
+            .. _samplesByFollowerDirectory.Select(entry => new FollowerSample(
+                entry.Key.Directory,
+                entry.Key.IsInSync,
+                entry.Value
+            )),
         ];
     }
 
@@ -85,8 +92,8 @@ internal sealed class ReplicaHealth(
     {
         foreach (var partition in partitions.All)
         {
-            if (partition.Leader.IsrState is { } replicas)
-                partition.EndLeadershipBefore(new(replicas.LeaderEpoch.Value + 1));
+            if (partition.Leader.IsrState is { } isrState)
+                partition.EndLeadershipBefore(new(isrState.LeaderEpoch.Value + 1));
         }
     }
 
@@ -103,18 +110,19 @@ internal sealed class ReplicaHealth(
 
     /// <summary>
     /// Merges the fetch samples of a partition's followers into those of their log directories. The caller must hold
-    /// the lock on <paramref name="replicas"/>.
+    /// the lock on <paramref name="isrState"/>.
     /// </summary>
-    private void AddFollowerSamples(Partition partition, InSyncReplicas replicas, long nowMs)
+    private void AddFollowerSamples(Partition partition, InSyncReplicas isrState, long nowMs)
     {
         if (partition.Registration is not { } registration)
             return;
         // A follower's latency counts only if the ISR could do without it, and this leader is not the cause: through a
         // throttle, its own delays or a damaged log. The bytes always count.
-        var canShrink = replicas.ReplicaCount > partition.Leader.IsrFloor;
-        foreach (var (broker, sample) in replicas.TakeFetchSamples(nowMs))
+        // IsrFloor is min.insync.replicas, but at least 2.
+        var canShrink = isrState.ReplicaCount > partition.Leader.IsrFloor;
+        foreach (var (broker, sample) in isrState.TakeFetchSamples(nowMs))
         {
-            var isInSync = replicas.Isr.Contains(broker);
+            var isInSync = isrState.Isr.Contains(broker);
             var isDelayedByLeader =
                 IsThrottled(partition, broker)
                 || leaderDelays.MayHaveDelayed(broker)
@@ -122,7 +130,7 @@ internal sealed class ReplicaHealth(
             var hasFailedOnItsOwn = !isInSync && sample.LongestMs >= FailedAfterMs;
             var countsLatency = canShrink && !isDelayedByLeader && !hasFailedOnItsOwn;
             var key = (new FollowerDirectory(broker, registration.DirectoryOf(broker)), isInSync);
-            ref var merged = ref CollectionsMarshal.GetValueRefOrAddDefault(_samplesByGroup, key, out _);
+            ref var merged = ref CollectionsMarshal.GetValueRefOrAddDefault(_samplesByFollowerDirectory, key, out _);
             merged = merged.Merge(
                 countsLatency ? sample : new LatencySample(CompletedMs: null, PendingMs: 0, sample.Bytes)
             );

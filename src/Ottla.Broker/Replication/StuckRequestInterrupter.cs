@@ -28,7 +28,7 @@ internal sealed class StuckRequestInterrupter(IHostedTopics topics, TimeProvider
     private bool _hasLostPartition;
     private bool _hasLostCoordinator;
 
-    /// <summary>Enumerates the connections that are open at that time.</summary>
+    /// <summary>A live view: each enumeration returns the connections that are currently open.</summary>
     public IEnumerable<Connection> Connections { get; set; } = [];
 
     /// <summary>
@@ -80,16 +80,19 @@ internal sealed class StuckRequestInterrupter(IHostedTopics topics, TimeProvider
         }
     }
 
+    /// <summary>Returns the error with which to fail a stuck request, or null to let it continue.</summary>
     private ErrorCode? ErrorFor(IMessage request, bool hasLostCoordinator) =>
         request switch
         {
-            ProduceRequest produce => produce.TopicData.Exists(HasLostPartition) ? ErrorCode.NotLeaderOrFollower : null,
+            ProduceRequest produce => produce.TopicData.Exists(WritesToLostPartition)
+                ? ErrorCode.NotLeaderOrFollower
+                : null,
             WriteTxnMarkersRequest or DeleteRecordsRequest or OffsetForLeaderEpochRequest or DescribeProducersRequest =>
                 ErrorCode.NotLeaderOrFollower,
             _ => hasLostCoordinator && IsForCoordinator(request) ? ErrorCode.NotCoordinator : null,
         };
 
-    private bool HasLostPartition(ProduceRequest.TopicProduceData data)
+    private bool WritesToLostPartition(ProduceRequest.TopicProduceData data)
     {
         var topic = data.TopicId.IsZero ? topics.Find(data.Name) : topics.Find(data.TopicId);
 

@@ -76,19 +76,20 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
 
     /// <summary>
     /// Returns the notice to send with a high watermark that was read before this call. A leader learns of a smaller
-    /// ISR before its followers do, so the notice warns them not to trust a full ISR in their older metadata.
+    /// ISR before its followers do, so the notice warns them not to trust a full ISR in their older metadata. The
+    /// default notice requires nothing of them.
     /// </summary>
     public TombstoneRemovalNotice NoticeForHighWatermark()
     {
-        if (!partition.Topic.Policy.Log.Compact || partition.Leader.IsrState is not { } replicas)
+        if (!partition.Topic.Policy.Log.Compact || partition.Leader.IsrState is not { } isrState)
             return default;
-        lock (replicas)
+        lock (isrState)
         {
-            var isIsrComplete = replicas.Isr.Length >= replicas.ReplicaCount;
+            var isIsrComplete = isrState.Isr.Length >= isrState.ReplicaCount;
             if (isIsrComplete)
                 return default;
             // A follower may trust a full ISR in its metadata only from a later partition epoch.
-            return new(RemovedBelowOffset: Offset.Zero, Version: 0, PartitionEpochMin: replicas.PartitionEpoch + 1);
+            return new(RemovedBelowOffset: Offset.Zero, Version: 0, PartitionEpochMin: isrState.PartitionEpoch + 1);
         }
     }
 
@@ -135,7 +136,8 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
         var isPastAllRemovals = notice.RemovedBelowOffset <= log.LogEndOffset;
         if (isPastAllRemovals)
         {
-            // No copy of offsets with removals is in progress any longer.
+            // RefetchedFrom holds the leader epoch and removal version from which this replica copies under rule 2.
+            // That copy, if there was one, is complete.
             log.State.TombstoneRemovalsOrNull?.RefetchedFrom = null;
             return FollowerAppendDecision.Append;
         }

@@ -13,7 +13,7 @@ namespace Ottla.Broker.Replication;
 /// overrides share one instance. For internal topics, configs that could destroy their contents are replaced with
 /// safe values, and a warning is logged.
 /// </summary>
-/// <remarks>Used by the loop that applies metadata, and at the start before it runs.</remarks>
+/// <remarks>Used by the loop that applies metadata, and during startup, before that loop runs.</remarks>
 internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudget memory, ILogger log)
 {
     private readonly HashSet<(string Topic, string Config)> _loggedUnsafeConfigs = [];
@@ -27,20 +27,20 @@ internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudg
     public TopicPolicy For(string topic, MetadataImage image)
     {
         var overrides = image.Configs.Of(ConfigResource.Topic(topic));
-        var current = settings.Current;
+        var brokerSettings = settings.Current;
         // The topic's overrides, plus the configs that an internal topic must have.
-        var enforced = InternalTopicConfigs.Enforce(topic, overrides);
-        if (enforced.Count > 0)
+        var effectiveOverrides = InternalTopicConfigs.Enforce(topic, overrides);
+        if (effectiveOverrides.Count > 0)
         {
             // The configured values that are replaced by safe ones, as "name=value".
-            string[] unsafeConfigs = [.. InternalTopicConfigs.Overridden(topic, current.Config, overrides)];
+            string[] unsafeConfigs = [.. InternalTopicConfigs.Overridden(topic, brokerSettings.Config, overrides)];
             LogUnsafeConfigsOnce(topic, unsafeConfigs);
 
             // Each log directory reserves some space for when its disk is full. The remote log metadata topic may use
             // that reserve, because tiered topics can free local space only while this topic can be written.
             var policy = CreatePolicy(
-                current,
-                current.ForTopic(enforced),
+                brokerSettings,
+                brokerSettings.ForTopic(effectiveOverrides),
                 unsafeConfigs,
                 usesReserve: topic == TieringHost.MetadataTopicName,
                 isInternal: InternalTopicConfigs.IsInternal(topic)
@@ -50,16 +50,16 @@ internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudg
             return policy;
         }
 
-        if (_defaultPolicy is null || !ReferenceEquals(_settingsOfDefaultPolicy, current))
+        if (_defaultPolicy is null || !ReferenceEquals(_settingsOfDefaultPolicy, brokerSettings))
         {
             _defaultPolicy = CreatePolicy(
-                current,
-                current.TopicDefaults,
+                brokerSettings,
+                brokerSettings.TopicDefaults,
                 unsafeConfigs: [],
                 usesReserve: false,
                 isInternal: false
             );
-            _settingsOfDefaultPolicy = current;
+            _settingsOfDefaultPolicy = brokerSettings;
         }
 
         return _defaultPolicy;

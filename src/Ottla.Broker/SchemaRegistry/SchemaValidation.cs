@@ -31,7 +31,8 @@ internal static class SchemaValidation
     /// </summary>
     /// <remarks>
     /// Subjects that are named after the record need the schema parsed. That is too slow for a connection's thread,
-    /// which passes false for <paramref name="mayParseSchemas"/>.
+    /// which passes false for <paramref name="mayParseSchemas"/>. A schema whose record name is not known yet is then
+    /// reported as an unknown ID, and the caller can check again on another thread.
     /// </remarks>
     public static SchemaViolation? Check(
         ReadOnlySpan<byte> batch,
@@ -88,27 +89,27 @@ internal static class SchemaValidation
             _ => "",
         };
 
-        private SchemaId? _lastValid;
+        private SchemaId? _lastValidId;
 
         public SchemaViolation? Check(NullableBytes field, RecordHeaders headers, int index)
         {
             if (field.IsNull)
                 return null;
             // A schema ID in a header takes precedence over one at the start of the payload.
-            var found = SchemaId.Read(field.Span);
+            var schemaId = SchemaId.Read(field.Span);
             foreach (var header in headers)
             {
                 if (header.KeyUtf8.SequenceEqual(headerName) && !header.Value.IsNull)
-                    found = SchemaId.Read(header.Value.Span);
+                    schemaId = SchemaId.Read(header.Value.Span);
             }
 
-            if (found is not { } id)
+            if (schemaId is not { } id)
                 return new(
                     index,
                     $"The {fieldName} has no schema ID, which confluent.{fieldName}.schema.validation of topic {topic} requires",
                     IsUnknownId: false
                 );
-            if (id == _lastValid)
+            if (id == _lastValidId)
                 return null;
             var isByTopic = strategy == SubjectNameStrategy.TopicName;
             var isRegistered = isByTopic
@@ -120,7 +121,7 @@ internal static class SchemaValidation
                     $"The {fieldName} has schema {id}, which is not in subject {_subjectOrPrefix}{(isByTopic ? "" : "<record name>")}",
                     IsUnknownId: true
                 );
-            _lastValid = id;
+            _lastValidId = id;
             return null;
         }
     }

@@ -12,7 +12,7 @@ namespace Ottla.Broker.Security;
 
 /// <summary>A SASL mechanism that a listener enables.</summary>
 /// <param name="Name">Its name.</param>
-/// <param name="CreateServer">Starts an exchange.</param>
+/// <param name="CreateServer">Creates the server side of one SASL exchange.</param>
 /// <param name="SessionMsMax">`connections.max.reauth.ms`; 0 for no limit.</param>
 internal sealed record EnabledMechanism(string Name, Func<ISaslServer> CreateServer, long SessionMsMax);
 
@@ -51,13 +51,14 @@ internal sealed class ListenerSecurity
         AuthenticationTimeout = properties.Duration(OwnConfig.AuthenticationTimeoutName, 30_000);
         FailureDelay = TimeSpan.FromMilliseconds(properties.Number("connection.failed.authentication.delay.ms", 100));
         LoginBytesMax = (int)Math.Clamp(properties.Number("sasl.server.max.receive.size", 512 << 10), 1, int.MaxValue);
-        LoginMemory = new(Math.Max(LoginMemoryBytes, LoginBytesMax));
+        LoginMemory = new ConnectionBudget(Math.Max(LoginMemoryBytes, LoginBytesMax));
         if (UsesTls(protocol))
         {
-            Tls = new(properties);
-            PrincipalRules = RulesOf(properties);
+            Tls = new ReloadableTls(properties);
+            PrincipalRules = ParsePrincipalRules(properties);
 
-            // As in Kafka, SASL_SSL ignores the setting without the listener's prefix (KIP-684).
+            // As in Kafka, a SASL_SSL listener applies ssl.client.auth only if it is set with the listener's prefix
+            // (KIP-684).
             var clientAuth = UsesSasl(protocol)
                 ? properties.PrefixedText(ClientAuthName)
                 : properties.Text(ClientAuthName);
@@ -71,7 +72,7 @@ internal sealed class ListenerSecurity
             .. properties
                 .List(MechanismsName, SaslMechanisms.Default)
                 .Distinct()
-                .Select(mechanism => Enable(mechanism, properties, parts)),
+                .Select(mechanism => CreateEnabledMechanism(mechanism, properties, parts)),
         ];
         if (Mechanisms.Count == 0)
             throw properties.Invalid(MechanismsName, $"listener {name} uses SASL, so it needs at least one mechanism");
@@ -119,7 +120,7 @@ internal sealed class ListenerSecurity
 
     public long CountOf(LoginOutcome outcome) => Volatile.Read(ref _loginCountsByOutcome[(int)outcome]);
 
-    private static SslPrincipalRules RulesOf(SecurityProperties properties)
+    private static SslPrincipalRules ParsePrincipalRules(SecurityProperties properties)
     {
         try
         {
@@ -131,16 +132,20 @@ internal sealed class ListenerSecurity
         }
     }
 
-    private EnabledMechanism Enable(string mechanism, SecurityProperties listenerProperties, SaslServerParts parts)
+    private EnabledMechanism CreateEnabledMechanism(
+        string mechanism,
+        SecurityProperties listenerProperties,
+        SaslServerParts parts
+    )
     {
         SaslMechanisms.RequireKnown(listenerProperties, MechanismsName, mechanism);
         var properties = listenerProperties.OfMechanism(mechanism);
-        var begin = SaslMechanisms.CreateServer(
+        var createServer = SaslMechanisms.CreateServer(
             mechanism,
             properties,
             JaasLogin.OfServer(properties, mechanism, Name),
             parts
         );
-        return new(mechanism, begin, properties.Number("connections.max.reauth.ms", 0));
+        return new(mechanism, createServer, properties.Number("connections.max.reauth.ms", 0));
     }
 }

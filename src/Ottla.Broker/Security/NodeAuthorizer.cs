@@ -22,7 +22,7 @@ internal sealed class NodeAuthorizer(StaticConfig config, SecurityLog log) : IMe
     public Authorizer Acls { get; } =
         new(
             config[AuthorizerCheck.SuperUsers],
-            bool.TryParse(config[AuthorizerCheck.AllowEveryone], out var allows) && allows
+            bool.TryParse(config[AuthorizerCheck.AllowEveryone], out var allowsEveryoneIfNoAcl) && allowsEveryoneIfNoAcl
         );
 
     /// <summary>The newest committed metadata, for the names of topics that a request gives by id.</summary>
@@ -78,6 +78,7 @@ internal sealed class ClientAccess(NodeAuthorizer authorizer, Requester requeste
 {
     public bool IsSuperUser => requester.IsSuperUser;
 
+    /// <summary>A filter for lists of topics. The delegate is created once and cached.</summary>
     public Func<string, bool> MayDescribeTopic =>
         field ??= topic => Allows(Operation.Describe, ResourceType.Topic, topic);
 

@@ -23,7 +23,7 @@ internal sealed partial class RevocationFile
     private readonly ILogger _log;
     private readonly SparseLog _outdatedWarningLimiter;
     private List<RevocationList> _lists = [];
-    private byte[] _loadedContents;
+    private byte[] _lastParsedContents;
     private byte[] _lastReadContents;
     private string? _lastFailure;
 
@@ -33,7 +33,7 @@ internal sealed partial class RevocationFile
         (_properties, _log) = (properties, log);
         _outdatedWarningLimiter = new(properties.Environment.Time, TimeSpan.FromDays(1));
         properties.RequireCryptography(LocationConfig);
-        _lastReadContents = _loadedContents = properties.ReadFile(LocationConfig);
+        _lastReadContents = _lastParsedContents = properties.ReadFile(LocationConfig);
         Load();
     }
 
@@ -47,10 +47,10 @@ internal sealed partial class RevocationFile
         {
             try
             {
-                var before = _lastReadContents;
+                var previousContents = _lastReadContents;
                 _lastReadContents = _properties.ReadFile(LocationConfig);
-                var isStable = _lastReadContents.SequenceEqual(before);
-                if (isStable && !_lastReadContents.SequenceEqual(_loadedContents))
+                var isStable = _lastReadContents.SequenceEqual(previousContents);
+                if (isStable && !_lastReadContents.SequenceEqual(_lastParsedContents))
                     Load();
                 _lastFailure = null;
             }
@@ -62,7 +62,10 @@ internal sealed partial class RevocationFile
             }
 
             var now = _properties.Environment.Time.GetUtcNow();
-            if (_lists.Find(list => list.NextUpdate < now) is { } outdated && _outdatedWarningLimiter.MaySay(out _))
+            var outdated = _lists.Find(list => list.NextUpdate < now);
+
+            // The limiter allows this warning once a day.
+            if (outdated is not null && _outdatedWarningLimiter.MaySay(out _))
                 LogOutdated(_log, outdated.Issuer, outdated.NextUpdate!.Value);
         }
     }
@@ -70,10 +73,10 @@ internal sealed partial class RevocationFile
     private void Load()
     {
         // Set this before parsing, so that invalid contents are not parsed and reported again at each poll.
-        _loadedContents = _lastReadContents;
+        _lastParsedContents = _lastReadContents;
         try
         {
-            _lists = RevocationList.ReadAll(_loadedContents);
+            _lists = RevocationList.ReadAll(_lastParsedContents);
         }
         catch (KeyStoreException invalid)
         {

@@ -37,10 +37,18 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
 
     public void ReportFailedLogin(string? user, AuditSource peer, string method, string reason)
     {
+        // The reason and names can contain client input, so Quote truncates them.
         reason = Quote.Within(reason)!.TrimEnd('.');
         var source = peer with { Principal = user is null ? null : Principal.User(user).ToString() };
         audit?.Write(
-            new(AuditKind.Login, source, method, Resource: null, "failed", $"Authentication failed: {reason}")
+            new AuditEvent(
+                AuditKind.Login,
+                source,
+                method,
+                Resource: null,
+                "failed",
+                $"Authentication failed: {reason}"
+            )
         );
         if (WritesTextLines && _loginLimiter.TryAdmit(Authentication, LogLevel.Information))
             LogLoginFailed(
@@ -80,7 +88,7 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
             // A schema registry request arrives over HTTP, and has no API key of its own.
             var action = source.Listener == RegistrySettings.ListenerName ? "SchemaRegistry" : api.ToString();
             var detail = $"Denied {operation.ProtocolName()}: {decision.Explanation}";
-            audit?.Write(new(AuditKind.Denial, source, action, $"{type}:{name}", "denied", detail));
+            audit?.Write(new AuditEvent(AuditKind.Denial, source, action, $"{type}:{name}", "denied", detail));
             if (!WritesTextLines || !_denialLimiter.TryAdmit(_authorizerLog, LogLevel.Information))
                 return;
         }

@@ -32,7 +32,7 @@ internal sealed partial class SigningKeys : IDisposable
     public SigningKeys(SecurityProperties properties, JaasModule module, ILogger log)
     {
         (_properties, _log) = (properties, log);
-        _endpoint = new(properties, UrlConfigName, "sasl.oauthbearer.jwks.endpoint.retry.", module);
+        _endpoint = new OAuthEndpoint(properties, UrlConfigName, "sasl.oauthbearer.jwks.endpoint.retry.", module);
         var interval = properties.Duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3_600_000);
         _timer = properties.Environment.Time.CreateTimer(_ => Refresh(), null, interval, interval);
     }
@@ -40,7 +40,8 @@ internal sealed partial class SigningKeys : IDisposable
     public bool IsEmpty => _keys.Length == 0;
 
     /// <summary>
-    /// Starts the first fetch. Only a file is waited for: a provider's outage must not keep a node from starting.
+    /// Starts the first fetch. This method waits for the result only if the URL names a local file, because a
+    /// provider's outage must not keep a node from starting.
     /// </summary>
     /// <exception cref="SecurityConfigException">The file has no keys.</exception>
     public async Task Load()
@@ -53,7 +54,10 @@ internal sealed partial class SigningKeys : IDisposable
             throw _properties.Invalid(UrlConfigName, failure);
     }
 
-    /// <summary>The keys with an id, or all keys if the token names none.</summary>
+    /// <summary>
+    /// Returns the keys with the token's key ID, or all keys if the token names none. If no key matches, it tries a
+    /// refresh first.
+    /// </summary>
     public async ValueTask<SigningKey[]> Find(string? keyId)
     {
         if (Matching() is { Length: > 0 } known)
@@ -107,7 +111,9 @@ internal sealed partial class SigningKeys : IDisposable
         string failure;
         try
         {
-            _keys = SigningKey.ReadSet(await _endpoint.Request(null, null, _stopping.Token).ConfigureAwait(false));
+            _keys = SigningKey.ReadSet(
+                await _endpoint.Request(form: null, authorization: null, _stopping.Token).ConfigureAwait(false)
+            );
             if (_keys.Length > 0)
                 return null;
             failure = "the key set has no RSA or EC key for signatures";

@@ -29,11 +29,15 @@ internal sealed class DirectoryAssignments(
     Action<Exception> fault
 )
 {
-    /// <summary>About 150 KiB of records: small for a metadata log batch, but enough to amortize its flush.</summary>
+    /// <summary>
+    /// The most assignments in one request. They make about 150 KiB of records, which is small for a metadata log
+    /// batch, but enough to amortize its flush.
+    /// </summary>
     public const int ReplicasPerRequestMax = 2_250;
 
     /// <summary>
-    /// Long enough for a quorum election, and short enough that the delayed assignment goes unnoticed.
+    /// The delay before a failed request is retried. It is long enough for a quorum election, and short enough that the
+    /// delayed assignment goes unnoticed.
     /// </summary>
     public static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(500);
 
@@ -129,6 +133,9 @@ internal sealed class DirectoryAssignments(
         }
     }
 
+    /// <summary>
+    /// Moves queued assignments into a request. If there are none, it marks the send loop as ended and returns null.
+    /// </summary>
     private AssignReplicasToDirsRequest? TakeNextRequest()
     {
         lock (_lock)

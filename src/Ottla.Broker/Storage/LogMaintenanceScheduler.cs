@@ -59,6 +59,8 @@ internal sealed class LogMaintenanceScheduler : IDisposable
             {
                 if (!_stopped)
                     _directories.ApplyRetention();
+
+                // Run requires a result, which is not used.
                 return true;
             });
 
@@ -81,8 +83,8 @@ internal sealed class LogMaintenanceScheduler : IDisposable
         {
             if (_stopped)
                 return;
-            var hasMore = worker.Tick();
-            if (hasMore)
+            var hasMoreWork = worker.Tick();
+            if (hasMoreWork)
                 QueueRunIfIdle(worker);
         });
     }

@@ -165,7 +165,8 @@ internal sealed class ClientTelemetry(int bytesMax, PushedMetrics metrics, Rando
 
         if (_clients.Count < ClientsMax)
             return;
-        foreach (var (id, _) in _clients.OrderBy(client => client.Value.LastRequestMs).Take(ClientsMax / 10).ToList())
+        var leastRecentlyActive = _clients.OrderBy(client => client.Value.LastRequestMs).Take(ClientsMax / 10).ToList();
+        foreach (var (id, _) in leastRecentlyActive)
             _clients.Remove(id);
     }
 }

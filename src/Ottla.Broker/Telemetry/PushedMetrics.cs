@@ -10,7 +10,9 @@ namespace Ottla.Broker.Telemetry;
 /// </remarks>
 internal sealed class PushedMetrics : IMetricSource
 {
-    /// <summary>About 30 MB, enough for all metrics of 300 Java clients.</summary>
+    /// <summary>
+    /// The storage limit for all clients together. It is about 30 MB, enough for all metrics of 300 Java clients.
+    /// </summary>
     public const int CharactersMax = 16_000_000;
 
     /// <summary>The memory that a sample uses apart from its strings, in characters.</summary>
@@ -24,8 +26,8 @@ internal sealed class PushedMetrics : IMetricSource
     private readonly TimeProvider _time;
     private readonly int _charactersMax;
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, ClientPush> _byClient = [];
-    private long _characters;
+    private readonly Dictionary<string, ClientPush> _lastPushByInstanceId = [];
+    private long _storedCharacters;
     private long _droppedSamples;
     private long _unknownSubscriptions;
 
@@ -37,7 +39,7 @@ internal sealed class PushedMetrics : IMetricSource
             Metric.Gauge(
                 "kafka_client_telemetry",
                 "Metrics pushed by clients (KIP-714), labeled with the client's metric name.",
-                Write
+                WriteClientSamples
             ),
             Metric.Gauge(
                 "kafka_server_client_metrics_instance_count",
@@ -64,7 +66,7 @@ internal sealed class PushedMetrics : IMetricSource
         get
         {
             lock (_gate)
-                return _byClient.Count;
+                return _lastPushByInstanceId.Count;
         }
     }
 
@@ -77,20 +79,20 @@ internal sealed class PushedMetrics : IMetricSource
         var characters = samples.Sum(sample => CharactersOf(client, sample));
         lock (_gate)
         {
-            if (_byClient.Remove(client.InstanceId, out var before))
-                _characters -= before.Characters;
+            if (_lastPushByInstanceId.Remove(client.InstanceId, out var before))
+                _storedCharacters -= before.Characters;
             if (samples.Count == 0)
                 return;
-            if (_characters + characters > _charactersMax)
+            if (_storedCharacters + characters > _charactersMax)
                 RemoveExpired();
-            if (_characters + characters > _charactersMax)
+            if (_storedCharacters + characters > _charactersMax)
             {
                 _droppedSamples += samples.Count;
                 return;
             }
 
-            _characters += characters;
-            _byClient.Add(client.InstanceId, new(client, samples, characters, _time.GetTimestamp()));
+            _storedCharacters += characters;
+            _lastPushByInstanceId.Add(client.InstanceId, new(client, samples, characters, _time.GetTimestamp()));
         }
     }
 
@@ -104,21 +106,21 @@ internal sealed class PushedMetrics : IMetricSource
 
     private void RemoveExpired()
     {
-        foreach (var (id, pushed) in _byClient)
+        foreach (var (id, pushed) in _lastPushByInstanceId)
         {
             if (_time.GetElapsedTime(pushed.Timestamp) <= _retention)
                 continue;
-            _byClient.Remove(id);
-            _characters -= pushed.Characters;
+            _lastPushByInstanceId.Remove(id);
+            _storedCharacters -= pushed.Characters;
         }
     }
 
-    private void Write(ISamples output)
+    private void WriteClientSamples(ISamples output)
     {
         lock (_gate)
         {
             RemoveExpired();
-            foreach (var (client, samples, _, _) in _byClient.Values)
+            foreach (var (client, samples, _, _) in _lastPushByInstanceId.Values)
             {
                 foreach (var sample in samples)
                 {

@@ -76,42 +76,44 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
 
     /// <summary>Determines for each batch whether it may be appended.</summary>
     /// <param name="transactionalId">The transactional id.</param>
-    /// <param name="entries">All batches of one request that belong to its transaction.</param>
+    /// <param name="batches">All batches of one request that belong to its transaction.</param>
     /// <param name="version">The version of the Produce request.</param>
     /// <param name="cancellation">Canceled when the client disconnects or the node stops.</param>
     public ValueTask Admit(
         string transactionalId,
-        IReadOnlyList<BatchVerification> entries,
+        IReadOnlyList<BatchVerification> batches,
         short version,
         CancellationToken cancellation
     )
     {
         // A transactional ID has only one producer ID and epoch at a time.
-        var hasSeveralProducers = entries.Any(entry => entry.Producer != entries[0].Producer);
+        var hasSeveralProducers = batches.Any(batch => batch.Producer != batches[0].Producer);
         if (hasSeveralProducers)
         {
-            foreach (var entry in entries)
-                entry.Error = ErrorCode.InvalidProducerIdMapping;
-            return default;
+            foreach (var batch in batches)
+                batch.Error = ErrorCode.InvalidProducerIdMapping;
+            return ValueTask.CompletedTask;
         }
 
         var addsPartitions = version >= ImplicitAddMinVersion;
         var needsVerification = addsPartitions || isVerificationEnabled();
         List<BatchVerification>? unverified = null;
-        foreach (var entry in entries)
+        foreach (var batch in batches)
         {
             if (needsVerification)
-                entry.BeginVerification(addsPartitions);
+                batch.BeginVerification(addsPartitions);
             else
-                entry.SkipVerification();
-            if (entry.AwaitsVerification)
-                (unverified ??= []).Add(entry);
+                batch.SkipVerification();
+            if (batch.AwaitsVerification)
+                (unverified ??= []).Add(batch);
         }
 
         if (unverified is null)
-            return default;
+            return ValueTask.CompletedTask;
         var supportsAbortable = version >= AbortableErrorMinVersion;
-        return new(VerifyWithCoordinator(transactionalId, unverified, addsPartitions, supportsAbortable, cancellation));
+        return new ValueTask(
+            VerifyWithCoordinator(transactionalId, unverified, addsPartitions, supportsAbortable, cancellation)
+        );
     }
 
     private async Task VerifyWithCoordinator(
@@ -123,7 +125,9 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
     )
     {
         var (producer, epoch) = unverified[0].Producer;
-        var partitions = unverified.Select(static entry => entry.PartitionName).ToHashSet();
+        var partitions = unverified.Select(static batch => batch.PartitionName).ToHashSet();
+
+        // A producer that lets the broker add its partitions uses transaction version 2, the first with epoch bumps.
         var transactionVersion = addsPartitions ? Transaction.FirstVersionWithEpochBumps : (short)0;
         var request = new AddPartitionsOperations.Request(
             transactionalId,
@@ -133,7 +137,7 @@ internal sealed class TransactionGate(TransactionVerifier verifier, Func<bool> i
             transactionVersion
         );
         var response = await verifier.VerifyOrAdd(request, addsPartitions, cancellation).ConfigureAwait(false);
-        foreach (var entry in unverified)
-            entry.Error = TransactionVerifier.ToProducerError(response.ErrorOf(entry.PartitionName), supportsAbortable);
+        foreach (var batch in unverified)
+            batch.Error = TransactionVerifier.ToProducerError(response.ErrorOf(batch.PartitionName), supportsAbortable);
     }
 }

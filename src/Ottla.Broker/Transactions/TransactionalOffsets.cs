@@ -28,6 +28,7 @@ internal sealed class TransactionalOffsets(
     /// <summary>The first TxnOffsetCommit version for which the broker adds the partition to the transaction.</summary>
     private const short ImplicitAddMinVersion = 5;
 
+    /// <summary>The first TxnOffsetCommit version that supports TRANSACTION_ABORTABLE.</summary>
     private const short AbortableErrorMinVersion = 4;
 
     public async Task<TxnOffsetCommitResponse> Commit(
@@ -53,6 +54,9 @@ internal sealed class TransactionalOffsets(
             if (verification is not null)
             {
                 var offsetsPartition = new TopicPartition(GroupCoordinator.OffsetsTopic, partition);
+
+                // A producer that lets the broker add the partition uses transaction version 2, the first with epoch
+                // bumps.
                 var transactionVersion = addsPartition ? Transaction.FirstVersionWithEpochBumps : (short)0;
                 var verifyRequest = new AddPartitionsOperations.Request(
                     request.TransactionalId,

@@ -26,7 +26,7 @@ internal sealed partial class ControllerRegistrationManager : IDisposable
     private readonly ControllerRegistrationRequest _request;
     private readonly ControllerChannel _channel;
     private readonly NetworkPlatform _platform;
-    private readonly Func<MetadataImage, bool> _isSupported;
+    private readonly Func<MetadataImage, bool> _supportsRegistration;
     private readonly ILogger _log;
     private readonly Action<Exception> _fault;
     private readonly EventLoop _loop;
@@ -57,7 +57,7 @@ internal sealed partial class ControllerRegistrationManager : IDisposable
         ILoopScheduler loops
     )
     {
-        (_request, _channel, _isSupported, _platform, _log, _fault) = (
+        (_request, _channel, _supportsRegistration, _platform, _log, _fault) = (
             request,
             channel,
             isSupported,
@@ -73,11 +73,11 @@ internal sealed partial class ControllerRegistrationManager : IDisposable
         _loop.Post(() =>
         {
             var isRegistered =
-                image.Cluster.Controllers.TryGetValue(_request.ControllerId, out var known)
-                && known.IncarnationId == _request.IncarnationId;
+                image.Cluster.Controllers.TryGetValue(_request.ControllerId, out var registration)
+                && registration.IncarnationId == _request.IncarnationId;
             _wasRegistered |= isRegistered;
-            _isReplaced = _wasRegistered && !isRegistered && known is not null;
-            _needsRegistration = !isRegistered && _isSupported(image);
+            _isReplaced = _wasRegistered && !isRegistered && registration is not null;
+            _needsRegistration = !isRegistered && _supportsRegistration(image);
             MaybeRegister();
         });
 

@@ -15,7 +15,10 @@ internal readonly record struct ForwardedClient(Principal Principal, string Host
     /// <summary>
     /// The sender of the broker's own requests, such as the creation of internal or auto-created topics.
     /// </summary>
-    public static readonly ForwardedClient ThisNode = new(Principal.Anonymous, "127.0.0.1", null) { IsThisNode = true };
+    public static readonly ForwardedClient ThisNode = new(Principal.Anonymous, "127.0.0.1", ClientId: null)
+    {
+        IsThisNode = true,
+    };
 
     /// <summary>
     /// True only for <see cref="ThisNode"/>. Comparing the principal and host would not be enough, because an anonymous
@@ -83,7 +86,7 @@ internal sealed class Forwarder(ControllerChannel channel)
 
         return new(
             ParseResponse<TRequest, TResponse>(data, version),
-            EnvelopeOffset.Read(envelopeResponse.UnknownTags)
+            CommittedEnd: EnvelopeOffset.Read(envelopeResponse.UnknownTags)
         );
     }
 
@@ -91,7 +94,8 @@ internal sealed class Forwarder(ControllerChannel channel)
         where TRequest : class, IRequest<TRequest>
     {
         using var writer = new MessageWriter();
-        new RequestHeader(TRequest.ApiKey, version, 0, clientId).Write(writer);
+        const int correlationId = 0;
+        new RequestHeader(TRequest.ApiKey, version, correlationId, clientId).Write(writer);
         request.Write(writer, version);
         return writer.WrittenSpan.ToArray();
     }
@@ -106,7 +110,8 @@ internal sealed class Forwarder(ControllerChannel channel)
         try
         {
             var reader = new MessageReader(data);
-            ResponseHeader.Read(ref reader, HeaderVersions.OfResponse(TRequest.ApiKey, version) > 0);
+            var hasFlexibleHeader = HeaderVersions.OfResponse(TRequest.ApiKey, version) > 0;
+            ResponseHeader.Read(ref reader, hasFlexibleHeader);
             return ControllerReply<TResponse>.Of(TResponse.Read(ref reader, version));
         }
         catch (MalformedMessageException malformed)

@@ -7,16 +7,16 @@ using Ottla.Protocol.Wire;
 namespace Ottla.Broker.Cluster.Forwarding;
 
 /// <summary>
-/// Sends requests to the active controller on another node: client requests in an Envelope, and the broker's own
-/// requests directly.
+/// Sends requests to the active controller on another node. A request of an API that can be forwarded is wrapped in an
+/// Envelope, unless it is the broker's own and <see cref="IsSecured"/> is set. All other requests are sent directly.
 /// </summary>
 /// <remarks>
-/// Thread-safe. An Ottla controller reports its committed metadata offset with each response. The response is held
-/// until this broker has applied that offset, but only for a limited time, so that a lagging broker still responds. An
-/// Apache Kafka controller reports no offset, so there is no wait.
+/// Thread-safe. An Ottla controller reports its committed metadata offset with each Envelope response. The response is
+/// held until this broker has applied that offset, but only for a limited time, so that a lagging broker still
+/// responds. An Apache Kafka controller reports no offset, so there is no wait.
 /// </remarks>
-/// <param name="forwarder">Sends client requests.</param>
-/// <param name="brokerChannel">Sends this broker's own requests.</param>
+/// <param name="forwarder">Sends requests in an Envelope.</param>
+/// <param name="brokerChannel">Sends requests directly.</param>
 /// <param name="waitUntilApplied">
 /// Completes when this broker has applied the metadata log up to the given end offset.
 /// </param>
@@ -57,10 +57,10 @@ internal sealed class RemoteController(
     {
         var usesEnvelope = ForwardedApis.Contains(TRequest.ApiKey) && !(IsSecured && client.IsThisNode);
         ControllerReply<TResponse> reply;
-        Offset? end = null;
+        Offset? committedEnd = null;
         if (usesEnvelope)
         {
-            (reply, end) = await forwarder
+            (reply, committedEnd) = await forwarder
                 .Forward<TRequest, TResponse>(request, version, client, cancellation)
                 .ConfigureAwait(false);
         }
@@ -73,7 +73,7 @@ internal sealed class RemoteController(
 
         if (reply.Response is not { } response)
             return (TApi.Refuse(request, version, reply.Error, reply.ErrorMessage), reply.Error);
-        if (end is { } committed)
+        if (committedEnd is { } committed)
             await CatchUp(committed).ConfigureAwait(false);
         return (response, ErrorCode.None);
     }

@@ -13,7 +13,7 @@ namespace Ottla.Broker.Cluster.Health;
 internal sealed class HealthMonitor : IDisposable
 {
     private readonly FailureDetector _detector;
-    private readonly Func<HealthSamples> _sample;
+    private readonly Func<HealthSamples> _takeSamples;
     private readonly Action<HealthAction> _perform;
     private readonly TimeProvider _time;
     private readonly EventLoop _loop;
@@ -34,20 +34,20 @@ internal sealed class HealthMonitor : IDisposable
         Action<HealthAction> perform
     )
     {
-        (_detector, _sample, _perform, _time) = (detector, sample, perform, host.Time);
+        (_detector, _takeSamples, _perform, _time) = (detector, sample, perform, host.Time);
         _loop = new EventLoop("failure-detector", host.Fault, host.Loops);
-        _peers = new(
+        _peers = new PeerConnections(
             node,
             platformOf,
             _loop,
-            input => Step((_, now) => _detector.OnProbeInput(input, now)),
+            input => RunDetector((_, now) => _detector.OnProbeInput(input, now)),
             host.Fault
         );
         _timer = _time.CreateTimer(_ => Post(TimerFired), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Gives the detector an input, with the current time. Any thread.</summary>
-    public void Post(Action<FailureDetector, long> input) => _loop.Post(() => Step(input));
+    public void Post(Action<FailureDetector, long> input) => _loop.Post(() => RunDetector(input));
 
     /// <summary>Reports that this node's controller has accepted a broker's heartbeat. Any thread.</summary>
     public void HeartbeatAccepted(AcceptedHeartbeat heartbeat) =>
@@ -80,7 +80,7 @@ internal sealed class HealthMonitor : IDisposable
     /// </summary>
     private void TimerFired(FailureDetector detector, long now) => _timerAtMs = long.MaxValue;
 
-    private void Step(Action<FailureDetector, long> input)
+    private void RunDetector(Action<FailureDetector, long> input)
     {
         if (_isDisposed)
             return;
@@ -89,7 +89,7 @@ internal sealed class HealthMonitor : IDisposable
         // Run a due tick before the input. A very late tick shows the detector that this process was paused, so that it
         // does not blame its peers for the silence.
         if (now >= _detector.NextTickMs)
-            _detector.Tick(_sample(), now);
+            _detector.Tick(_takeSamples(), now);
         input(_detector, now);
         foreach (var action in _detector.Decide(now))
         {
@@ -99,7 +99,7 @@ internal sealed class HealthMonitor : IDisposable
                 _perform(action);
         }
 
-        // The timer is only ever moved to an earlier time. If it fires too soon, that step sets it again.
+        // The timer is only ever moved to an earlier time. If it fires too soon, this method sets it again.
         if (_detector.Deadline >= _timerAtMs)
             return;
         _timerAtMs = _detector.Deadline;

@@ -13,10 +13,12 @@ namespace Ottla.Broker.Cluster.Health;
 /// its leaderships. Healthy brokers get an empty update. Its presence shows that the controller supports demotions
 /// (moving leadership away from unhealthy brokers).
 /// </remarks>
-/// <param name="Offset">The end of the committed metadata that it was taken from.</param>
+/// <param name="Offset">The end of the committed metadata that the partitions were taken from.</param>
 internal sealed record LeaderUpdate(Offset Offset, IReadOnlyList<PartitionRecord> Partitions)
 {
-    private const byte Version = 0;
+    private const byte FormatVersion = 0;
+
+    /// <summary>The version of Kafka's PartitionRecord in which the partitions are serialized.</summary>
     public const short RecordVersion = 2;
 
     public static LeaderUpdate Empty { get; } = new(Offset.Zero, []);
@@ -43,7 +45,8 @@ internal sealed record LeaderUpdate(Offset Offset, IReadOnlyList<PartitionRecord
     /// <exception cref="MalformedMessageException">The field is invalid.</exception>
     public static LeaderUpdate? Read(IReadOnlyList<UnknownTag>? tags)
     {
-        if (HealthTags.Find(tags, HealthReport.Tag, Version) is not { } bytes)
+        // The update in a heartbeat response uses the same tag number as the health report in the request.
+        if (HealthTags.Find(tags, HealthReport.Tag, FormatVersion) is not { } bytes)
             return null;
         var reader = new MessageReader(bytes);
         var offset = new Offset(reader.ReadInt64());
@@ -56,7 +59,7 @@ internal sealed record LeaderUpdate(Offset Offset, IReadOnlyList<PartitionRecord
     public UnknownTag ToTag()
     {
         using var writer = new MessageWriter();
-        writer.WriteUInt8(Version);
+        writer.WriteUInt8(FormatVersion);
         writer.WriteInt64(Offset.Value);
         foreach (var partition in Partitions)
             partition.Write(writer, RecordVersion);

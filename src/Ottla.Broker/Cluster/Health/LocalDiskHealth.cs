@@ -18,6 +18,8 @@ internal sealed class LocalDiskHealth
     /// </summary>
     private const int HungTicksMin = 4;
 
+    private const long UnknownLatencyMs = -1;
+
     private readonly Dictionary<Uuid, Disk> _directories = [];
 
     public LatencyTracker MetadataLog { get; } = new(LatencyLimits.MetadataLog);
@@ -36,7 +38,8 @@ internal sealed class LocalDiskHealth
         IsMetadataDiskFull = samples.IsMetadataDiskFull;
 
         // A broker that cannot store or apply metadata misses the leader changes of all its replicas. So a hung
-        // metadata operation counts as a fault of every log directory.
+        // metadata operation counts as a fault of every log directory. MoreOverdue returns the worse of two unfinished
+        // calls.
         var worstMetadataCall = samples.MetadataCall.MoreOverdue(applying);
         Reports =
         [
@@ -69,7 +72,7 @@ internal sealed class LocalDiskHealth
             sample.Path,
             disk.Writes.Level,
             disk.Writes.IsHung,
-            disk.Writes.LatencyMs ?? -1
+            disk.Writes.LatencyMs ?? UnknownLatencyMs
         );
         if (report.IsHung)
             return report;

@@ -14,7 +14,7 @@ namespace Ottla.Broker.Cluster.Health;
 /// </remarks>
 internal sealed class MetadataStallDetector
 {
-    private const int StallMs = 500;
+    private const int StalledAfterMs = 500;
 
     /// <summary>
     /// How long the metadata log must be blocked before other controllers are tried. The quorum does not replace its
@@ -89,7 +89,8 @@ internal sealed class MetadataStallDetector
     {
         // A stall has two forms: a call on the metadata log is blocked, or committed metadata is not being applied.
         var logBlockedMs = Math.Max(samples.MetadataLog.PendingMs, samples.MetadataCall.AgeMs);
-        var isStalled = hasSickDisk && Math.Max(logBlockedMs, now - _lastProgressMs) >= StallMs;
+        var applyBlockedMs = now - _lastProgressMs;
+        var isStalled = hasSickDisk && Math.Max(logBlockedMs, applyBlockedMs) >= StalledAfterMs;
         var wasStalled = NeedsLeadersAfterOffset is not null;
         // Keep setting both timestamps to the current time until a stall begins. They then hold the start of the stall.
         if (!wasStalled)

@@ -16,6 +16,7 @@ namespace Ottla.Broker.Cluster.Health;
 /// Owned by the loop of the <see cref="HealthMonitor"/>. A ping is an ApiVersions request, so Apache Kafka responds
 /// too.
 /// </remarks>
+/// <param name="platformOf">Returns the network stack for connecting to a broker or to a controller.</param>
 /// <param name="report">Called on the loop with each outcome.</param>
 internal sealed class PeerConnections(
     BrokerId node,
@@ -85,10 +86,10 @@ internal sealed class PeerConnections(
         try
         {
             var platform = platformOf(peer.Target.Role);
-            var opened = await Connection
+            var connectResult = await Connection
                 .Open(peer.Target.Address, _options, platform, peer, _stopping.Token)
                 .ConfigureAwait(false);
-            loop.Post(() => OnConnectCompleted(peer, opened));
+            loop.Post(() => OnConnectCompleted(peer, connectResult));
         }
         catch (OperationCanceledException)
         {
@@ -96,23 +97,23 @@ internal sealed class PeerConnections(
         }
     }
 
-    private void OnConnectCompleted(PeerConnection peer, Opened opened)
+    private void OnConnectCompleted(PeerConnection peer, Opened connectResult)
     {
         if (!IsCurrent(peer))
         {
-            opened.Connection?.Dispose();
+            connectResult.Connection?.Dispose();
             return;
         }
 
-        peer.Connection = opened.Connection;
+        peer.Connection = connectResult.Connection;
         report(
-            opened.Error is { } error
+            connectResult.Error is { } error
                 ? new ProbeInput.ConnectFailed(peer.Target, error.Failure)
                 : new ProbeInput.Opened(peer.Target)
         );
 
         // The connection may have closed before this callback ran on the loop.
-        if (opened.Connection is { IsOpen: false })
+        if (connectResult.Connection is { IsOpen: false })
             ReportClosed(peer, isTimeout: false);
     }
 

@@ -13,8 +13,8 @@ namespace Ottla.Broker.Cluster.Health;
 /// </remarks>
 internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, ClusterHealthReports reports)
 {
-    private const int FirstRetryMs = 1_000;
-    private const int RetryMsMax = 5 * 60_000;
+    private const int FirstBackoffMs = 1_000;
+    private const int BackoffMsMax = 5 * 60_000;
 
     /// <summary>
     /// Whether a healthy write latency was measured on the metadata log since this node's election or its last attempt
@@ -45,17 +45,19 @@ internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, Cl
     /// </summary>
     private string? DecideOnFullDisk(HealthView view, long now)
     {
-        var others = view.Image.Cluster.Controllers.Values.Where(other => other.Id != self).ToList();
+        var otherControllers = view.Image.Cluster.Controllers.Values.Where(other => other.Id != self).ToList();
         var areAllSick =
-            others.Count > 0
-            && others.TrueForAll(other => reports.RecentReportOf(other.Id)?.MetadataLogLevel == HealthLevel.Sick);
+            otherControllers.Count > 0
+            && otherControllers.TrueForAll(other =>
+                reports.RecentReportOf(other.Id)?.MetadataLogLevel == HealthLevel.Sick
+            );
         if (areAllSick || now < _fullDiskBackoffEndMs)
             return null;
         // The backoff keeps growing if the disk is full again soon after the last backoff ended. Otherwise it starts
         // over.
         var isRelapse = now - _fullDiskBackoffEndMs < HealthTiming.RelapseMs;
         _fullDiskResignations = isRelapse ? _fullDiskResignations + 1 : 1;
-        _fullDiskBackoffEndMs = now + ExponentialDelay.After(_fullDiskResignations, FirstRetryMs, RetryMsMax);
+        _fullDiskBackoffEndMs = now + ExponentialDelay.After(_fullDiskResignations, FirstBackoffMs, BackoffMsMax);
         return "the disk of its metadata log is full";
     }
 
@@ -65,11 +67,12 @@ internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, Cl
     /// </summary>
     private string? DecideOnSlowDisk(HealthView view)
     {
-        var log = disks.MetadataLog;
-        var hasHealthyMeasurement = log.Level == HealthLevel.Healthy && log.LatencyMs is not null;
+        var metadataLogHealth = disks.MetadataLog;
+        var hasHealthyMeasurement =
+            metadataLogHealth.Level == HealthLevel.Healthy && metadataLogHealth.LatencyMs is not null;
         if (hasHealthyMeasurement)
             _wasHealthyAsLeader = true;
-        if (!_wasHealthyAsLeader || log.Level != HealthLevel.Sick)
+        if (!_wasHealthyAsLeader || metadataLogHealth.Level != HealthLevel.Sick)
             return null;
 
         // Resigning does not help if other nodes are slow too.
@@ -77,7 +80,7 @@ internal sealed class ResignationPolicy(BrokerId self, LocalDiskHealth disks, Cl
             return null;
         // Do not try again until the disk has been healthy in between.
         _wasHealthyAsLeader = false;
-        return $"writes to its metadata log take {log.LatencyMs} ms";
+        return $"writes to its metadata log take {metadataLogHealth.LatencyMs} ms";
     }
 
     /// <summary>

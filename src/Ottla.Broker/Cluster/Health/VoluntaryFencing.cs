@@ -29,18 +29,19 @@ internal sealed class VoluntaryFencing(BrokerId self, StaticConfig staticConfig)
     /// Begins or ends the request to be fenced, and returns the event to log. Returns null if nothing changes.
     /// </summary>
     /// <param name="isAllowed">
-    /// Whether the settings permit early fencing and the controller cannot demote brokers itself.
+    /// Whether the settings permit early fencing and the controller cannot move leaders away from an unhealthy broker
+    /// by itself.
     /// </param>
     public HealthEvent? Decide(IReadOnlyList<DiskReport> disks, bool isAllowed, HealthView view, long now)
     {
-        var isUnusable = disks.Count > 0 && disks.All(disk => disk.IsHung || disk.IsFull);
-        if (!isUnusable)
+        var areAllDisksUnusable = disks.Count > 0 && disks.All(disk => disk.IsHung || disk.IsFull);
+        if (!areAllDisksUnusable)
             _lastUsableMs = now;
         var isFencingRequested = _holdDown.IsActive;
         if (isFencingRequested)
             return MaybeEndRequest(disks, isAllowed, view, now);
 
-        if (!isAllowed || !isUnusable)
+        if (!isAllowed || !areAllDisksUnusable)
             return null;
         var activeBrokersWithLowerId = view.Brokers.Count(broker => broker.IsActive && broker.Id.Value < self.Value);
         var hasWaitedItsTurn = now - _lastUsableMs >= activeBrokersWithLowerId * DelayPerLowerBrokerIdMs;
@@ -75,13 +76,13 @@ internal sealed class VoluntaryFencing(BrokerId self, StaticConfig staticConfig)
     {
         var image = view.Image;
         var configs = image.Configs;
-        var effective = view.ConfigOf(self, staticConfig);
+        var effectiveConfig = view.ConfigOf(self, staticConfig);
         foreach (var topic in image.Topics.ById.Values)
         {
             var overrides = configs.Of(ConfigResource.Topic(topic.Name));
             // The required size is min.insync.replicas, but at least 2.
-            var minIsrSize = Demotions.IsrFloor(effective.TopicValueOf("min.insync.replicas", overrides).AsInt());
-            var allowsUnclean = effective.TopicValueOf("unclean.leader.election.enable", overrides).AsBoolean();
+            var minIsrSize = Demotions.IsrFloor(effectiveConfig.TopicValueOf("min.insync.replicas", overrides).AsInt());
+            var allowsUnclean = effectiveConfig.TopicValueOf("unclean.leader.election.enable", overrides).AsBoolean();
             for (var number = 0; number < topic.PartitionCount; number++)
             {
                 if (topic.Partition(number) is not { } partition || !partition.Replicas.Contains(self.Value))

@@ -3,7 +3,10 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Cluster.Lifecycle;
 
-/// <summary>An input of <see cref="BrokerLifecycle"/>.</summary>
+/// <summary>
+/// An input of <see cref="BrokerLifecycle"/>, the state machine for a broker's registration, heartbeats and controlled
+/// shutdown.
+/// </summary>
 internal abstract record LifecycleInput
 {
     private LifecycleInput() { }
@@ -35,7 +38,8 @@ internal abstract record LifecycleInput
     /// <summary>The broker has applied the metadata log up to <paramref name="End"/>.</summary>
     /// <param name="End">The exclusive end offset.</param>
     /// <param name="IsAwaited">
-    /// Another broker's controlled shutdown waits until all brokers have applied it, so a heartbeat is due immediately.
+    /// Whether another broker's controlled shutdown waits until all brokers have applied this metadata. If so, a
+    /// heartbeat is due immediately.
     /// </param>
     public sealed record MetadataApplied(Offset End, bool IsAwaited = false) : LifecycleInput;
 
@@ -60,7 +64,7 @@ internal abstract record LifecycleInput
     public sealed record StopRequested : LifecycleInput;
 }
 
-/// <summary>An action that <see cref="BrokerLifecycle"/> requests from its driver.</summary>
+/// <summary>An action that <see cref="BrokerLifecycle"/> requests from its caller, which does the I/O.</summary>
 internal abstract record LifecycleOutput
 {
     private LifecycleOutput() { }

@@ -51,7 +51,7 @@ internal sealed partial class ReachabilityWait(
                 await Task.Delay(_pollInterval, time, stopping).ConfigureAwait(false);
                 peers = getPeers();
             }
-            await Poll([.. peers.Where(peer => peer != self)], stopping).ConfigureAwait(false);
+            await PollUntilReachableOrTimeout([.. peers.Where(peer => peer != self)], stopping).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -61,25 +61,25 @@ internal sealed partial class ReachabilityWait(
         _reason = null;
     }
 
-    private async Task Poll(List<BrokerId> peers, CancellationToken stopping)
+    private async Task PollUntilReachableOrTimeout(List<BrokerId> peers, CancellationToken stopping)
     {
         var started = time.GetTimestamp();
         while (true)
         {
             var results = await Task.WhenAll(peers.Select(peer => requestProbe(peer, stopping))).ConfigureAwait(false);
-            var failing = string.Join(", ", peers.Where((_, index) => results[index] == Reachability.Failure));
+            var failingPeerIds = string.Join(", ", peers.Where((_, index) => results[index] == Reachability.Failure));
 
             // Only a reported failure makes the health check fail. A peer that did not respond is polled again too,
             // because it may only be slow.
             peers = [.. peers.Where((_, index) => results[index] != Reachability.NoFailure)];
             if (peers.Count == 0 || time.GetElapsedTime(started).TotalSeconds >= WaitSecondsMax)
             {
-                if (failing.Length > 0)
-                    LogTimeout(log, failing, WaitSecondsMax);
+                if (failingPeerIds.Length > 0)
+                    LogTimeout(log, failingPeerIds, WaitSecondsMax);
                 return;
             }
 
-            SetReason(failing);
+            SetReason(failingPeerIds);
             await Task.Delay(_pollInterval, time, stopping).ConfigureAwait(false);
         }
     }

@@ -38,7 +38,9 @@ internal sealed class ConnectionTopics(ConnectionTopics.Budget budget, Func<long
         _lastEntry?.Add(bytes, nowMs());
     }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>
+    /// Returns the current entries. Any thread may call it, which is why adding and evicting entries take the lock.
+    /// </summary>
     public TopicUse[] Snapshot()
     {
         lock (_entries)

@@ -7,24 +7,26 @@ namespace Ottla.Broker.Metrics.Recording;
 /// <summary>Times the requests of one connection, one at a time.</summary>
 internal sealed class RequestTimer(RequestMeter meter)
 {
+    private const long NotWaiting = 0;
+
     private RequestKind _kind;
     private long _startedAt;
 
-    /// <summary>When the request began to wait, or 0 if it is not waiting.</summary>
+    /// <summary>When the request began to wait, or <see cref="NotWaiting"/>.</summary>
     private long _waitStartedAt;
 
     /// <summary>Starts timing a request that has been fully received and parsed.</summary>
     public void Begin(ApiKey key, IMessage? request)
     {
         _kind = KindOf(key, request);
-        _waitStartedAt = 0;
+        _waitStartedAt = NotWaiting;
         _startedAt = meter.Now;
     }
 
     /// <summary>Starts the remote time: the request now waits for replicas, group members or new records.</summary>
     public void BeginWait()
     {
-        if (_waitStartedAt != 0)
+        if (_waitStartedAt != NotWaiting)
             return;
         _waitStartedAt = meter.Now;
         meter.AddDelayed(_kind, 1);
@@ -42,7 +44,7 @@ internal sealed class RequestTimer(RequestMeter meter)
             _startedAt = _startedAt,
             _waitStartedAt = _waitStartedAt,
         };
-        _waitStartedAt = 0;
+        _waitStartedAt = NotWaiting;
         return detached;
     }
 
@@ -51,22 +53,20 @@ internal sealed class RequestTimer(RequestMeter meter)
     {
         var now = meter.Now;
         var statistics = meter.StatisticsOf(_kind);
-        Interlocked.Increment(
-            ref statistics.RequestCountsByVersion[Math.Min((int)version, ApiStatistics.VersionsMax - 1)]
-        );
+        var versionIndex = Math.Min((int)version, ApiStatistics.VersionsMax - 1);
+        Interlocked.Increment(ref statistics.RequestCountsByVersion[versionIndex]);
         statistics.RequestSizes.Record(bytes);
         if (throttleMs > 0)
-            statistics.RecordThrottle(throttleMs * 1000L);
-        if (_waitStartedAt == 0)
+            statistics.RecordThrottle(throttleMs * TimeSpan.MicrosecondsPerMillisecond);
+        if (_waitStartedAt == NotWaiting)
         {
             statistics.TimesWithoutWait.Record(meter.ElapsedMicroseconds(_startedAt, now));
             return;
         }
 
-        statistics.RecordWait(
-            meter.ElapsedMicroseconds(_startedAt, _waitStartedAt),
-            meter.ElapsedMicroseconds(_waitStartedAt, now)
-        );
+        var localMicroseconds = meter.ElapsedMicroseconds(_startedAt, _waitStartedAt);
+        var remoteMicroseconds = meter.ElapsedMicroseconds(_waitStartedAt, now);
+        statistics.RecordWait(localMicroseconds, remoteMicroseconds);
         EndWait();
     }
 
@@ -75,9 +75,9 @@ internal sealed class RequestTimer(RequestMeter meter)
     /// </summary>
     public void EndWait()
     {
-        if (_waitStartedAt == 0)
+        if (_waitStartedAt == NotWaiting)
             return;
-        _waitStartedAt = 0;
+        _waitStartedAt = NotWaiting;
         meter.AddDelayed(_kind, -1);
     }
 

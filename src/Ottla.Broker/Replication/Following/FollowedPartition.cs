@@ -19,7 +19,11 @@ internal enum FollowState
     Stopped,
 }
 
-/// <summary>The state of one partition of a fetcher. Owned by <see cref="FollowerStateMachine"/>.</summary>
+/// <summary>The state of one partition that a replica fetcher copies from its leader.</summary>
+/// <remarks>
+/// Owned by the fetcher's <see cref="FollowerStateMachine"/>, which also keeps the lists of changed and delayed
+/// partitions that the flags below refer to.
+/// </remarks>
 internal sealed class FollowedPartition(FollowKey key)
 {
     /// <summary>This many retries take several seconds, which outlasts the transient errors of an election.</summary>
@@ -65,6 +69,7 @@ internal sealed class FollowedPartition(FollowKey key)
 
     public bool MayFetch(long nowMs) => State == FollowState.Fetching && NotBeforeMs <= nowMs;
 
+    /// <summary>Starts or restarts fetching in a leader epoch, and clears any backoff.</summary>
     public void Follow(LeaderEpoch epoch, in FollowerPosition position)
     {
         Invariant.That(epoch >= Epoch);

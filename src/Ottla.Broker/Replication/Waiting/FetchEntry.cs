@@ -9,8 +9,14 @@ namespace Ottla.Broker.Replication.Waiting;
 internal readonly record struct FetchKey(Uuid TopicId, string Topic, int Partition);
 
 /// <summary>One partition of a fetch. In a session, it also remembers what the last response contained.</summary>
+/// <remarks>
+/// A <see cref="FetchWatch"/> registers the entry with its partition, and wakes the waiting fetch when that partition
+/// changes.
+/// </remarks>
 internal sealed class FetchEntry(FetchKey key)
 {
+    private const long NotSent = -1;
+
     public FetchKey Key => key;
 
     /// <summary>
@@ -66,9 +72,9 @@ internal sealed class FetchEntry(FetchKey key)
     private LinkedListNode<FetchEntry>? _activeNode;
     private volatile bool _hasUnreadChange;
 
-    // The values in the last response, or -1 before the first response and after an error.
-    private long _sentHighWatermark = -1;
-    private long _sentLogStartOffset = -1;
+    // The values in the last response, or NotSent before the first response and after an error.
+    private long _sentHighWatermark = NotSent;
+    private long _sentLogStartOffset = NotSent;
 
     /// <summary>Makes the next fetch read the partition, even if the partition has not changed.</summary>
     public void MarkForReread() => StateWhenUpToDate = default;
@@ -105,8 +111,8 @@ internal sealed class FetchEntry(FetchKey key)
             || response.HighWatermark != _sentHighWatermark
             || response.LogStartOffset != _sentLogStartOffset;
         // After an error, the next response must include the partition again.
-        _sentHighWatermark = response.ErrorCode == ErrorCode.None ? response.HighWatermark : -1;
-        _sentLogStartOffset = response.ErrorCode == ErrorCode.None ? response.LogStartOffset : -1;
+        _sentHighWatermark = response.ErrorCode == ErrorCode.None ? response.HighWatermark : NotSent;
+        _sentLogStartOffset = response.ErrorCode == ErrorCode.None ? response.LogStartOffset : NotSent;
         return mustInclude;
     }
 }

@@ -38,7 +38,7 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
     /// <summary>Whether the wait has timed out or was canceled.</summary>
     public bool IsExpired => _isExpired;
 
-    /// <summary>There was a signal since the last <see cref="Reset"/>, or the wait is over.</summary>
+    /// <summary>Whether there was a signal since the last <see cref="Reset"/>, or the wait is over.</summary>
     public bool IsCompleted => _isSignalled || _isExpired;
 
     /// <summary>Resumes the fetch. If it is not waiting yet, its next await completes at once.</summary>
@@ -139,7 +139,10 @@ internal sealed class FetchWaiter : IDisposable, INotifyCompletion
         _timer.Dispose();
     }
 
-    /// <summary>The timer's callback. It can be a late one from the previous wait, so the time is checked.</summary>
+    /// <summary>
+    /// The timer's callback. A callback for the previous wait can arrive late, so this method checks that the current
+    /// wait has timed out.
+    /// </summary>
     private void ExpireIfDue()
     {
         lock (_gate)

@@ -11,8 +11,8 @@ namespace Ottla.Broker.Replication.Waiting;
 /// Thread-safe. A session's watch stays registered between requests, so each request reads only the partitions that
 /// changed: a follower of 10,000 partitions pays only for those that are written to. Each partition is queued at most
 /// once.
-/// It has two locks. One guards the subscriptions at partitions. The other guards the changed entries, and is taken
-/// inside a partition's own lock.
+/// The watch has two locks. One guards the subscriptions at partitions. The other guards the changed entries, and is
+/// taken inside a partition's own lock.
 /// </remarks>
 internal sealed class FetchWatch
 {
@@ -113,6 +113,8 @@ internal sealed class FetchWatch
         }
 
         Interlocked.Exchange(ref _reusableWaiter, waiter)?.Dispose();
+
+        // If Close ran before the waiter was stored, Close could not dispose it.
         if (_isClosed)
             DisposeReusableWaiter();
     }

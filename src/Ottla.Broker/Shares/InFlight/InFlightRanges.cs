@@ -41,7 +41,10 @@ internal sealed class InFlightRanges(long start)
             ? new InFlightRange(offset, last, DeliveryState.Available, DeliveryCount: 0)
             : _ranges[IndexOf(offset)].Slice(offset, last);
 
-    /// <summary>Sets the state of offsets that are within one range, or after all ranges.</summary>
+    /// <summary>
+    /// Sets the state of offsets that are within one range, or after all ranges. For example, putting 12-13 into the
+    /// range 10-19 gives the ranges 10-11, 12-13 and 14-19.
+    /// </summary>
     public void Put(InFlightRange piece)
     {
         Invariant.That(piece.First >= StartOffset && piece.Last >= piece.First);

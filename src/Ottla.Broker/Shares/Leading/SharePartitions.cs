@@ -7,8 +7,8 @@ namespace Ottla.Broker.Shares.Leading;
 
 /// <summary>The share partitions that are loaded on this broker.</summary>
 /// <remarks>
-/// A share partition is one share group's delivery state for one partition (KIP-932). Thread-safe. Their number is
-/// bounded by the share sessions, each of which uses at most the partitions that this broker leads.
+/// A share partition is one share group's delivery state for one partition (KIP-932). Thread-safe. The number of loaded
+/// share partitions is bounded by the share sessions, each of which uses at most the partitions that this broker leads.
 /// </remarks>
 internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServices services)
 {
@@ -28,8 +28,11 @@ internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServ
     /// <summary>Finds a partition. The error is NONE only if this broker leads it.</summary>
     public (ErrorCode Error, Partition? Partition) FindLeaderPartition(TopicIdPartition topicPartition)
     {
-        if (finder.Find("", topicPartition.Topic, byId: true, topicPartition.Partition) is not { } found)
-            return (finder.GetNotHostedError("", topicPartition.Topic, byId: true, topicPartition.Partition), null);
+        if (finder.Find(name: "", topicPartition.Topic, byId: true, topicPartition.Partition) is not { } found)
+            return (
+                finder.GetNotHostedError(name: "", topicPartition.Topic, byId: true, topicPartition.Partition),
+                null
+            );
 
         // A topic that is being restored from a backup gets a retriable error until it is complete.
         var error = found.Topic.Policy.Import.IsRestoring
@@ -39,7 +42,8 @@ internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServ
     }
 
     /// <summary>
-    /// Returns the share partition for a session, which must detach from it later. It may still be loading.
+    /// Returns the share partition for a session, which must detach from it later. The share partition may still be
+    /// loading its state.
     /// </summary>
     public (ErrorCode Error, SharePartition? Attached) Attach(string group, TopicIdPartition topicPartition)
     {
@@ -54,7 +58,7 @@ internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServ
                 return (ErrorCode.NotLeaderOrFollower, null);
             if (!_loaded.TryGetValue(key, out found) || found.IsClosed)
             {
-                _loaded[key] = found = new SharePartition(key, partition!, services, Remove);
+                _loaded[key] = found = new SharePartition(key, partition!, services, OnSharePartitionClosed);
                 partition!.HighWatermarkChanged += found.WakeWaiters;
             }
         }
@@ -93,7 +97,7 @@ internal sealed class SharePartitions(PartitionFinder finder, SharePartitionServ
             loaded.Close();
     }
 
-    private void Remove(SharePartition closed)
+    private void OnSharePartitionClosed(SharePartition closed)
     {
         closed.Partition.HighWatermarkChanged -= closed.WakeWaiters;
         lock (_gate)

@@ -48,8 +48,11 @@ internal sealed class ShareStatePersister(SharePartitionKey key, Partition parti
         var stored = await services.Store.Execute(read).ConfigureAwait(false);
         if (stored.Error != ErrorCode.None)
             return new(ToClientError(stored.Error), stored.Message);
-        if (stored.StartOffset >= 0)
+        var hasStartOffset = stored.StartOffset >= 0;
+        if (hasStartOffset)
             return stored;
+        // Look up the start offset with the ListOffsets timestamp that corresponds to the group's
+        // share.auto.offset.reset.
         var timestamp = PartitionLookups.StartTimestamp(services.SettingsOf(key.Group), services.Time);
         var (error, start) = await PartitionLookups.FindLocalOffset(partition, timestamp).ConfigureAwait(false);
         if (start < 0)
@@ -84,7 +87,7 @@ internal sealed class ShareStatePersister(SharePartitionKey key, Partition parti
         Invariant.That(!IsWriting && records.HasChanges);
         IsWriting = true;
         var (startOffset, completeCount, ranges) = records.TakeChanges();
-        return new(ShareStateAction.Write, key)
+        return new ShareStateOperation(ShareStateAction.Write, key)
         {
             StateEpoch = _stateEpoch,
             LeaderEpoch = LeaderEpoch.Value,

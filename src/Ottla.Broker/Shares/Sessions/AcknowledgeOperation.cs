@@ -43,7 +43,7 @@ internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSetti
     /// </summary>
     public async ValueTask ApplyAndStore()
     {
-        List<(PartitionAcknowledgement Partition, Task<ErrorCode> Stored)>? pending = null;
+        List<(PartitionAcknowledgement Partition, Task<ErrorCode> Stored)>? pendingWrites = null;
         foreach (var partition in Partitions)
         {
             if (partition.Error == ErrorCode.None)
@@ -54,19 +54,21 @@ internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSetti
             if (stored.IsCompletedSuccessfully)
                 partition.Error = stored.Result;
             else
-                (pending ??= []).Add((partition, stored.AsTask()));
+                (pendingWrites ??= []).Add((partition, stored.AsTask()));
         }
 
-        if (pending is not null)
+        if (pendingWrites is not null)
         {
             // The records are already available in memory, so other fetches need not wait for the write.
             WakeWaiters();
-            foreach (var (partition, stored) in pending)
+            foreach (var (partition, stored) in pendingWrites)
                 partition.Error = await stored.ConfigureAwait(false);
         }
 
         foreach (var partition in Partitions)
-            partition.AppliedTo?.Partition.Topic.Traffic.RecordShareAcknowledgement(partition.Error != ErrorCode.None);
+            partition.AppliedTo?.Partition.Topic.Traffic.RecordShareAcknowledgement(
+                isFailure: partition.Error != ErrorCode.None
+            );
     }
 
     /// <summary>
@@ -88,22 +90,22 @@ internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSetti
             return;
         }
 
-        var (error, attached) = session.FindAttached(partition.Id);
+        var (error, sharePartition) = session.FindAttached(partition.Id);
         // INVALID_RECORD_STATE here means that the member holds no records in this partition. With nothing to
         // acknowledge, that is no error.
         if (acknowledgements.Ranges.IsEmpty)
             partition.Error = error == ErrorCode.InvalidRecordState ? ErrorCode.None : error;
-        else if (attached is null)
+        else if (sharePartition is null)
             partition.Error = error;
         else
-            (partition.Error, partition.Message) = attached.Acknowledge(
+            (partition.Error, partition.Message) = sharePartition.Acknowledge(
                 session.Member,
                 acknowledgements.Ranges,
                 settings
             );
         if (partition.Error == ErrorCode.None)
-            partition.AppliedTo = attached;
+            partition.AppliedTo = sharePartition;
         else
-            attached?.Partition.Topic.Traffic.RecordShareAcknowledgement(isFailure: true);
+            sharePartition?.Partition.Topic.Traffic.RecordShareAcknowledgement(isFailure: true);
     }
 }

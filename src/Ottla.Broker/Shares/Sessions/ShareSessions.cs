@@ -90,6 +90,7 @@ internal sealed class ShareSessions(
     {
         if (!TryRemove(session, connection))
             return;
+        // Despite its name, this metric counts the sessions that end with their connection.
         counters.AddEvictedSession();
 
         // Closing the session releases its records, which counts as a failed delivery. Skip that if this broker has
@@ -98,6 +99,10 @@ internal sealed class ShareSessions(
             Unawaited.Watch(session.Close(), fault);
     }
 
+    /// <summary>Removes the session from the table, and returns whether this call removed it.</summary>
+    /// <param name="requiredConnection">
+    /// If not null, the session is removed only if it is still tied to this connection.
+    /// </param>
     private bool TryRemove(ShareSession session, RequestContext? requiredConnection)
     {
         lock (_gate)

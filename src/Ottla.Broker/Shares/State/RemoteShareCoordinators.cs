@@ -12,10 +12,12 @@ namespace Ottla.Broker.Shares.State;
 /// </summary>
 /// <remarks>
 /// Any thread. A broker serves one request of a connection at a time, so each connection has one request in flight, and
-/// the operations that arrive meanwhile share the next one. Bounded by the callers: a share partition has one write in
-/// flight.
+/// the operations that arrive meanwhile share the next one. The queues are bounded, because a share partition has one
+/// write in flight.
 /// </remarks>
-/// <param name="newLinks">Creates the connections of one lane.</param>
+/// <param name="newLinks">
+/// Creates a lane, which is a set of connections with one to each broker. A group always uses the same lane.
+/// </param>
 /// <param name="fault">Ends the process after a bug.</param>
 internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action<Exception> fault) : IDisposable
 {
@@ -60,7 +62,7 @@ internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action
 
         // This connection was idle, so start its send loop. An unexpected exception from it is passed to the fault
         // handler.
-        Unawaited.Watch(SendAll(broker, lane, links), fault);
+        Unawaited.Watch(RunSendLoop(broker, lane, links), fault);
         return pending.Done.Task;
     }
 
@@ -72,7 +74,7 @@ internal sealed class RemoteShareCoordinators(Func<BrokerLinks> newLinks, Action
             links?.Dispose();
     }
 
-    private async Task SendAll(BrokerId broker, int lane, BrokerLinks links)
+    private async Task RunSendLoop(BrokerId broker, int lane, BrokerLinks links)
     {
         while (TakeOperationsForRequest(broker, lane) is { } operations)
         {

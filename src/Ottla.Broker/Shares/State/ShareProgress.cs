@@ -24,7 +24,10 @@ internal sealed record PartitionProgress(
             : -1;
 }
 
-/// <summary>The work that a group has left in one partition, also before its first fetch.</summary>
+/// <summary>
+/// The work that a group has left in one partition. Unlike <see cref="PartitionProgress.Lag"/>, it is also known before
+/// the group's first fetch, and is capped at the records that the log still has.
+/// </summary>
 /// <param name="Key">The share partition.</param>
 /// <param name="Partition">The same partition, identified by topic name.</param>
 /// <param name="StartOffset">The oldest record that is not complete.</param>
@@ -56,7 +59,9 @@ internal sealed class ShareProgress(
 
         // The end offsets are read last, so that they are not below the start offsets.
         var stored = await Task.WhenAll(
-                existing.Select(entry => store.Execute(new(ShareStateAction.ReadSummary, entry.Key)))
+                existing.Select(entry =>
+                    store.Execute(new ShareStateOperation(ShareStateAction.ReadSummary, entry.Key))
+                )
             )
             .ConfigureAwait(false);
         var endOffsets = await lookups
@@ -126,7 +131,7 @@ internal sealed class ShareProgress(
         if (start < 0)
             start = resetOffset >= 0 ? resetOffset : end;
 
-        // CompleteCount is negative if it is unknown.
+        // DeliveryCompleteCount is negative if it is unknown.
         var incomplete = end - start - Math.Max(0, progress.Stored.DeliveryCompleteCount);
 
         // Retention can have deleted records since the state was stored, so the lag is capped at the records that

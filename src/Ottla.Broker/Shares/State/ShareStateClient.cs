@@ -35,11 +35,16 @@ internal sealed class ShareStateClient(
 
     public Task<ShareStateResult> Execute(ShareStateOperation operation)
     {
-        var first = Attempt(operation);
-        return first.IsCompletedSuccessfully && first.Result.Error == ErrorCode.None ? first : Retry(operation, first);
+        var firstAttempt = Attempt(operation);
+        return firstAttempt.IsCompletedSuccessfully && firstAttempt.Result.Error == ErrorCode.None
+            ? firstAttempt
+            : AwaitAndRetryIfNeeded(operation, firstAttempt);
     }
 
-    private async Task<ShareStateResult> Retry(ShareStateOperation operation, Task<ShareStateResult> attempt)
+    private async Task<ShareStateResult> AwaitAndRetryIfNeeded(
+        ShareStateOperation operation,
+        Task<ShareStateResult> attempt
+    )
     {
         var startTimestamp = time.GetTimestamp();
         for (var failures = 1; ; failures++)
