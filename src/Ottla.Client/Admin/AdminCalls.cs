@@ -86,7 +86,7 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         var metadata = await RefreshMetadata(operationName, cancellation).ConfigureAwait(false);
         var ids = metadata.Brokers.Keys.Order().ToList();
         var responses = await Task.WhenAll(
-                ids.Select(id => Call(operationName, api, request(), getError, cancellation, id))
+                ids.Select(id => Call(operationName, api, request(), getError, cancellation, broker: id))
             )
             .ConfigureAwait(false);
         return ids.Zip(responses).ToDictionary(pair => pair.First, pair => pair.Second);
@@ -122,10 +122,10 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         async Task<TResponse> SendThroughFilter()
         {
             var filteredResponse = await options
-                .AdminFilter(request, async filtered =>
+                .AdminFilter(request, async filteredRequest =>
                 {
                     // Attempt sends whatever this variable holds.
-                    request = (TRequest)filtered;
+                    request = (TRequest)filteredRequest;
                     return await Cluster
                         .Retry(operationName, options.ApiTimeoutMs, Attempt, cancellation)
                         .ConfigureAwait(false);

@@ -62,12 +62,11 @@ public sealed class DeadLetterAdmin
         if (await FindDeadLetterTopic(groupId, cancellationToken).ConfigureAwait(false) is not { } name)
             return null;
         var (features, _) = await _admin.Features.Describe(cancellation: cancellationToken).ConfigureAwait(false);
-        if (
-            !features.Any(static feature =>
-                feature is { Name: ShareVersion, Finalized: >= FirstShareVersionWithDeadLetters }
-            )
-        )
-            return new(
+        var supportsDeadLetters = features.Any(static feature =>
+            feature is { Name: ShareVersion, Finalized: >= FirstShareVersionWithDeadLetters }
+        );
+        if (!supportsDeadLetters)
+            return new DeadLetterTopic(
                 name,
                 $"{ShareVersion} is below {FirstShareVersionWithDeadLetters}. "
                     + "Run ottla features --bootstrap-server HOST:PORT "
@@ -91,7 +90,10 @@ public sealed class DeadLetterAdmin
             : topicConfigs.GetValueOrDefault(DeadLetters.EnableConfig) == "true";
         var requiredPrefix = brokerConfigs?.GetValueOrDefault(DeadLetters.PrefixConfig) ?? "";
         var isAutoCreated = brokerConfigs?.GetValueOrDefault(DeadLetters.AutoCreateConfig) == "true";
-        return new(name, DeadLetters.WhyUnusable(name, topicAcceptsDeadLetters, requiredPrefix, isAutoCreated));
+        return new DeadLetterTopic(
+            name,
+            Problem: DeadLetters.WhyUnusable(name, topicAcceptsDeadLetters, requiredPrefix, isAutoCreated)
+        );
     }
 
     /// <summary>
@@ -111,9 +113,13 @@ public sealed class DeadLetterAdmin
         CancellationToken cancellationToken = default
     )
     {
-        var consumed = await GetConsumedPartitions(groupId, mustBeShareGroup: options.Topic is null, cancellationToken)
+        var consumedPartitions = await GetConsumedPartitions(
+                groupId,
+                mustBeShareGroup: options.Topic is null,
+                cancellationToken
+            )
             .ConfigureAwait(false);
-        if (consumed.Exists(partition => partition.Topic == options.Topic))
+        if (consumedPartitions.Exists(partition => partition.Topic == options.Topic))
             throw new BrokerException(
                 ErrorCode.InvalidRequest,
                 $"Group {groupId} consumes {options.Topic}. Name its dead-letter topic."
@@ -126,7 +132,7 @@ public sealed class DeadLetterAdmin
             );
         var redrive = new DeadLetterRedrive(_admin, _calls.Options, _calls.Cluster.Platform, groupId, options);
         await using (redrive.ConfigureAwait(false))
-            return await redrive.Run(topic, consumed, cancellationToken).ConfigureAwait(false);
+            return await redrive.Run(topic, consumedPartitions, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

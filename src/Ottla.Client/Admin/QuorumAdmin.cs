@@ -5,8 +5,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Admin;
 
 /// <summary>The replication progress of a voter or observer.</summary>
-/// <param name="LastFetchMs">-1 if unknown.</param>
-/// <param name="LastCaughtUpMs">-1 if unknown.</param>
+/// <param name="LastFetchMs">The Unix time of its last fetch, or -1 if unknown.</param>
+/// <param name="LastCaughtUpMs">The Unix time at which it was last caught up with the leader, or -1 if unknown.</param>
 public sealed record QuorumReplica(int Id, Uuid DirectoryId, Offset EndOffset, long LastFetchMs, long LastCaughtUpMs);
 
 /// <summary>A listener of a controller.</summary>
@@ -52,26 +52,27 @@ public sealed class QuorumAdmin
             .Call("describeMetadataQuorum", Apis.DescribeQuorum, request, reply => reply.ErrorCode, cancellation)
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
-        var partition = response.Topics.SelectMany(t => t.Partitions).FirstOrDefault()
+        var partition = response.Topics.SelectMany(topic => topic.Partitions).FirstOrDefault()
             ?? throw new BrokerException(ErrorCode.UnknownServerError, "The response does not include the quorum");
         BrokerException.ThrowIf(partition.ErrorCode, partition.ErrorMessage);
         var endpointsByNode = response
-            .Nodes.GroupBy(n => n.NodeId)
+            .Nodes.GroupBy(node => node.NodeId)
             .ToDictionary(
-                n => n.Key,
-                n =>
+                nodesWithSameId => nodesWithSameId.Key,
+                nodesWithSameId =>
                     (IReadOnlyList<QuorumEndpoint>)
                         [
-                            .. n.SelectMany(node => node.Listeners)
-                                .Select(l => new QuorumEndpoint(l.Name, l.Host, l.Port)),
+                            .. nodesWithSameId
+                                .SelectMany(node => node.Listeners)
+                                .Select(listener => new QuorumEndpoint(listener.Name, listener.Host, listener.Port)),
                         ]
             );
         return new QuorumDescription(
             partition.LeaderId,
             partition.LeaderEpoch,
             partition.HighWatermark,
-            [.. partition.CurrentVoters.Select(Replica)],
-            [.. partition.Observers.Select(Replica)],
+            [.. partition.CurrentVoters.Select(ToQuorumReplica)],
+            [.. partition.Observers.Select(ToQuorumReplica)],
             endpointsByNode
         );
     }
@@ -93,11 +94,11 @@ public sealed class QuorumAdmin
             VoterDirectoryId = directory,
             Listeners =
             [
-                .. endpoints.Select(e => new AddRaftVoterRequest.Listener
+                .. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener
                 {
-                    Name = e.Listener,
-                    Host = e.Host,
-                    Port = (ushort)e.Port,
+                    Name = endpoint.Listener,
+                    Host = endpoint.Host,
+                    Port = (ushort)endpoint.Port,
                 }),
             ],
         };
@@ -137,7 +138,7 @@ public sealed class QuorumAdmin
         BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
     }
 
-    private static QuorumReplica Replica(DescribeQuorumResponse.ReplicaState state) =>
+    private static QuorumReplica ToQuorumReplica(DescribeQuorumResponse.ReplicaState state) =>
         new(
             state.ReplicaId,
             state.ReplicaDirectoryId,
