@@ -49,7 +49,7 @@ public sealed partial class GroupCoordinator
                 .ConfigureAwait(false);
             return new() { Groups = [.. groups] };
         }
-        var singleGroup = OffsetMessages.ToSingleGroupRequest(request);
+        var singleGroup = OffsetMessages.FromSingleGroupRequest(request);
         var fetched = await FetchGroup(singleGroup, request.RequireStable, context).ConfigureAwait(false);
         return OffsetMessages.ToSingleGroupResponse(fetched, singleGroup, context.ApiVersion);
     }

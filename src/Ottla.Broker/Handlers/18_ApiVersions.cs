@@ -112,7 +112,7 @@ internal sealed class ApiVersions(
         if (ReachabilityTag.ReadRequest(request.UnknownTags) is not { } node)
             return null;
 
-        return context.Allows(Operation.ClusterAction, ResourceType.Cluster) ? Probes?.Reaches(node) : null;
+        return context.Allows(Operation.ClusterAction, ResourceType.Cluster) ? Probes?.Probe(node) : null;
     }
 
     private static async ValueTask<ApiVersionsResponse?> AddProbeResult(ApiVersionsResponse response, Task<bool> probe)

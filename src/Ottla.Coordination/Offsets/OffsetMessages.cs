@@ -102,7 +102,7 @@ internal static class OffsetMessages
     }
 
     /// <summary>Converts from the format before version 8.</summary>
-    public static OffsetFetchRequest.OffsetFetchRequestGroup ToSingleGroupRequest(OffsetFetchRequest request) =>
+    public static OffsetFetchRequest.OffsetFetchRequestGroup FromSingleGroupRequest(OffsetFetchRequest request) =>
         new()
         {
             GroupId = request.GroupId,

@@ -19,7 +19,8 @@ namespace Ottla.Diagnosis.Gathering;
 internal sealed class ClusterReader(ReadScope scope)
 {
     /// <summary>
-    /// The reason shown for skipping <see cref="ReadFeatures"/>, whose requests could wait for the broker that is down.
+    /// The reason shown for skipping <see cref="ReadInternalTopicsMirrorsAndDeadLetters"/>, whose requests could wait
+    /// for the broker that is down.
     /// </summary>
     private const string BrokerUnreachableReason = "these checks need every broker";
 
@@ -56,7 +57,7 @@ internal sealed class ClusterReader(ReadScope scope)
     /// Reads the state of internal topics, of mirrors (replication from other clusters), and of share groups'
     /// dead-letter topics. The brokers' configs and groups must have been read.
     /// </summary>
-    public async Task ReadFeatures()
+    public async Task ReadInternalTopicsMirrorsAndDeadLetters()
     {
         if (!Cluster.Brokers.Values.All(broker => broker.IsReachable))
         {

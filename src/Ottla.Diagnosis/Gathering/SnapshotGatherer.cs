@@ -167,7 +167,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         var brokers = scope.Cluster.Brokers.Values.Where(broker => broker.IsReachable).ToList();
         var lag = new LagReader(scope, _previous);
         await Task.WhenAll([
-            new ClusterReader(scope).ReadFeatures(),
+            new ClusterReader(scope).ReadInternalTopicsMirrorsAndDeadLetters(),
             lag.ReadOpenTransactions(),
             ReadActivityLagAndTopics(),
             .. brokers.Select(ReadSlowDirectories),

@@ -36,7 +36,7 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
     /// </summary>
     public bool NeedSecondSample =>
         cluster.UserTopics.Any(topic => HotPartitionOf(topic) is not null)
-        || FindSimilarTopics().Any(pair => RecordsIn(pair.Read) > 0);
+        || FindSimilarTopics().Any(pair => RecordsIn(pair.Consumed) > 0);
 
     public IEnumerable<Finding> Find() =>
         cluster.UserTopics.Select(CheckSkew).Concat(FindSimilarTopics().Select(CheckTypo)).OfType<Finding>();
@@ -133,24 +133,24 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
     private Finding? CheckTypo(SimilarTopics pair)
     {
         // If the consumed topic has records and the unread one no longer grows, the typo has probably been corrected.
-        var isTypoStillInUse = RecordsIn(pair.Read) == 0 || GrowthOf(pair.Unread) > 0;
+        var isTypoStillInUse = RecordsIn(pair.Consumed) == 0 || GrowthOf(pair.Unread) > 0;
         // A pair such as "order-create" and "order-created" is intended if both topics get records.
         var extendsName =
-            pair.Unread.StartsWith(pair.Read, StringComparison.Ordinal)
-            || pair.Read.StartsWith(pair.Unread, StringComparison.Ordinal);
-        if (!isTypoStillInUse || (extendsName && GrowthOf(pair.Read) > 0))
+            pair.Unread.StartsWith(pair.Consumed, StringComparison.Ordinal)
+            || pair.Consumed.StartsWith(pair.Unread, StringComparison.Ordinal);
+        if (!isTypoStillInUse || (extendsName && GrowthOf(pair.Consumed) > 0))
             return null;
 
         var autoCreates = cluster.BrokerConfigs.Text("auto.create.topics.enable") == "true";
         return new Finding(
             Severity.Warning,
             "topic-name-typo",
-            $"no group reads topic {pair.Unread}, whose name differs from {pair.Read} like a typo"
+            $"no group reads topic {pair.Unread}, whose name differs from {pair.Consumed} like a typo"
         )
         {
-            Subjects = [Subject.Topic(pair.Unread), Subject.Topic(pair.Read), .. pair.Groups.Select(Subject.Group)],
+            Subjects = [Subject.Topic(pair.Unread), Subject.Topic(pair.Consumed), .. pair.Groups.Select(Subject.Group)],
             Effect =
-                $"Its {Count(RecordsIn(pair.Unread), "record")} never reach the consumers of {pair.Read} "
+                $"Its {Count(RecordsIn(pair.Unread), "record")} never reach the consumers of {pair.Consumed} "
                 + $"({Named("group", pair.Groups)}).",
             Cause = autoCreates
                 ? "With auto.create.topics.enable=true, a misspelled name creates a topic instead of failing."
@@ -161,5 +161,5 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
     }
 
     /// <summary>A topic that no group reads, a similarly named topic, and the groups that read the latter.</summary>
-    private sealed record SimilarTopics(string Unread, string Read, string[] Groups);
+    private sealed record SimilarTopics(string Unread, string Consumed, string[] Groups);
 }

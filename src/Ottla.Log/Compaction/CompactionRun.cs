@@ -228,7 +228,7 @@ internal sealed class CompactionRun : IDisposable
     /// </summary>
     private void FinishOffsetMap(OffsetMapBuilder mapBuilder)
     {
-        NextDirtyOffset = mapBuilder.LatestOffset + 1;
+        NextDirtyOffset = mapBuilder.LastMappedOffset + 1;
         mapBuilder.Dispose();
         _mapBuilder = null;
         // The segment with the last mapped offset is included, and the one with the first uncleanable offset is not.
@@ -262,7 +262,7 @@ internal sealed class CompactionRun : IDisposable
             var deferred = _log.TombstoneRemovalsOrNull?.Deferred;
             var remaining = _tombstoneRules.MergeDeferredRemovals(deferred);
             if (remaining != deferred)
-                _log.TombstoneRemovals.Defer(remaining);
+                _log.TombstoneRemovals.StoreDeferredRemovals(remaining);
             Stage = CompactionStage.Done;
             return;
         }

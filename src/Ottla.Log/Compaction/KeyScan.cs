@@ -16,7 +16,7 @@ internal sealed class KeyScan(
 )
 {
     /// <summary>The last offset that the map covers. Later records are not deduplicated.</summary>
-    public long LatestOffset { get; private set; } = firstDirty - 1;
+    public long LastMappedOffset { get; private set; } = firstDirty - 1;
 
     /// <summary>Adds a batch's keys. Returns false if the map fills up before the end of the batch.</summary>
     /// <exception cref="Protocol.Wire.MalformedMessageException">The batch can't be opened.</exception>
@@ -38,7 +38,7 @@ internal sealed class KeyScan(
     }
 
     /// <summary>Marks all offsets up to and including this one as covered.</summary>
-    public void AdvanceTo(long offset) => LatestOffset = Math.Max(LatestOffset, offset);
+    public void AdvanceTo(long offset) => LastMappedOffset = Math.Max(LastMappedOffset, offset);
 
     /// <summary>Tells the transaction tracker that a transaction has ended. A marker adds no key.</summary>
     private void TrackMarker(in BatchHeader header, ReadOnlySpan<byte> batch) =>
@@ -82,7 +82,7 @@ internal sealed class KeyScan(
             return true;
         if (!map.TryPut(key, offset))
             return false;
-        LatestOffset = offset;
+        LastMappedOffset = offset;
         return true;
     }
 }

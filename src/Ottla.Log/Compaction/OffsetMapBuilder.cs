@@ -33,7 +33,7 @@ internal sealed class OffsetMapBuilder : IDisposable
     }
 
     /// <summary>The last offset that the map covers.</summary>
-    public long LatestOffset => _keyScan.LatestOffset;
+    public long LastMappedOffset => _keyScan.LastMappedOffset;
 
     /// <summary>
     /// Reads about <paramref name="bytes"/> bytes, and adds the actual number to <paramref name="read"/>. Returns false

@@ -114,7 +114,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         // Removed logs must leave the high watermark checkpoint too, so force a rewrite.
         if (removedPartitions.Length > 0)
         {
-            directory.HasNewHighWatermarks = true;
+            directory.NeedsHighWatermarkCheckpoint = true;
             WriteHighWatermarks(directory);
         }
 
@@ -156,9 +156,9 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
 
     public void WriteHighWatermarks(LogDirectory directory)
     {
-        if (!directory.HasNewHighWatermarks)
+        if (!directory.NeedsHighWatermarkCheckpoint)
             return;
-        directory.HasNewHighWatermarks = false;
+        directory.NeedsHighWatermarkCheckpoint = false;
         try
         {
             var entries = directories
@@ -168,7 +168,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         }
         catch (IOException)
         {
-            directory.HasNewHighWatermarks = true;
+            directory.NeedsHighWatermarkCheckpoint = true;
             throw;
         }
     }

@@ -57,7 +57,7 @@ public sealed class HostedLog
                 return;
             Volatile.Write(ref _highWatermark, value.Value);
             Log.OnHighWatermarkChanged(value);
-            Directory.HasNewHighWatermarks = true;
+            Directory.NeedsHighWatermarkCheckpoint = true;
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class HostedLog
             return;
 
         _lostEnd = new LostEnd(end, expectedEnd, highWatermark, IsReported: false);
-        Directory.HasNewHighWatermarks = true;
+        Directory.NeedsHighWatermarkCheckpoint = true;
         if (!Log.Integrity.HasOtherReplicas)
         {
             // If the directory was restored from an older copy, the caller passes a placeholder for the unknown former
@@ -124,7 +124,7 @@ public sealed class HostedLog
         _lostEnd = null;
 
         // HighWatermarkToCheckpoint may have changed, so the directory must write its checkpoint again.
-        Directory.HasNewHighWatermarks = true;
+        Directory.NeedsHighWatermarkCheckpoint = true;
         Directory.HasResolvedLostEnds = true;
     }
 

@@ -43,7 +43,7 @@ internal sealed class HostedLogs
         hosted.Directory.AdjustPartitionCount(+1);
 
         // The directory's high watermark checkpoint must be rewritten to include this log.
-        hosted.Directory.HasNewHighWatermarks = true;
+        hosted.Directory.NeedsHighWatermarkCheckpoint = true;
         // The directory can fail concurrently, and its failure handling may have missed this log.
         if (!hosted.Directory.IsOnline)
             MarkOffline(hosted);

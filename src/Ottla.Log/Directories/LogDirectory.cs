@@ -222,7 +222,7 @@ public sealed class LogDirectory
     /// Whether a high watermark differs from the checkpoint. It is set on the hot path, so the field is written only if
     /// it changes.
     /// </summary>
-    internal bool HasNewHighWatermarks
+    internal bool NeedsHighWatermarkCheckpoint
     {
         get => _hasNewHighWatermarks;
         set

@@ -61,7 +61,7 @@ internal sealed record SegmentListFile(
     {
         if (bytes.Length <= sizeof(uint) || bytes[0] != Version)
             return null;
-        if (Crc32C.Compute(bytes.AsSpan(..^sizeof(uint))) != ChecksumOf(bytes))
+        if (Crc32C.Compute(bytes.AsSpan(..^sizeof(uint))) != ReadStoredChecksum(bytes))
             return null;
         // Start after the version byte.
         using var reader = new BinaryReader(new MemoryStream(bytes, 1, bytes.Length - 1));
@@ -79,7 +79,8 @@ internal sealed record SegmentListFile(
         return new(hasGaps, unindexedRange, segments);
     }
 
-    public static uint ChecksumOf(byte[] file) => BinaryPrimitives.ReadUInt32LittleEndian(file.AsSpan(^sizeof(uint)));
+    public static uint ReadStoredChecksum(byte[] file) =>
+        BinaryPrimitives.ReadUInt32LittleEndian(file.AsSpan(^sizeof(uint)));
 
     public byte[] Format()
     {

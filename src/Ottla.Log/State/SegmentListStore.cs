@@ -26,7 +26,7 @@ internal sealed class SegmentListStore(LogState log)
 {
     private const string StartFilePrefix = "ottla-start-";
 
-    private static readonly uint _checksumOfEmpty = SegmentListFile.ChecksumOf(SegmentListFile.Empty.Format());
+    private static readonly uint _checksumOfEmpty = SegmentListFile.ReadStoredChecksum(SegmentListFile.Empty.Format());
 
     private readonly Lock _saveLock = new();
 
@@ -86,7 +86,7 @@ internal sealed class SegmentListStore(LogState log)
             return SegmentListFile.Empty;
         }
 
-        _storedListChecksum = SegmentListFile.ChecksumOf(bytes);
+        _storedListChecksum = SegmentListFile.ReadStoredChecksum(bytes);
         return file;
     }
 
@@ -125,12 +125,12 @@ internal sealed class SegmentListStore(LogState log)
                 log.Integrity.UnindexedAbortRange,
                 ListFlushedSegments()
             ).Format();
-            if (SegmentListFile.ChecksumOf(bytes) == _storedListChecksum)
+            if (SegmentListFile.ReadStoredChecksum(bytes) == _storedListChecksum)
                 return;
             log.EnsureDirectory();
             EnsureStartFile();
             Files.Replace(ListPath, bytes);
-            _storedListChecksum = SegmentListFile.ChecksumOf(bytes);
+            _storedListChecksum = SegmentListFile.ReadStoredChecksum(bytes);
         }
     }
 

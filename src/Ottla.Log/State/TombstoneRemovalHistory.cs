@@ -105,7 +105,7 @@ internal sealed class TombstoneRemovalHistory(LogState log)
         Invariant.That(int.IsEvenInteger(version));
     }
 
-    public void Defer(DeferredRemoval? deferred)
+    public void StoreDeferredRemovals(DeferredRemoval? deferred)
     {
         lock (_lock)
             Store(_stored with { Deferred = deferred });

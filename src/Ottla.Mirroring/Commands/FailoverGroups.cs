@@ -43,7 +43,7 @@ internal sealed class FailoverGroups(
             return [];
         try
         {
-            var localGroups = await LocalGroups
+            var localGroups = await DestinationGroups
                 .Read(destination, selection.Mirror, _readOnlyTopics, cancellation)
                 .ConfigureAwait(false);
             var atRisk = FindGroupsAtRisk(localGroups);
@@ -71,7 +71,7 @@ internal sealed class FailoverGroups(
     /// Returns the groups whose copied offset is below this cluster's log start offset, and the groups that the
     /// periodic copy of group offsets has already found to be at risk.
     /// </summary>
-    private IEnumerable<(string Group, TopicPartition Partition)> FindGroupsAtRisk(LocalGroups localGroups)
+    private IEnumerable<(string Group, TopicPartition Partition)> FindGroupsAtRisk(DestinationGroups localGroups)
     {
         List<(string Group, TopicPartition Partition)> belowLogStart = [];
         foreach (var copied in localGroups.CopiedOffsets)
@@ -92,7 +92,7 @@ internal sealed class FailoverGroups(
     /// - A forced promotion cancels the periodic copy of group offsets, which may leave offsets unwritten.
     /// - An offset below the log start offset is out of range, so it is raised to the log start offset.
     /// </summary>
-    private IEnumerable<(string Group, GroupOffset Offset)> OffsetCorrections(LocalGroups localGroups)
+    private IEnumerable<(string Group, GroupOffset Offset)> OffsetCorrections(DestinationGroups localGroups)
     {
         // An import is open while the topic still accepts copied batches. A promotion ends that by sealing the topic.
         var unsealedTopics = _readOnlyTopics
@@ -133,7 +133,7 @@ internal sealed class FailoverGroups(
     /// Warns about groups whose offset is before the end of a gap. A group's offset moves past a gap only after its
     /// output for those records has been copied; until then, that output may be missing.
     /// </summary>
-    private IEnumerable<string> GapWarnings(LocalGroups localGroups)
+    private IEnumerable<string> GapWarnings(DestinationGroups localGroups)
     {
         var gapEnds = _readOnlyTopics
             .SelectMany(
@@ -156,7 +156,7 @@ internal sealed class FailoverGroups(
     /// Warns about groups whose offsets here differ from the source's snapshot, cannot be read or written, or no longer
     /// exist at the source. Without a snapshot, it warns about every group.
     /// </summary>
-    private IEnumerable<string> OffsetDifferenceWarnings(LocalGroups localGroups)
+    private IEnumerable<string> OffsetDifferenceWarnings(DestinationGroups localGroups)
     {
         if (sourceCheckpoint is not null)
         {

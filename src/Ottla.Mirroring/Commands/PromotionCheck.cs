@@ -229,7 +229,7 @@ internal sealed class PromotionCheck(
     /// Warns if a user has added partitions to a mirrored topic, or deleted its records, at the destination. The
     /// mirror's lag reveals neither change.
     /// </summary>
-    private async Task WarnOfLocalChanges(LocalGroups localGroups, CancellationToken cancellation)
+    private async Task WarnOfLocalChanges(DestinationGroups localGroups, CancellationToken cancellation)
     {
         // PartitionCount is the number of partitions here, and State.Partitions the number that is copied from the
         // source.
@@ -251,8 +251,8 @@ internal sealed class PromotionCheck(
         }
     }
 
-    private Task<LocalGroups> ReadLocalGroups(CancellationToken cancellation) =>
-        LocalGroups.Read(destination, mirror, selection.CopiedTopics(), cancellation);
+    private Task<DestinationGroups> ReadLocalGroups(CancellationToken cancellation) =>
+        DestinationGroups.Read(destination, mirror, selection.CopiedTopics(), cancellation);
 
     /// <summary>
     /// Copies the schemas a last time. A failure refuses the promotion of the whole mirror. If only some topics are
@@ -269,7 +269,7 @@ internal sealed class PromotionCheck(
     /// <summary>
     /// Commits the checkpoint's group offsets here. Refuses the promotion if a group cannot be read or written.
     /// </summary>
-    private async Task CopyGroups(Checkpoint checkpoint, LocalGroups localGroups, CancellationToken cancellation)
+    private async Task CopyGroups(Checkpoint checkpoint, DestinationGroups localGroups, CancellationToken cancellation)
     {
         await session
             .Sync.GroupOffsets.ApplyFinalCheckpoint(checkpoint, localGroups, cancellation)

@@ -68,7 +68,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     /// </summary>
     public async Task<List<string>> RunRound(Mirror mirror, LeaderReports reports, CancellationToken cancellation)
     {
-        var localGroups = await LocalGroups
+        var localGroups = await DestinationGroups
             .Read(destination, mirror, host.CurrentView().TopicsCopiedBy(mirror), cancellation)
             .ConfigureAwait(false);
         var latest = await new CheckpointReader(mirror, source, host, cancellation)
@@ -100,7 +100,11 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     /// <remarks>
     /// It also commits unchanged offsets, which could otherwise expire before their consumers have moved.
     /// </remarks>
-    public async Task ApplyFinalCheckpoint(Checkpoint final, LocalGroups localGroups, CancellationToken cancellation)
+    public async Task ApplyFinalCheckpoint(
+        Checkpoint final,
+        DestinationGroups localGroups,
+        CancellationToken cancellation
+    )
     {
         _pendingCheckpoints.Clear();
         await CommitGroupOffsets(final, final, localGroups, isFinal: true, cancellation).ConfigureAwait(false);
@@ -114,7 +118,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     private async Task CommitGroupOffsets(
         Checkpoint latest,
         Checkpoint? passed,
-        LocalGroups localGroups,
+        DestinationGroups localGroups,
         bool isFinal,
         CancellationToken cancellation
     )
@@ -167,7 +171,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     private async Task AdvanceLogStarts(
         Checkpoint latest,
         Checkpoint passed,
-        LocalGroups localGroups,
+        DestinationGroups localGroups,
         CancellationToken cancellation
     )
     {
@@ -205,7 +209,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     private static IEnumerable<TopicPartition> PartitionsOfFailedGroups(
         Checkpoint latest,
         Checkpoint passed,
-        LocalGroups localGroups
+        DestinationGroups localGroups
     )
     {
         var groupsUnreadAtSource = latest

@@ -9,7 +9,7 @@ namespace Ottla.Mirroring.Syncing;
 /// </summary>
 /// <param name="source">A snapshot of the source's groups and their offsets.</param>
 /// <param name="destination">The destination's group offsets, and the errors from reading or committing them.</param>
-internal sealed class GroupReport(Checkpoint source, LocalGroups destination, Func<string, bool> includesTopic)
+internal sealed class GroupReport(Checkpoint source, DestinationGroups destination, Func<string, bool> includesTopic)
 {
     public static IEnumerable<string> DescribeUncopiedShareGroups(Checkpoint? source) =>
         (source?.ListedGroups ?? [])

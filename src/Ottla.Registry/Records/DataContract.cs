@@ -56,7 +56,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
     public DataContract OverriddenBy(DataContract other) =>
         new(Merge(Metadata, other.Metadata), Merge(RuleSet, other.RuleSet));
 
-    public DataContract WithVersion(int versionNumber)
+    public DataContract WithVersionProperty(int versionNumber)
     {
         var metadata = new JsonObject
         {
@@ -65,7 +65,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
         return OverriddenBy(new DataContract(metadata, RuleSet: null));
     }
 
-    public DataContract WithoutVersion()
+    public DataContract WithoutVersionProperty()
     {
         // The result is used for comparisons, not for inheritance. Null metadata becomes an empty object, so that it
         // compares equal to metadata that held only this property.
@@ -100,7 +100,7 @@ internal sealed record DataContract(JsonObject? Metadata, JsonObject? RuleSet)
 
         // If only this contract has the property, the property must equal the stored schema's version number.
         var numberMatches = VersionProperty is null || VersionProperty == $"{stored.Version}";
-        return numberMatches && WithoutVersion().IsSameAs(storedContract.WithoutVersion());
+        return numberMatches && WithoutVersionProperty().IsSameAs(storedContract.WithoutVersionProperty());
     }
 
     private static IEnumerable<JsonObject> RulesOf(JsonObject? ruleSet) =>

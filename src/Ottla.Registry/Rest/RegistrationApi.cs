@@ -90,7 +90,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var storesVersionInMetadata =
             submitted.RequestedVersion is not null || submitted.MustBeLatest || contract.VersionProperty is not null;
         if (storesVersionInMetadata)
-            contract = contract.WithVersion(nextVersion);
+            contract = contract.WithVersionProperty(nextVersion);
         new CompatibilityApi(state, request, access).RequireCompatible(submitted, contract);
 
         // Content that is already stored keeps its schema ID. Only new content gets the next ID.
@@ -155,7 +155,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         {
             var matchesAsSent = !hasConfiguredContract && submitted.Contract.MatchesStored(latest);
             var hasSameContract =
-                matchesAsSent || contract.WithVersion(latest.Version).IsSameAs(DataContract.Of(latest.Content));
+                matchesAsSent || contract.WithVersionProperty(latest.Version).IsSameAs(DataContract.Of(latest.Content));
             return hasSameContract && search.HasSubmittedSchema(latest) ? latest : null;
         }
 
@@ -163,7 +163,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
             return search.Find(submitted.Contract) ?? search.FindIgnoringOmittedParts();
         // A `confluent:version` property that was only inherited from the latest version must not prevent a match.
         var inheritsVersionProperty = contract.VersionProperty != submitted.Contract.VersionProperty;
-        return search.Find(inheritsVersionProperty ? contract.WithoutVersion() : contract);
+        return search.Find(inheritsVersionProperty ? contract.WithoutVersionProperty() : contract);
     }
 
     /// <summary>

@@ -130,7 +130,7 @@ internal sealed class OpenSegment : IBlockSource
     /// Called for a fetch. If it continues where the last response ended, the time in between updates
     /// <see cref="LongestPauseMs"/>. That value is only a hint, so concurrent readers need no lock.
     /// </summary>
-    public void RecordRequest(long from)
+    public void RecordFetchFrom(long from)
     {
         if (from != _lastResponseEndOffset)
             return;
@@ -138,7 +138,7 @@ internal sealed class OpenSegment : IBlockSource
         _lastResponseEndOffset = -1;
     }
 
-    public void RecordServed(long end) => (_lastResponseEndOffset, _lastResponseMs) = (end, LastUsedMs);
+    public void RecordResponseEnd(long end) => (_lastResponseEndOffset, _lastResponseMs) = (end, LastUsedMs);
 
     public void OnBlockLoaded() => _wakeFetches();
 

@@ -136,7 +136,7 @@ internal sealed class RemoteReader
             var openSegment = GetOrOpenSegment(part.Segment);
 
             // The cache uses the pauses between requests to keep a slow consumer's blocks longer.
-            openSegment.RecordRequest(from);
+            openSegment.RecordFetchFrom(from);
 
             // The first access starts the table's download, and it is null until that completes.
             var blockTable = openSegment.Blocks;
@@ -277,7 +277,7 @@ internal sealed class RemoteReader
             );
         }
 
-        openSegment.RecordServed(last.NextOffset);
+        openSegment.RecordResponseEnd(last.NextOffset);
         var records = new RemoteRecords(
             _context.Cache,
             block,

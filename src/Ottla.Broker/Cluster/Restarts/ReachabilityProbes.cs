@@ -34,7 +34,7 @@ internal sealed class ReachabilityProbes(
     private readonly Dictionary<BrokerId, Task<bool>> _attempts = [];
 
     /// <summary>Whether this node can connect to the other now. Null if it has no route to try.</summary>
-    public Task<bool>? Reaches(BrokerId node)
+    public Task<bool>? Probe(BrokerId node)
     {
         if (routeTo(node) is not { } route)
             return null;

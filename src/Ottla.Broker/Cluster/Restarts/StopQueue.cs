@@ -71,7 +71,7 @@ internal sealed class StopQueue(
     private async Task<List<int>> FindUnreachable(List<BrokerId> nodes)
     {
         // Reaches returns null if a node has no listener that this broker can use. Such a node counts as reachable.
-        var attempts = nodes.Select(node => probes.Reaches(node) ?? Task.FromResult(true));
+        var attempts = nodes.Select(node => probes.Probe(node) ?? Task.FromResult(true));
         var isReached = await Task.WhenAll(attempts).ConfigureAwait(false);
         return [.. nodes.Where((_, index) => !isReached[index]).Select(node => node.Value)];
     }

@@ -54,7 +54,9 @@ internal sealed class LeaderLink : IDisposable
     public ValueTask<Answer<ListOffsetsResponse>> ListOffsets(ListOffsetsRequest request) =>
         _link.Send(NodeApis.ListOffsets, request, _context.RequestTimeoutMs);
 
-    /// <summary>Called when a request is built. Earlier calls of <see cref="Abandon"/> do not apply to it.</summary>
+    /// <summary>
+    /// Called when a request is built. Earlier calls of <see cref="AbandonFetch"/> do not apply to it.
+    /// </summary>
     public void BeginFetch()
     {
         lock (_gate)
@@ -90,7 +92,7 @@ internal sealed class LeaderLink : IDisposable
     }
 
     /// <summary>Abandons the current fetch, unless its response arrives within the grace period.</summary>
-    public void Abandon()
+    public void AbandonFetch()
     {
         lock (_gate)
         {
@@ -121,7 +123,7 @@ internal sealed class LeaderLink : IDisposable
             var mayHangOnUnfollowedPartition =
                 hasUnfollowedPartition && overdueMs > DiskActivity.Hang.TotalMilliseconds;
             if (seemsHung || mayHangOnUnfollowedPartition)
-                Abandon();
+                AbandonFetch();
         }
     }
 

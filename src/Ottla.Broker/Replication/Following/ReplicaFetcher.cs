@@ -112,7 +112,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         lock (_stateMachine)
         {
             if (_stateMachine.HasNewPartitions)
-                _link.Abandon();
+                _link.AbandonFetch();
             AbandonIfHung();
         }
     }

@@ -102,7 +102,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         var index = findings.FindIndex(finding => Explains(finding, clients.Cause));
         if (index < 0)
         {
-            findings.Add(new IncidentFindings(cluster, clients).Create());
+            findings.Add(new IncidentFindingBuilder(cluster, clients).Create());
             return;
         }
 

@@ -20,9 +20,9 @@ internal sealed record Advice(string? Cause, string Remedy, string? Command = nu
 /// </param>
 internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause incident)
 {
-    private ConfigValues Topic => cluster.ConfigsOf(incident.Resource);
+    private ConfigValues TopicConfigs => cluster.ConfigsOf(incident.Resource);
 
-    private ConfigValues Broker => cluster.BrokerConfigs;
+    private ConfigValues BrokerConfigs => cluster.BrokerConfigs;
 
     public Advice Find() =>
         AdviceForTopicError()
@@ -59,10 +59,10 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 cluster.Commands.SetTopicConfigs(incident.Resource, "max.message.bytes=BYTES")
             ),
             ErrorCode.RecordListTooLarge => new Advice(
-                $"A batch is larger than the topic's {Topic.NameAndValue("segment.bytes")}.",
+                $"A batch is larger than the topic's {TopicConfigs.NameAndValue("segment.bytes")}.",
                 "Raise that config."
             ),
-            ErrorCode.InvalidRecord when Topic.HasCleanupPolicy("compact") => new Advice(
+            ErrorCode.InvalidRecord when TopicConfigs.HasCleanupPolicy("compact") => new Advice(
                 "The topic is compacted, so every record needs a key.",
                 "Send valid records with keys, or set cleanup.policy=delete on the topic."
             ),
@@ -71,13 +71,13 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "Correct the records or the serializer in the producer."
             ),
             ErrorCode.InvalidTimestamp => new Advice(
-                $"A timestamp is outside the topic's {Topic.NameAndValue("message.timestamp.after.max.ms")} or "
+                $"A timestamp is outside the topic's {TopicConfigs.NameAndValue("message.timestamp.after.max.ms")} or "
                     + "message.timestamp.before.max.ms.",
                 "Correct the producer's clock, and use milliseconds. Or let the broker set the timestamps.",
                 cluster.Commands.SetTopicConfigs(incident.Resource, "message.timestamp.type=LogAppendTime")
             ),
             ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend => new Advice(
-                $"A partition had fewer in-sync replicas than {Topic.NameAndValue("min.insync.replicas")}.",
+                $"A partition had fewer in-sync replicas than {TopicConfigs.NameAndValue("min.insync.replicas")}.",
                 "If the errors continue, look in the brokers' logs for replicas that keep leaving the ISR."
             ),
             ErrorCode.OffsetOutOfRange => new Advice(
@@ -99,8 +99,8 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "Give all members a common partition.assignment.strategy, or give this client its own group.id."
             ),
             ErrorCode.InvalidSessionTimeout => new Advice(
-                $"The client's session.timeout.ms is outside {Broker.NameAndValue("group.min.session.timeout.ms")} "
-                    + $"and {Broker.NameAndValue("group.max.session.timeout.ms")}.",
+                $"The client's session.timeout.ms is outside {BrokerConfigs.NameAndValue("group.min.session.timeout.ms")} "
+                    + $"and {BrokerConfigs.NameAndValue("group.max.session.timeout.ms")}.",
                 "Set session.timeout.ms within that range."
             ),
             ErrorCode.FencedInstanceId or ErrorCode.UnreleasedInstanceId => new Advice(
@@ -108,7 +108,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "Give each running consumer its own group.instance.id."
             ),
             ErrorCode.GroupMaxSizeReached => new Advice(
-                $"The group has reached its maximum size ({Broker.NameAndValue("group.max.size")}), "
+                $"The group has reached its maximum size ({BrokerConfigs.NameAndValue("group.max.size")}), "
                     + "or the broker its limit on members.",
                 "Stop the consumers that are not needed, or raise the limit."
             ),
@@ -118,7 +118,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "Poll within max.poll.interval.ms, and give a consumer that calls assign its own group.id."
             ),
             ErrorCode.OffsetMetadataTooLarge => new Advice(
-                $"The metadata of a commit exceeds {Broker.NameAndValue("offset.metadata.max.bytes")}.",
+                $"The metadata of a commit exceeds {BrokerConfigs.NameAndValue("offset.metadata.max.bytes")}.",
                 "Commit less metadata, or raise that config."
             ),
             _ => null,
@@ -134,7 +134,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
             ),
             ErrorCode.InvalidTransactionTimeout => new Advice(
                 "The producer's transaction.timeout.ms exceeds the brokers' "
-                    + $"{Broker.NameAndValue("transaction.max.timeout.ms")}.",
+                    + $"{BrokerConfigs.NameAndValue("transaction.max.timeout.ms")}.",
                 "Lower the producer's timeout, or raise the brokers' limit."
             ),
             ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerIdMapping =>

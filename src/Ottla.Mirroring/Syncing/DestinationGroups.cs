@@ -14,7 +14,7 @@ namespace Ottla.Mirroring.Syncing;
 /// brokers add a leader epoch to every client's commit for a mirrored topic. So an offset without a leader epoch is
 /// known to be copied from the source cluster.
 /// </remarks>
-internal sealed class LocalGroups(Destination destination)
+internal sealed class DestinationGroups(Destination destination)
 {
     /// <summary>Each commit waits for replication, so several are sent at once.</summary>
     private const int CommitsAtOnce = 16;
@@ -37,14 +37,14 @@ internal sealed class LocalGroups(Destination destination)
     /// <param name="mirror">
     /// Selects the groups to read. Null if the mirror was deleted; all consumer groups are read then.
     /// </param>
-    public static async Task<LocalGroups> Read(
+    public static async Task<DestinationGroups> Read(
         Destination destination,
         Mirror? mirror,
         IEnumerable<MirroredTopic> topics,
         CancellationToken cancellation
     )
     {
-        var result = new LocalGroups(destination);
+        var result = new DestinationGroups(destination);
         var partitions = topics.SelectMany(topic => topic.Partitions).ToHashSet();
         var allGroups = await destination.Admin.Groups.List(states: [], types: [], cancellation).ConfigureAwait(false);
         var mirroredGroups = allGroups

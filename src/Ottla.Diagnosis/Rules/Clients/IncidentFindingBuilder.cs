@@ -14,7 +14,7 @@ namespace Ottla.Diagnosis.Rules.Clients;
 /// operation for a denial, the quota type for throttling, and the listener for a failed login, a refused connection or
 /// an invalid request.
 /// </remarks>
-internal sealed class IncidentFindings(ClusterSnapshot cluster, AffectedClients clients)
+internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedClients clients)
 {
     private const string ReuseRemedy =
         "Create the client once, and reuse it for all messages. Producers are thread-safe.";
