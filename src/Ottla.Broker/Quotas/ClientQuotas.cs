@@ -90,7 +90,7 @@ internal sealed class ClientQuotas(TimeProvider time, QuotaWindow window)
     public (bool IsAllowed, int ThrottleMs) TryRecordFetch(string user, string? clientId, long bytes) =>
         GetOrAddMeter(QuotaKind.Fetch, user, clientId, out var limit) is { } meter
             ? meter.TryRecord(bytes, limit, NowMs)
-            : (IsAllowed: true, ThrottleMs: 0);
+            : (true, ThrottleMs: 0);
 
     /// <summary>Records bytes that a share consumer is sent, and returns the throttle time in ms.</summary>
     public int RecordShareFetch(string user, string? clientId, int bytes) =>
