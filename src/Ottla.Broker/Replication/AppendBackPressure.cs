@@ -26,6 +26,11 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
 
     private long _queuedBytes;
 
+    /// <summary>
+    /// Whether the waiting requests have used up their memory, and dropping this request would free some. The caller
+    /// drops the request only if one of its logs hangs: either before its batches are queued
+    /// (<see cref="CloseConnectionWhenQueuesHaveRoom{T}"/>), or while they wait in the queue.
+    /// </summary>
     public bool IsOverBudget(RequestContext context) =>
         context.FrameBytes > SmallFrameBytes && Volatile.Read(ref _queuedBytes) >= queuedBytesMax;
 
@@ -70,8 +75,8 @@ internal sealed class AppendBackPressure(long queuedBytesMax, TimeProvider time)
             if (!mayDrop || !partition.WriteMonitor.IsHung)
                 continue;
 
-            // Also drop the request if its producer has disconnected. A producer reconnects and resends after each
-            // timeout, so its abandoned requests would otherwise use up the connection limit.
+            // Drop the request if the memory is used up, or if its producer has disconnected. A producer reconnects and
+            // resends after each timeout, so its abandoned requests would otherwise use up the connection limit.
             if (IsOverBudget(context) || context.RequestAborted.IsCancellationRequested)
                 partition.AppendQueue.FailIfNotStarted(append, CreateDropException());
         }
