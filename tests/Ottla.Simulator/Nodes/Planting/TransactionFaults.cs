@@ -19,9 +19,9 @@ internal static class TransactionFaults
 
     public static void ForgetCoordinator(ProducerEntry entry) => entry.CoordinatorEpoch = -1;
 
-    public static bool Now(Action step)
+    public static bool Now(Action callback)
     {
-        step();
+        callback();
         return false;
     }
 
