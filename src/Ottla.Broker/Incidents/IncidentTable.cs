@@ -7,22 +7,8 @@ namespace Ottla.Broker.Incidents;
 /// <summary>The client to which an incident is attributed.</summary>
 internal readonly record struct IncidentSource(string Principal, string Host, string ClientId)
 {
-    /// <summary>
-    /// Removes counters and UUIDs from the client ID. Client libraries add them for each instance, as in "producer-17",
-    /// so an application that keeps creating clients would otherwise never repeat an incident.
-    /// </summary>
-    public IncidentSource WithoutInstanceNumber() =>
-        this with
-        {
-            ClientId = string.Join('-', ClientId.Split('-').Select(WithoutNumber)),
-        };
-
-    /// <summary>
-    /// Drops a word that has only hex digits, such as a part of a UUID, and removes the decimal digits from any other
-    /// word.
-    /// </summary>
-    private static string WithoutNumber(string word) =>
-        word.All(char.IsAsciiHexDigit) ? "" : string.Concat(word.Where(letter => !char.IsAsciiDigit(letter)));
+    /// <summary>The same source for all instances of an application, such as "producer-17" and "producer-18".</summary>
+    public IncidentSource WithoutInstanceNumber() => this with { ClientId = ClientIdPattern.Of(ClientId) };
 }
 
 /// <summary>

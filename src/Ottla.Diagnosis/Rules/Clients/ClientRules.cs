@@ -92,7 +92,13 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     }
 
     private static bool IsSameClient(ClientIncident first, ClientIncident second) =>
-        first.Host == second.Host && first.ClientIds.Intersect(second.ClientIds).Any();
+        first.Host == second.Host && ApplicationOf(first) == ApplicationOf(second);
+
+    /// <summary>
+    /// The client ID without its instance number. The IDs themselves are only the first few that a broker happened to
+    /// see, so they can differ between two incidents of one application.
+    /// </summary>
+    private static string ApplicationOf(ClientIncident incident) => ClientIdPattern.Of(incident.ClientIds[0]);
 
     private bool ConcernsRequestedTopicOrGroup(AffectedClients clients) =>
         clients.Cause.Resource == cluster.Options.Topic || clients.Cause.Resource == cluster.Options.Group;
@@ -122,7 +128,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
 
     /// <summary>
     /// Incidents with equal keys share one finding. Errors are combined across clients, denials per user, and
-    /// connections per client ID.
+    /// connections per application.
     /// </summary>
     private static (IncidentCause Cause, string? UserOrClient) GroupingKeyOf(ClientIncident incident)
     {
@@ -138,9 +144,9 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             return (cause, incident.Principal);
         // The three kinds of connection incident share a finding, so one kind stands for all of them in the key.
         if (IsAboutConnections(incident))
-            return (cause with { Kind = IncidentKind.ShortConnection }, incident.ClientIds[0]);
-        // Anything else, such as a failed login, is grouped by user and by the broker's message or the client ID.
-        return (cause, $"{incident.Principal} {incident.Detail ?? incident.ClientIds[0]}");
+            return (cause with { Kind = IncidentKind.ShortConnection }, ApplicationOf(incident));
+        // Anything else, such as a failed login, is grouped by user and by the broker's message or the application.
+        return (cause, $"{incident.Principal} {incident.Detail ?? ApplicationOf(incident)}");
     }
 
     private static bool Explains(Finding finding, IncidentCause cause)
