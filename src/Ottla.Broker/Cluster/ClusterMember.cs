@@ -156,23 +156,14 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
                 BrokerId = _settings.NodeId.Value,
                 ClusterId = clusterId,
                 IncarnationId = Incarnation,
-                Listeners =
-                [
-                    .. endpoints.Select(e => new BrokerRegistrationRequest.Listener
-                    {
-                        Name = e.Listener,
-                        Host = e.Host,
-                        Port = (ushort)e.Port,
-                        SecurityProtocol = e.SecurityProtocol,
-                    }),
-                ],
+                Listeners = [.. endpoints.Select(ToBrokerListener)],
                 Features =
                 [
-                    .. FeatureCatalog.Supported.Select(f => new BrokerRegistrationRequest.Feature
+                    .. FeatureCatalog.Supported.Select(feature => new BrokerRegistrationRequest.Feature
                     {
-                        Name = f.Name,
-                        MinSupportedVersion = f.Levels.Min,
-                        MaxSupportedVersion = f.Levels.Max,
+                        Name = feature.Name,
+                        MinSupportedVersion = feature.Levels.Min,
+                        MaxSupportedVersion = feature.Levels.Max,
                     }),
                 ],
                 Rack = _settings.Node.Rack,
@@ -210,23 +201,14 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         {
             ControllerId = _settings.NodeId.Value,
             IncarnationId = Incarnation,
-            Listeners =
-            [
-                .. endpoints.Select(e => new ControllerRegistrationRequest.Listener
-                {
-                    Name = e.Listener,
-                    Host = e.Host,
-                    Port = (ushort)e.Port,
-                    SecurityProtocol = e.SecurityProtocol,
-                }),
-            ],
+            Listeners = [.. endpoints.Select(ToControllerListener)],
             Features =
             [
-                .. FeatureCatalog.Supported.Select(f => new ControllerRegistrationRequest.Feature
+                .. FeatureCatalog.Supported.Select(feature => new ControllerRegistrationRequest.Feature
                 {
-                    Name = f.Name,
-                    MinSupportedVersion = f.Levels.Min,
-                    MaxSupportedVersion = f.Levels.Max,
+                    Name = feature.Name,
+                    MinSupportedVersion = feature.Levels.Min,
+                    MaxSupportedVersion = feature.Levels.Max,
                 }),
             ],
         };
@@ -289,6 +271,24 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
         _forwardingChannel.Dispose();
         BrokerToControllerChannel.Dispose();
     }
+
+    private static BrokerRegistrationRequest.Listener ToBrokerListener(NodeEndpoint endpoint) =>
+        new()
+        {
+            Name = endpoint.Listener,
+            Host = endpoint.Host,
+            Port = (ushort)endpoint.Port,
+            SecurityProtocol = endpoint.SecurityProtocol,
+        };
+
+    private static ControllerRegistrationRequest.Listener ToControllerListener(NodeEndpoint endpoint) =>
+        new()
+        {
+            Name = endpoint.Listener,
+            Host = endpoint.Host,
+            Port = (ushort)endpoint.Port,
+            SecurityProtocol = endpoint.SecurityProtocol,
+        };
 
     private ControllerChannel CreateChannel(string purpose, bool isForHeartbeats = false)
     {

@@ -65,10 +65,10 @@ internal sealed class NewLeaderWaiter(PublishedMetadata cluster, BrokerLinks lin
         {
             for (var number = 0; number < topic.PartitionCount; number++)
             {
-                if (
-                    topic.Partition(number) is not { HasLeader: true, Leader: var leader }
-                    || leader == cluster.Self.Value
-                )
+                if (topic.Partition(number) is not { HasLeader: true } partition)
+                    continue;
+                var leader = partition.Leader;
+                if (leader == cluster.Self.Value)
                     continue;
                 if (!requests.TryGetValue(leader, out var request))
                 {

@@ -19,10 +19,16 @@ namespace Ottla.Broker.Cluster;
 /// Connects the <see cref="FailureDetector"/> to the node's controller, heartbeats and partitions. Any thread.
 /// </summary>
 /// <remarks>
-/// The detector is a state machine without I/O that finds dead, unresponsive and slow nodes. This class feeds it and
-/// performs its actions. A probe is a connection attempt that checks whether another node is alive. A demotion is the
-/// controller's decision that an unhealthy broker should neither lead partitions nor be waited for as a follower. A
-/// broker is isolated if it reaches no other node.
+/// The detector is a state machine without I/O that finds dead, unresponsive and slow nodes. The <c>On...</c> methods
+/// and <see cref="TakeSamples"/> provide its inputs, and <see cref="Perform"/> carries out its actions. Terms:
+/// <list type="bullet">
+/// <item>A probe is a connection attempt that checks whether another node is alive.</item>
+/// <item>
+/// A demotion is the controller's decision that an unhealthy broker should neither lead partitions nor be waited for as
+/// a follower.
+/// </item>
+/// <item>A broker is isolated if it reaches no other node.</item>
+/// </list>
 /// </remarks>
 internal sealed partial class NodeHealth : IDisposable
 {
@@ -202,10 +208,11 @@ internal sealed partial class NodeHealth : IDisposable
         if (probeResults is null)
             return;
 
-        // A broker that cannot apply metadata learns of its partitions' new leaders from this response. For any other
-        // broker, NeedsLeadersAfterOffset is null and the update is empty, which still shows that this controller
-        // supports demotions.
-        var hasNewLeaders = report?.NeedsLeadersAfterOffset?.Value < Volatile.Read(ref _topicsChangedOffset);
+        // A broker that cannot apply metadata learns of its partitions' new leaders from this response. Any other
+        // broker gets an empty update, which still shows that this controller supports demotions.
+        var hasNewLeaders =
+            report?.NeedsLeadersAfterOffset is { } knownOffset
+            && knownOffset.Value < Volatile.Read(ref _topicsChangedOffset);
         var update = hasNewLeaders ? LeaderUpdate.For(request.BrokerId, _controller.Image) : LeaderUpdate.Empty;
         response.UnknownTags = [update.ToTag()];
     }
@@ -232,18 +239,28 @@ internal sealed partial class NodeHealth : IDisposable
             (detector, now) =>
             {
                 detector.OnControllerResponse(update, now);
-                // This broker's metadata may be stalled, so it stops leading the partitions that it has lost right
-                // away. A broker that was fenced at its own request has lost all replicated partitions.
-                if (isFenced && _lastReport is { WantsFence: true })
-                    Replicas?.StopLeadingReplicatedPartitions();
-                if (update is not { Partitions.Count: > 0 })
-                    return;
-                // The update lists partitions that this broker does not lead. Show their leaders to clients, and stop
-                // acting as their leader.
-                _publishedMetadata.OverlayLeaders(update);
-                Replicas?.StopLeading(update);
+                GiveUpLostLeaderships(update, isFenced);
             }
         );
+
+    /// <summary>
+    /// Stops leading the partitions that this broker has lost according to a heartbeat response. The broker does not
+    /// wait for its metadata to show the loss, because the metadata may be stalled.
+    /// </summary>
+    private void GiveUpLostLeaderships(LeaderUpdate? update, bool isFenced)
+    {
+        // A broker that was fenced at its own request has lost all replicated partitions.
+        if (isFenced && _lastReport is { WantsFence: true })
+            Replicas?.StopLeadingReplicatedPartitions();
+
+        // The update lists partitions that this broker does not lead. Show their leaders to clients, and stop acting as
+        // their leader.
+        if (update is { Partitions.Count: > 0 })
+        {
+            _publishedMetadata.OverlayLeaders(update);
+            Replicas?.StopLeading(update);
+        }
+    }
 
     private NetworkPlatform NetworkTo(ProcessRole role) =>
         role == ProcessRole.Broker ? _security.ToBrokers : _security.ToControllers;

@@ -50,8 +50,9 @@ internal sealed class ControllerSearch
             return;
         lock (_gate)
         {
-            var current = candidates.FindIndex(candidate => candidate.Id == Candidate.Current?.Id);
-            Candidate.Set(candidates[(current + 1) % candidates.Count]);
+            // If the current candidate is not in the list, its index is -1 and the search starts with the first one.
+            var currentIndex = candidates.FindIndex(candidate => candidate.Id == Candidate.Current?.Id);
+            Candidate.Set(candidates[(currentIndex + 1) % candidates.Count]);
         }
     }
 

@@ -15,10 +15,20 @@ internal sealed record Diagnosis(DemotionState State, IReadOnlyList<Uuid> Direct
 /// unresponsive or has a slow or full disk. Part of the <see cref="FailureDetector"/>.
 /// </summary>
 /// <remarks>
-/// Brokers send health reports with their heartbeats. A witness is a node whose report lists another broker as
-/// unresponsive. <see cref="HealthLevel.Suspect"/> is weak evidence of a fault, and <see cref="HealthLevel.Sick"/> is
-/// enough to act on.
-/// A <see cref="HealthView"/> is the committed metadata: the broker registrations and the health settings.
+/// <para>
+/// Brokers send health reports with their heartbeats. <see cref="HealthLevel.Suspect"/> is weak evidence of a fault,
+/// and <see cref="HealthLevel.Sick"/> is enough to act on. A <see cref="HealthView"/> is the committed metadata: the
+/// broker registrations and the health settings.
+/// </para>
+/// <para><see cref="Diagnose"/> looks for three faults, in this order:</para>
+/// <list type="number">
+/// <item>
+/// Unreachable: a majority of the other nodes, and at least two, report the broker as unresponsive. These nodes are the
+/// witnesses.
+/// </item>
+/// <item>SlowDisk: the broker reports a hung disk or a much slower one than the others, most of which are fast.</item>
+/// <item>FullDisk: the broker reports a full disk.</item>
+/// </list>
 /// </remarks>
 /// <param name="reportAgeMsMax">An older report does not count: its sender may be frozen itself.</param>
 internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
@@ -180,8 +190,7 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
         var worst = slowDisks.MaxBy(disk => disk.LatencyMs);
         var othersMedianMs = MedianLatencyMs(fastBrokers.SelectMany(other => RecentReportOf(other.Id)?.Disks ?? []));
 
-        // Without any latency from the other brokers, the median is null and only a hung disk is an outlier.
-        var isOutlier = worst.IsHung || worst.LatencyMs >= HealthTiming.OutlierFactor * othersMedianMs;
+        var isOutlier = worst.IsHung || IsMuchSlower(worst, othersMedianMs);
 
         // The fast brokers must be a majority of all brokers. In a cluster of two, the other broker is enough.
         var brokerCount = others.Count + 1;
@@ -192,10 +201,14 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
             return null;
 
         // The median is a write latency, so the evidence omits it if another kind of call hangs, such as a read.
-        var comparison =
-            othersMedianMs is null || worst.HungCall is not null ? "" : $"; the others take {othersMedianMs} ms";
-        return worst.Evidence + comparison;
+        if (othersMedianMs is null || worst.HungCall is not null)
+            return worst.Evidence;
+        return $"{worst.Evidence}; the others take {othersMedianMs} ms";
     }
+
+    /// <summary>False if the other brokers have reported no latency to compare with.</summary>
+    private static bool IsMuchSlower(DiskReport disk, long? othersMedianMs) =>
+        othersMedianMs is { } medianMs && disk.LatencyMs >= HealthTiming.OutlierFactor * medianMs;
 
     /// <summary>
     /// Creates a diagnosis for the whole broker if all its disks are faulty, and otherwise for the faulty log

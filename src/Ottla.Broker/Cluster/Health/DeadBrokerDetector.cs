@@ -120,7 +120,9 @@ internal sealed class DeadBrokerDetector(BrokerId self)
         {
             if (!IsConfirmedDead(broker))
                 continue;
-            var fenceAtMs = Math.Max(broker.RefusedSinceMs!.Value + GraceMs, broker.LastFenceAttemptMs + FenceRetryMs);
+            var graceEndMs = broker.RefusedSinceMs!.Value + GraceMs;
+            var retryAtMs = broker.LastFenceAttemptMs + FenceRetryMs;
+            var fenceAtMs = Math.Max(graceEndMs, retryAtMs);
             if (fenceAtMs <= now)
             {
                 broker.LastFenceAttemptMs = now;
@@ -137,10 +139,20 @@ internal sealed class DeadBrokerDetector(BrokerId self)
     /// <summary>Checks conditions (1) to (4) of the class remarks. The caller checks the grace period.</summary>
     private bool IsConfirmedDead(BrokerEvidence broker)
     {
-        // RefusedSinceMs covers (1) and (4), because a heartbeat resets it. IsConnected covers (3), and the loop below
-        // covers (2).
-        if (broker.Id == self || broker.RefusedSinceMs is null || broker.IsConnected)
+        if (broker.Id == self)
             return false;
+
+        // Conditions (1) and (4). A heartbeat resets RefusedSinceMs.
+        if (broker.RefusedSinceMs is null)
+            return false;
+
+        // Conditions (3) and (2).
+        return !broker.IsConnected && DoWitnessesConfirmRefusal(broker);
+    }
+
+    /// <summary>Whether a witness was refused too and none reached the broker, or there is no witness at all.</summary>
+    private bool DoWitnessesConfirmRefusal(BrokerEvidence broker)
+    {
         var witnesses = 0;
         var refused = 0;
         foreach (var other in _brokers)

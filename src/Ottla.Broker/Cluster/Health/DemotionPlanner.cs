@@ -10,17 +10,27 @@ namespace Ottla.Broker.Cluster.Health;
 /// </summary>
 /// <remarks>
 /// <para>
-/// A demoted broker neither leads partitions nor is waited for as a follower. Once its fault is gone, it is Recovering
-/// and must stay healthy for a hold-down period, which grows with each relapse. The demotion is then Ended, but stays
-/// stored for a while so that relapses can be counted.
+/// A demoted broker neither leads partitions nor is waited for as a follower. A demotion has these stages:
 /// </para>
+/// <list type="number">
+/// <item>Unreachable, SlowDisk or FullDisk, while the brokers' health reports show that fault (the diagnosis).</item>
+/// <item>
+/// Recovering, once the fault is gone. The broker stays demoted until it has been healthy for a hold-down period of 10
+/// to 40 s.
+/// </item>
+/// <item>
+/// Ended. The demotion has no effect, but stays stored for 30 minutes. A new fault within that time is a relapse, which
+/// lengthens the next hold-down period.
+/// </item>
+/// </list>
 /// <para>
-/// The planner proposes one change at a time, based on the committed demotions. A new controller has a new planner, so
-/// a failover restarts the timers: it can lengthen a hold-down period but never shorten it.
+/// The planner proposes one change at a time, based on the committed demotions in the <see cref="HealthView"/>. A new
+/// controller has a new planner, so a failover restarts the timers: it can lengthen a hold-down period but never
+/// shorten it.
 /// </para>
 /// </remarks>
 /// <param name="recoveryFromMs">
-/// Before this time, not all brokers may have reported, so a lack of evidence means nothing.
+/// No broker counts as recovered before this time, because a new controller may not have received all reports yet.
 /// </param>
 internal sealed class DemotionPlanner(ClusterHealthReports reports, long recoveryFromMs)
 {
@@ -131,20 +141,14 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
         var shrinksIsr = view.Settings.ShrinksIsrEarly && (reports.RecentReportOf(broker.Id)?.AllowsIsrShrink ?? true);
         var directories = DirectoriesToDemote(current, diagnosis, now - timers.SameDirectoriesSinceMs);
         if (current is not null && HasStateAndDirectories(current, diagnosis.State, directories))
-        {
-            // The demotion is unchanged, so it is only applied again periodically.
-            if (now - timers.LastAppliedMs < ReapplyIntervalMs)
-                return null;
-            timers.LastAppliedMs = now;
-            return new HealthAction.StoreDemotion(current, shrinksIsr, Event: null);
-        }
+            return ReapplyIfDue(current, shrinksIsr, timers, now);
 
-        if (diagnosis.State == DemotionState.SlowDisk && now - timers.DiagnosedSinceMs < ConfirmationMs)
+        var awaitsConfirmation =
+            diagnosis.State == DemotionState.SlowDisk && now - timers.DiagnosedSinceMs < ConfirmationMs;
+        if (awaitsConfirmation)
             return null;
 
-        var earlierCount = view.Demotions.Stored.FirstOrDefault(stored => stored.Broker == broker.Id)?.Count ?? 0;
-        // A changed diagnosis during an ongoing fault is not a relapse.
-        var count = current is { IsUnhealthy: true } ? earlierCount : Math.Min(earlierCount + 1, DemotionCountMax);
+        var count = CountDemotions(broker.Id, current, view);
         var demotion = new Demotion(broker.Id, broker.Epoch, diagnosis.State, count, directories, diagnosis.Evidence);
         Invariant.That(demotion.IsUnhealthy && broker.IsActive);
         timers.LastAppliedMs = now;
@@ -155,6 +159,31 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
             _ => HealthEventKind.Unreachable,
         };
         return new HealthAction.StoreDemotion(demotion, shrinksIsr, new HealthEvent(kind, demotion.AlertMessage));
+    }
+
+    private static HealthAction.StoreDemotion? ReapplyIfDue(
+        Demotion unchanged,
+        bool shrinksIsr,
+        BrokerTimers timers,
+        long now
+    )
+    {
+        if (now - timers.LastAppliedMs < ReapplyIntervalMs)
+            return null;
+        timers.LastAppliedMs = now;
+        return new HealthAction.StoreDemotion(unchanged, shrinksIsr, Event: null);
+    }
+
+    /// <summary>
+    /// Returns the count for a broker's new demotion: 1 for its first fault, and one more for each relapse.
+    /// </summary>
+    private static int CountDemotions(BrokerId broker, Demotion? current, HealthView view)
+    {
+        var earlierCount = view.Demotions.Stored.FirstOrDefault(stored => stored.Broker == broker)?.Count ?? 0;
+
+        // A changed diagnosis during an ongoing fault is not a relapse.
+        var isOngoingFault = current is { IsUnhealthy: true };
+        return isOngoingFault ? earlierCount : Math.Min(earlierCount + 1, DemotionCountMax);
     }
 
     private static bool HasStateAndDirectories(
@@ -211,16 +240,11 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
             return EndDemotionAfterHoldDown(current, now);
 
         var hasRecovered = current.State == DemotionState.Unreachable ? isReachable : isHealthy;
-        return hasRecovered
-            ? new HealthAction.StoreDemotion(
-                current with
-                {
-                    State = DemotionState.Recovering,
-                },
-                ShrinksIsr: false,
-                Event: null
-            )
-            : null;
+        if (!hasRecovered)
+            return null;
+
+        var recovering = current with { State = DemotionState.Recovering };
+        return new HealthAction.StoreDemotion(recovering, ShrinksIsr: false, Event: null);
     }
 
     private HealthAction.StoreDemotion? EndDemotionAfterHoldDown(Demotion demotion, long now)

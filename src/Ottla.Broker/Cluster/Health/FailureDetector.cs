@@ -6,57 +6,41 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Cluster.Health;
 
 /// <summary>
-/// Decides which nodes are dead, silent or slow, and what this node does about them. A state machine without I/O.
+/// Finds nodes that are dead, silent or slow before Kafka's timeouts expire, and decides what this node does about
+/// them. A state machine without I/O, which runs on every node. Apache Kafka has no counterpart.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Owned by the loop of the <see cref="HealthMonitor"/>, which calls <see cref="Decide"/> after each input.
+/// The loop of the <see cref="HealthMonitor"/> owns it. That loop passes each input to an <c>On...</c> method or to
+/// <see cref="Tick"/>, and then performs the actions that <see cref="Decide"/> returns. The flow is:
 /// </para>
+/// <list type="number">
+/// <item>
+/// Observe. In each tick (every 250 ms), a node samples its disks and followers, and pings its peers. A peer is silent
+/// if it does not respond, and probably dead if its listener refuses a connection attempt (a probe).
+/// </item>
+/// <item>Report. A broker sends its observations to the active controller with its heartbeats.</item>
+/// <item>
+/// Decide. The active controller compares the reports. It fences a dead broker, and demotes a silent broker or one with
+/// a slow or full disk. A demoted broker neither leads partitions nor is waited for as a follower.
+/// </item>
+/// <item>Apply. Each broker reads the demotions from the metadata log, and passes them to its partitions.</item>
+/// </list>
 /// <para>
-/// In each tick (every 250 ms), a node samples its disks and pings its peers. A peer is dead if its listener refuses a
-/// connection attempt (a probe), and silent if it does not respond. <see cref="HealthLevel.Sick"/> means that the
-/// evidence of a fault is enough to act on.
-/// </para>
-/// <para>
-/// Brokers send their observations with their heartbeats. The active controller compares them and demotes a faulty
-/// broker, which then neither leads partitions nor is waited for as a follower. A wrong decision costs an election or a
-/// smaller ISR, but never a committed record.
+/// <see cref="HealthLevel.Sick"/> means that the evidence of a fault is enough to act on. A wrong decision costs an
+/// election or a smaller ISR, but never a committed record.
 /// </para>
 /// </remarks>
 internal sealed class FailureDetector
 {
-    /// <summary>How late a heartbeat may be.</summary>
+    /// <summary>How late a heartbeat may be before the health report of the previous one stops counting.</summary>
     private const int HeartbeatDelayMs = 1_000;
-
-    /// <summary>
-    /// How long no demotion is planned after a pause of this process. Fresh heartbeats replace the ones that queued up
-    /// during the pause within this time.
-    /// </summary>
-    private const int PlanDelayAfterPauseMs = 1_000;
 
     private readonly BrokerId _self;
     private readonly StaticConfig _staticConfig;
-    private readonly long _reportAgeMsMax;
+
+    /// <summary>The actions that the next call of <see cref="Decide"/> returns.</summary>
     private readonly List<HealthAction> _actions = [];
-    private readonly PeerProbes _probes = new();
-    private readonly LocalDiskHealth _disks = new();
-
-    /// <summary>Detects that this broker cannot store or apply metadata, for example on a hung disk.</summary>
-    private readonly MetadataStallDetector _metadataStall = new();
-    private readonly DeadBrokerDetector _deadBrokers;
-    private readonly SlowFollowerDetector _slowFollowers;
-
-    /// <summary>Decides whether this broker requests to be fenced because its disks hang or are full.</summary>
-    private readonly VoluntaryFencing _voluntaryFencing;
-
-    /// <summary>This node's latest health report and, on the active controller, the reports of all brokers.</summary>
-    private readonly ClusterHealthReports _reports;
-
-    /// <summary>Decides whether this node gives up the quorum leadership because of its disk.</summary>
-    private readonly ResignationPolicy _resignation;
-
-    /// <summary>Detects that this broker reaches no other node.</summary>
-    private readonly IsolationDetector _isolation;
 
     /// <summary>
     /// The committed metadata, with the demotions and health settings that it contains. In the settings' names, "early"
@@ -64,34 +48,39 @@ internal sealed class FailureDetector
     /// </summary>
     private HealthView _view = new(MetadataImage.Empty, Demotions.None, HealthSettings.Disabled);
 
-    /// <summary>
-    /// The demotions and slow followers that were last passed to this broker's partitions for their ISR decisions.
-    /// </summary>
-    private ReplicaHealthSnapshot _publishedReplicaHealth = ReplicaHealthSnapshot.None;
-    private ReadOnlyMemory<byte> _lastSentProbeResults = ProbeResultsTag.Empty;
+    // Every node probes and pings the other brokers and the quorum leader.
+    private readonly PeerProbes _probes = new();
     private IReadOnlyList<ProbeTarget> _brokerTargets = [];
     private ProbeTarget? _remoteQuorumLeader;
+    private ReadOnlyMemory<byte> _lastSentProbeResults = ProbeResultsTag.Empty;
 
-    /// <summary>Decides when demotions begin and end. Null unless this node is the active controller.</summary>
-    private DemotionPlanner? _demotionPlanner;
+    // Every node checks its own disks. A broker also checks whether it reaches any other node.
+    private readonly LocalDiskHealth _disks = new();
+    private readonly OwnHealthReporter _ownHealth;
+    private readonly IsolationDetector _isolation;
 
-    /// <summary>Whether the planner's inputs may have changed since it last ran.</summary>
-    private bool _isDemotionPlanningDue;
-    private bool _isDemotionWriteInFlight;
+    // A broker passes the demotions and its slow followers to the partitions that it leads, for their ISR decisions.
+    private readonly SlowFollowerDetector _slowFollowers;
+    private ReplicaHealthSnapshot _publishedReplicaHealth = ReplicaHealthSnapshot.None;
     private bool _controllerSupportsDemotions = true;
-    private bool _isMetadataStale;
-    private long _demotionPlanningNotBeforeMs;
+
+    // The active controller compares the reports of all nodes. It fences or demotes brokers, or resigns itself.
+    private readonly ClusterHealthReports _reports;
+    private readonly DeadBrokerDetector _deadBrokers;
+    private readonly DemotionScheduler _demotionScheduler;
+    private readonly ResignationPolicy _resignation;
 
     public FailureDetector(BrokerId self, StaticConfig staticConfig, int heartbeatIntervalMs, int sessionTimeoutMs)
     {
         (_self, _staticConfig) = (self, staticConfig);
-        _reportAgeMsMax = (long)heartbeatIntervalMs + HeartbeatDelayMs;
-        _deadBrokers = new DeadBrokerDetector(self);
-        _slowFollowers = new SlowFollowerDetector(self);
-        _voluntaryFencing = new VoluntaryFencing(self, staticConfig);
-        _reports = new ClusterHealthReports(self, _reportAgeMsMax);
-        _resignation = new ResignationPolicy(self, _disks, _reports);
+        var reportAgeMsMax = (long)heartbeatIntervalMs + HeartbeatDelayMs;
+        _reports = new ClusterHealthReports(self, reportAgeMsMax);
+        _ownHealth = new OwnHealthReporter(self, staticConfig, _disks, _reports, _actions);
         _isolation = new IsolationDetector(self, staticConfig, sessionTimeoutMs);
+        _slowFollowers = new SlowFollowerDetector(self);
+        _deadBrokers = new DeadBrokerDetector(self);
+        _demotionScheduler = new DemotionScheduler(_reports, reportAgeMsMax);
+        _resignation = new ResignationPolicy(self, _disks, _reports);
     }
 
     /// <summary>
@@ -101,13 +90,6 @@ internal sealed class FailureDetector
 
     /// <summary>The next time at which the detector must run, even without new input.</summary>
     public long Deadline => Math.Min(NextTickMs, Math.Min(_probes.Deadline, _deadBrokers.Deadline));
-
-    private bool NeedsTicks => _view.Settings.IsEnabled && HasOtherNodes;
-
-    private bool HasOtherNodes =>
-        _view.Brokers.Any(broker => broker.Id != _self) || _view.Image.Cluster.Controllers.Count > 1;
-
-    private bool WantsFence => _voluntaryFencing.Alert is not null;
 
     /// <summary>
     /// The demotions that this node applies. They are ignored while the active controller is Apache Kafka, because it
@@ -130,14 +112,12 @@ internal sealed class FailureDetector
         if (_view.Demotions == before.Demotions && _view.Settings == before.Settings)
             return;
 
-        _isDemotionPlanningDue = true;
+        _demotionScheduler.RequestPlanning();
         _deadBrokers.SetBrokers([.. _view.MonitoredBrokers.Select(broker => (broker.Id, broker.Epoch))]);
-        _brokerTargets =
-        [
-            .. _view.MonitoredBrokers.Where(broker => broker.Id != _self).Select(targetOf).OfType<ProbeTarget>(),
-        ];
+        var otherBrokers = _view.MonitoredBrokers.Where(broker => broker.Id != _self);
+        _brokerTargets = [.. otherBrokers.Select(targetOf).OfType<ProbeTarget>()];
         UpdateProbeTargets(now);
-        if (NeedsTicks)
+        if (_view.NeedsHealthChecks(_self))
             NextTickMs = Math.Min(NextTickMs, now + HealthTiming.TickMs);
         else
             StopTicks(now);
@@ -148,10 +128,7 @@ internal sealed class FailureDetector
     {
         _deadBrokers.SetActiveController(isActiveController);
         _reports.Clear();
-        _demotionPlanner = isActiveController
-            ? new DemotionPlanner(_reports, recoveryFromMs: now + _reportAgeMsMax)
-            : null;
-        _isDemotionPlanningDue = true;
+        _demotionScheduler.OnQuorumChanged(isActiveController, now);
         _resignation.OnQuorumChanged();
         _remoteQuorumLeader = leader;
         UpdateProbeTargets(now);
@@ -167,21 +144,23 @@ internal sealed class FailureDetector
         foreach (var output in outputs)
         {
             if (output is ProbeOutput.Result(var target, var result))
-            {
-                if (target.Role == ProcessRole.Broker)
-                    _deadBrokers.OnProbeResult(target.Id, new BrokerEpoch(target.Epoch), result, now);
-                else if (result == ProbeResult.Refused)
-                    _actions.Add(new HealthAction.QuorumLeaderDead(target.Id));
-            }
+                OnProbeResult(target, result, now);
             else
-            {
                 _actions.Add(new HealthAction.Probe(output));
-            }
         }
 
         var resultsMayHaveChanged = outputs.Any(output => output is ProbeOutput.Result or ProbeOutput.Disconnect);
         if (resultsMayHaveChanged)
             QueueProbeResultsIfChanged();
+    }
+
+    /// <summary>Handles the result of a probe, whose target is either a broker or the quorum leader.</summary>
+    private void OnProbeResult(ProbeTarget target, ProbeResult result, long now)
+    {
+        if (target.Role == ProcessRole.Broker)
+            _deadBrokers.OnProbeResult(target.Id, new BrokerEpoch(target.Epoch), result, now);
+        else if (result == ProbeResult.Refused)
+            _actions.Add(new HealthAction.QuorumLeaderDead(target.Id));
     }
 
     private void QueueProbeResultsIfChanged()
@@ -202,7 +181,7 @@ internal sealed class FailureDetector
         // heartbeats wait for the next tick.
         var reportsSilentPeer = heartbeat.Report is { SilentPeers.Count: > 0 };
         if (reportsSilentPeer || heartbeat.Report?.WorstDiskLevel == HealthLevel.Sick)
-            _isDemotionPlanningDue = true;
+            _demotionScheduler.RequestPlanning();
         return _deadBrokers.OnHeartbeat(
             heartbeat.Broker,
             heartbeat.Epoch,
@@ -216,16 +195,12 @@ internal sealed class FailureDetector
     {
         // A controller that supports demotions includes an update, possibly empty, in every response.
         _controllerSupportsDemotions = update is not null;
-        _metadataStall.OnControllerResponse(update, now);
+        _ownHealth.OnControllerResponse(update, now);
         _isolation.OnControllerResponse(now);
     }
 
     /// <summary>The last change of a demotion was committed or has failed.</summary>
-    public void OnDemotionWriteCompleted()
-    {
-        Invariant.That(_isDemotionWriteInFlight);
-        _isDemotionWriteInFlight = false;
-    }
+    public void OnDemotionWriteCompleted() => _demotionScheduler.OnWriteCompleted();
 
     /// <summary>
     /// Runs the periodic checks of disks, followers and peers, and queues the next pings and this node's health report.
@@ -237,21 +212,17 @@ internal sealed class FailureDetector
         var wasPaused = now - NextTickMs >= HealthTiming.PauseMs;
         NextTickMs = now + HealthTiming.TickMs;
         if (wasPaused)
-        {
-            OnProbeInput(new ProbeInput.Paused(), now);
-            _slowFollowers.DiscardEvidence();
-            _demotionPlanningNotBeforeMs = now + PlanDelayAfterPauseMs;
-        }
+            DiscardEvidenceOfPause(now);
 
         var peers = _probes.GetLatencies(now);
         if (!wasPaused)
-            ObserveSamples(samples, peers, now);
+            ObserveDisksAndFollowers(samples, peers, now);
         OnProbeInput(new ProbeInput.PingsDue(), now);
-        if (!wasPaused && _isolation.Observe(peers, samples.AppliedOffset, _view, now) is { } change)
-            _actions.Add(change);
+        if (!wasPaused)
+            CheckIsolation(samples, peers, now);
         CheckQuorumLeader(peers, now);
-        UpdateOwnHealthAndQueueReport(peers, now);
-        _isDemotionPlanningDue = true;
+        _ownHealth.Report(peers, _view, _controllerSupportsDemotions, now);
+        _demotionScheduler.RequestPlanning();
     }
 
     /// <summary>Returns the actions that result from the inputs since the last call.</summary>
@@ -259,6 +230,18 @@ internal sealed class FailureDetector
     {
         if (now >= _probes.Deadline)
             OnProbeInput(new ProbeInput.TimePassed(), now);
+        FenceDeadBrokers(now);
+        if (_demotionScheduler.PlanIfDue(_view, now) is { } demotionChange)
+            _actions.Add(demotionChange);
+        PublishReplicaHealthIfChanged();
+
+        HealthAction[] actions = [.. _actions];
+        _actions.Clear();
+        return actions;
+    }
+
+    private void FenceDeadBrokers(long now)
+    {
         foreach (var (id, epoch) in _deadBrokers.GetBrokersToFence(now))
         {
             var text =
@@ -266,47 +249,40 @@ internal sealed class FailureDetector
                 + "Fencing it without waiting for its session to expire";
             _actions.Add(new HealthAction.FenceDead(id, epoch, new HealthEvent(HealthEventKind.Dead, text)));
         }
+    }
 
-        if (_isDemotionPlanningDue && !_isDemotionWriteInFlight && now >= _demotionPlanningNotBeforeMs)
-            PlanDemotion(now);
+    private void PublishReplicaHealthIfChanged()
+    {
         var replicaHealth = new ReplicaHealthSnapshot(
             CurrentDemotions,
             _slowFollowers.Exclusions,
             _view.Settings.ShrinksIsrEarly,
-            _voluntaryFencing.Alert
+            _ownHealth.VoluntaryFencingAlert
         );
-        if (!replicaHealth.IsSameAs(_publishedReplicaHealth))
-        {
-            _publishedReplicaHealth = replicaHealth;
-            _actions.Add(new HealthAction.PublishReplicaHealth(replicaHealth));
-        }
-
-        HealthAction[] actions = [.. _actions];
-        _actions.Clear();
-        return actions;
-    }
-
-    private void PlanDemotion(long now)
-    {
-        _isDemotionPlanningDue = false;
-        if (_demotionPlanner?.NextAction(_view, now) is not { } change)
+        if (replicaHealth.IsSameAs(_publishedReplicaHealth))
             return;
-        _isDemotionWriteInFlight = true;
-        _actions.Add(change);
+        _publishedReplicaHealth = replicaHealth;
+        _actions.Add(new HealthAction.PublishReplicaHealth(replicaHealth));
     }
 
-    private void UpdateProbeTargets(long now) =>
-        OnProbeInput(
-            new ProbeInput.TargetsChanged(
-                _remoteQuorumLeader is null ? _brokerTargets : [.. _brokerTargets, _remoteQuorumLeader]
-            ),
-            now
-        );
+    private void UpdateProbeTargets(long now)
+    {
+        var targets = _remoteQuorumLeader is null ? _brokerTargets : [.. _brokerTargets, _remoteQuorumLeader];
+        OnProbeInput(new ProbeInput.TargetsChanged(targets), now);
+    }
 
+    private void DiscardEvidenceOfPause(long now)
+    {
+        OnProbeInput(new ProbeInput.Paused(), now);
+        _slowFollowers.DiscardEvidence();
+        _demotionScheduler.DelayAfterPause(now);
+    }
+
+    /// <summary>Ends the periodic checks, because they are disabled or this node is the only one.</summary>
     private void StopTicks(long now)
     {
         NextTickMs = long.MaxValue;
-        _demotionPlanningNotBeforeMs = now;
+        _demotionScheduler.EndDelay(now);
         if (_isolation.EndIsolation() is { } ended)
             _actions.Add(ended);
         _disks.Reset();
@@ -318,20 +294,13 @@ internal sealed class FailureDetector
             Followers: [],
             _view.Image.Provenance.EndOffset
         );
-        ObserveSamples(emptySamples, [], now);
-        UpdateOwnHealthAndQueueReport([], now);
+        ObserveDisksAndFollowers(emptySamples, peers: [], now);
+        _ownHealth.Report(peers: [], _view, _controllerSupportsDemotions, now);
     }
 
-    private void ObserveSamples(HealthSamples samples, List<PeerLatency> peers, long now)
+    private void ObserveDisksAndFollowers(HealthSamples samples, List<PeerLatency> peers, long now)
     {
-        // Committed metadata that remains unapplied counts like an unfinished disk call.
-        var pendingApply = _metadataStall.ObserveProgress(samples.AppliedOffset, _view.Image.Provenance.EndOffset, now);
-        _disks.Observe(samples, pendingApply);
-        var hasSickDisk = _disks.Reports.Any(disk => disk.Level == HealthLevel.Sick);
-        // A broker with a stalled metadata log cannot learn of a new controller, so its heartbeats search for one.
-        if (_metadataStall.Observe(samples, hasSickDisk, now) is { } controllerSearchStep)
-            _actions.Add(controllerSearchStep);
-
+        _ownHealth.ObserveDisks(samples, _view, now);
         ObserveFollowers(samples, peers, now);
     }
 
@@ -348,7 +317,15 @@ internal sealed class FailureDetector
 
         _slowFollowers.Observe(samples.Followers, peers, _view with { Demotions = CurrentDemotions }, now);
         var isSelfSlow = _disks.Reports.Any(disk => disk.Level != HealthLevel.Healthy && !disk.IsFull);
-        _actions.AddRange(_slowFollowers.Decide(isSelfSlow, now).Select(decided => new HealthAction.Log(decided)));
+        foreach (var exclusionChange in _slowFollowers.Decide(isSelfSlow, now))
+            _actions.Add(new HealthAction.Log(exclusionChange));
+    }
+
+    /// <summary>Suspends this broker's leaderships while it reaches no other node, and resumes them later.</summary>
+    private void CheckIsolation(HealthSamples samples, List<PeerLatency> peers, long now)
+    {
+        if (_isolation.Observe(peers, samples.AppliedOffset, _view, now) is { } change)
+            _actions.Add(change);
     }
 
     /// <summary>
@@ -360,55 +337,10 @@ internal sealed class FailureDetector
         var isSilent = peers.Exists(peer => peer.Target == _remoteQuorumLeader && peer.Level == HealthLevel.Sick);
         if (isSilent && _view.Settings.ReplacesQuorumLeaderEarly)
             _actions.Add(new HealthAction.QuorumLeaderSilent(new LeaderEpoch((int)_remoteQuorumLeader!.Epoch)));
-        var isActiveController = _demotionPlanner is not null;
-        if (isActiveController && _resignation.Decide(_view, now) is { } resigned)
+
+        if (!_demotionScheduler.IsActiveController)
+            return;
+        if (_resignation.Decide(_view, now) is { } resigned)
             _actions.Add(new HealthAction.ResignFromQuorum(resigned));
-    }
-
-    /// <summary>
-    /// Decides whether this broker requests fencing and whether its metadata is stale, and then queues the health
-    /// report for its heartbeats.
-    /// </summary>
-    private void UpdateOwnHealthAndQueueReport(List<PeerLatency> peers, long now)
-    {
-        var settings = _view.Settings;
-        // An Apache Kafka controller cannot demote this broker, so the broker requests to be fenced instead.
-        var mayFenceItself = !_controllerSupportsDemotions && settings.FencesEarly && settings.ShrinksIsrEarly;
-        var fencingChange = _voluntaryFencing.Decide(_disks.Reports, mayFenceItself, _view, now);
-        if (fencingChange is not null)
-            _actions.Add(new HealthAction.Log(fencingChange));
-        var isStale = _metadataStall.IsStale(isFencedByKafka: WantsFence, now);
-        if (isStale != _isMetadataStale)
-        {
-            _isMetadataStale = isStale;
-            _actions.Add(new HealthAction.SetMetadataStale(isStale));
-        }
-
-        var report = CreateReport(peers);
-        var isUrgent = fencingChange is not null || (NeedsTicks && report.IsUrgentComparedTo(_reports.LocalReport));
-        _reports.LocalReport = report;
-        _actions.Add(new HealthAction.SendReport(report, WantsFence, isUrgent));
-    }
-
-    private HealthReport CreateReport(List<PeerLatency> peers)
-    {
-        var settings = _view.Settings;
-        var silences = new List<SilenceReport>();
-        foreach (var peer in peers)
-        {
-            var isSilentBroker = peer.Target.Role == ProcessRole.Broker && peer.Level != HealthLevel.Healthy;
-            if (settings.FencesEarly && isSilentBroker)
-                silences.Add(new SilenceReport(peer.Target.Id, new BrokerEpoch(peer.Target.Epoch), peer.Level));
-        }
-
-        return new HealthReport
-        {
-            AllowsFencing = settings.FencesEarly,
-            AllowsIsrShrink = settings.ShrinksIsrEarly,
-            MetadataLogLevel = _disks.IsMetadataDiskFull ? HealthLevel.Sick : _disks.MetadataLog.Level,
-            NeedsLeadersAfterOffset = _metadataStall.NeedsLeadersAfterOffset,
-            Disks = _disks.Reports,
-            SilentPeers = [.. silences],
-        };
     }
 }

@@ -99,7 +99,14 @@ internal sealed class HealthMonitor : IDisposable
                 _perform(action);
         }
 
-        // The timer is only ever moved to an earlier time. If it fires too soon, this method sets it again.
+        SetTimerIfDeadlineIsEarlier(now);
+    }
+
+    /// <summary>
+    /// The timer is never moved to a later time. If it fires too soon, the detector runs and the timer is set again.
+    /// </summary>
+    private void SetTimerIfDeadlineIsEarlier(long now)
+    {
         if (_detector.Deadline >= _timerAtMs)
             return;
         _timerAtMs = _detector.Deadline;

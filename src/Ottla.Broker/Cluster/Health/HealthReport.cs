@@ -145,36 +145,53 @@ internal sealed record HealthReport
             MetadataLogLevel = ReadLevel(ref reader),
             NeedsLeadersAfterOffset = ReadOptionalOffset(ref reader),
         };
+        var disks = ReadDisks(ref reader);
+        var silences = ReadSilences(ref reader);
+        ReadOptionalDiskFields(ref reader, disks);
+        return report with { Disks = disks, SilentPeers = silences };
+    }
+
+    private static List<DiskReport> ReadDisks(ref MessageReader reader)
+    {
         var disks = new List<DiskReport>();
-        for (var left = reader.ReadArrayLength(flexible: true, DiskBytesMin); left > 0; left--)
+        var count = reader.ReadArrayLength(flexible: true, DiskBytesMin);
+        for (var i = 0; i < count; i++)
         {
             var id = reader.ReadUuid();
             var path = reader.ReadString(flexible: true);
-            disks.Add(new(id, path, ReadLevel(ref reader), IsHung: reader.ReadBool(), LatencyMs: reader.ReadInt64()));
+            var level = ReadLevel(ref reader);
+            var isHung = reader.ReadBool();
+            var latencyMs = reader.ReadInt64();
+            disks.Add(new DiskReport(id, path, level, isHung, latencyMs));
         }
 
+        return disks;
+    }
+
+    private static List<SilenceReport> ReadSilences(ref MessageReader reader)
+    {
         var silences = new List<SilenceReport>();
-        for (var left = reader.ReadArrayLength(flexible: true, SilenceBytes); left > 0; left--)
-            silences.Add(
-                new SilenceReport(
-                    new BrokerId(reader.ReadInt32()),
-                    new BrokerEpoch(reader.ReadInt64()),
-                    ReadLevel(ref reader)
-                )
-            );
-        // The remaining disk fields are optional, because Ottla 0.1.0 does not write them.
+        var count = reader.ReadArrayLength(flexible: true, SilenceBytes);
+        for (var i = 0; i < count; i++)
+        {
+            var broker = new BrokerId(reader.ReadInt32());
+            var epoch = new BrokerEpoch(reader.ReadInt64());
+            var level = ReadLevel(ref reader);
+            silences.Add(new SilenceReport(broker, epoch, level));
+        }
+
+        return silences;
+    }
+
+    /// <summary>Adds the last fields of the report to the disks. Ottla 0.1.0 does not write them.</summary>
+    private static void ReadOptionalDiskFields(ref MessageReader reader, List<DiskReport> disks)
+    {
         for (var i = 0; i < disks.Count && reader.Remaining > 0; i++)
         {
             var isFull = reader.ReadBool();
             var call = reader.ReadString(flexible: true);
             disks[i] = disks[i] with { IsFull = isFull, HungCall = call.Length > 0 ? call : null };
         }
-
-        return report with
-        {
-            Disks = disks,
-            SilentPeers = silences,
-        };
     }
 
     private static Offset? ReadOptionalOffset(ref MessageReader reader)

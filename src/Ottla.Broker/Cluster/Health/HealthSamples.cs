@@ -35,6 +35,7 @@ internal sealed record HealthSamples(
     Offset AppliedOffset
 )
 {
+    /// <summary>The unfinished write or processing step of the metadata log that comes closest to being hung.</summary>
     public PendingCall MetadataCall { get; init; }
 
     public bool IsMetadataDiskFull { get; init; }

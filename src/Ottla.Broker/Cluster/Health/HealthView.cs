@@ -24,6 +24,12 @@ internal sealed record HealthView(MetadataImage Image, Demotions Demotions, Heal
 
     public BrokerRegistration? Broker(BrokerId id) => Image.Cluster.Broker(id);
 
+    /// <summary>Whether a node runs its periodic health checks: they are enabled, and it is not alone.</summary>
+    public bool NeedsHealthChecks(BrokerId node) => Settings.IsEnabled && HasNodesOtherThan(node);
+
+    private bool HasNodesOtherThan(BrokerId node) =>
+        Brokers.Any(broker => broker.Id != node) || Image.Cluster.Controllers.Count > 1;
+
     /// <summary>The configs that are in effect on a broker with these properties.</summary>
     public EffectiveConfig ConfigOf(BrokerId broker, StaticConfig staticConfig) =>
         new(

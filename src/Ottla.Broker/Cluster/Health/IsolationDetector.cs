@@ -51,13 +51,18 @@ internal sealed class IsolationDetector(BrokerId self, StaticConfig staticConfig
             _lastCutOffMs = now;
         if (_isolatedAtOffset is { } isolatedAtOffset)
         {
-            var hasRecovered = !isCutOff && (appliedOffset > isolatedAtOffset || now - _lastCutOffMs >= CatchUpMs);
-            return hasRecovered ? EndIsolation() : null;
+            if (isCutOff)
+                return null;
+            var hasNewMetadata = appliedOffset > isolatedAtOffset;
+            var hasWaitedLongEnough = now - _lastCutOffMs >= CatchUpMs;
+            return hasNewMetadata || hasWaitedLongEnough ? EndIsolation() : null;
         }
 
-        if (!isCutOff)
-            return null;
+        return isCutOff ? BeginIsolation(appliedOffset, view) : null;
+    }
 
+    private HealthAction.SuspendLeadership BeginIsolation(Offset appliedOffset, HealthView view)
+    {
         _isolatedAtOffset = appliedOffset;
         var partitions = PartitionsWithOtherCandidates(view).ToList();
         var text =

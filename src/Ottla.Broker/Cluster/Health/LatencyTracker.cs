@@ -109,7 +109,8 @@ internal sealed class LatencyTracker(LatencyLimits limits)
         // Large operations get extra time, based on the recent size. That size decays by a quarter with each sample,
         // unless an operation has been pending for a long time, because it may be the large one.
         var hasLongPendingOperation = sample.PendingMs >= limits.SlowMs;
-        _recentBytes = Math.Max(sample.Bytes, hasLongPendingOperation ? _recentBytes : _recentBytes * 3 / 4);
+        var carriedOverBytes = hasLongPendingOperation ? _recentBytes : _recentBytes * 3 / 4;
+        _recentBytes = Math.Max(sample.Bytes, carriedOverBytes);
         IsHung = false;
         var isIdle = sample.CompletedMs is null && !hasLongPendingOperation;
         if (isIdle)
@@ -130,12 +131,16 @@ internal sealed class LatencyTracker(LatencyLimits limits)
         var allowedMs = baseLimitMs + sizeAllowanceMs;
         _idleSamples = 0;
         LatencyMs = sample.LongestMs;
-        _samplesOverBaseLimit =
-            sample.LongestMs >= baseLimitMs ? Math.Min(_samplesOverBaseLimit + 1, SuspectSampleCount) : 0;
+        if (sample.LongestMs >= baseLimitMs)
+            _samplesOverBaseLimit = Math.Min(_samplesOverBaseLimit + 1, SuspectSampleCount);
+        else
+            _samplesOverBaseLimit = 0;
 
-        var isSlow = sample.LongestMs >= allowedMs;
-        _slowScore = Math.Clamp(_slowScore + (isSlow ? ScorePerSlowSample : ScorePerFastSample), 0, limits.SickScore);
-        IsHung = _slowScore >= SlowScoreForHangMin && sample.PendingMs >= allowedMs + limits.HungMs;
+        var scoreChange = sample.LongestMs >= allowedMs ? ScorePerSlowSample : ScorePerFastSample;
+        _slowScore = Math.Clamp(_slowScore + scoreChange, 0, limits.SickScore);
+
+        var isPendingTooLong = sample.PendingMs >= allowedMs + limits.HungMs;
+        IsHung = isPendingTooLong && _slowScore >= SlowScoreForHangMin;
         var staysSick = _isSick && _slowScore > 0;
         _isSick = IsHung || _slowScore == limits.SickScore || staysSick;
     }

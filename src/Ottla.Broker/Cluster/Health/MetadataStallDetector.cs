@@ -8,9 +8,15 @@ namespace Ottla.Broker.Cluster.Health;
 /// </summary>
 /// <remarks>
 /// This happens when its disk hangs. The controller then moves the broker's leaderships away, but the broker cannot
-/// read that from its metadata log. So during a stall, it requests the new partition leaders in heartbeat responses. It
-/// cannot learn of a new active controller either, so if heartbeats get no response, it searches by trying each
-/// controller in turn.
+/// read that from its metadata log. The broker reacts in up to three steps:
+/// <list type="number">
+/// <item>After 0.5 s, the metadata is stalled. The broker requests the new leaders in its heartbeat responses.</item>
+/// <item>
+/// If the metadata log is blocked for 1.5 s, the broker could miss a new active controller too. While its heartbeats
+/// get no response, it searches for that controller by trying each one in turn.
+/// </item>
+/// <item>After a stall of 15 s, the metadata is stale. The broker makes clients use other brokers.</item>
+/// </list>
 /// </remarks>
 internal sealed class MetadataStallDetector
 {
@@ -92,15 +98,21 @@ internal sealed class MetadataStallDetector
         var applyBlockedMs = now - _lastProgressMs;
         var isStalled = hasSickDisk && Math.Max(logBlockedMs, applyBlockedMs) >= StalledAfterMs;
         var wasStalled = NeedsLeadersAfterOffset is not null;
-        // Keep setting both timestamps to the current time until a stall begins. They then hold the start of the stall.
+        // Until a stall begins, both timestamps follow the current time. During a stall, they start from its beginning.
         if (!wasStalled)
-            _attemptStartedMs = _stalledSinceMs = now;
+        {
+            _stalledSinceMs = now;
+            _attemptStartedMs = now;
+        }
         NeedsLeadersAfterOffset = isStalled ? Offset.Max(_appliedOffset, _leaderUpdateOffset) : null;
 
         // While the metadata log works, the broker still learns of a new active controller and need not search for it.
         var needsSearch = isStalled && logBlockedMs >= SearchAfterMs;
-        if (!needsSearch)
-            return EndSearch();
+        return needsSearch ? TryNextControllerIfDue(now) : EndSearch();
+    }
+
+    private HealthAction.TryNextController? TryNextControllerIfDue(long now)
+    {
         if (now - _attemptStartedMs < AttemptTimeoutMs)
             return null;
         _attemptStartedMs = now;

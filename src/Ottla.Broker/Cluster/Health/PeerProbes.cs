@@ -135,6 +135,14 @@ internal sealed class PeerProbes
     public IReadOnlyList<ProbeOutput> Step(ProbeInput input, long now)
     {
         _outputs.Clear();
+        Apply(input, now);
+        ConnectDuePeers(now);
+        return [.. _outputs];
+    }
+
+    /// <summary>Applies one input. An input about a peer that is no longer a target is ignored.</summary>
+    private void Apply(ProbeInput input, long now)
+    {
         switch (input)
         {
             case ProbeInput.TargetsChanged(var targets):
@@ -145,12 +153,8 @@ internal sealed class PeerProbes
                     OnOpened(opened);
                 break;
             case ProbeInput.Closed(var target, var isTimeout):
-                if (Find(target) is not { } ended)
-                    break;
-                // A peer that closes the connection is not silent. After a timeout, its silence continues.
-                if (!isTimeout)
-                    ended.WaitingSinceMs = null;
-                OnClosed(ended, now);
+                if (Find(target) is { } closed)
+                    OnClosed(closed, isTimeout, now);
                 break;
             case ProbeInput.ConnectFailed(var target, var failure):
                 if (Find(target) is { } failed)
@@ -173,9 +177,6 @@ internal sealed class PeerProbes
             default:
                 throw new InvariantException($"Unexpected input of type {input.GetType()}");
         }
-
-        ConnectDuePeers(now);
-        return [.. _outputs];
     }
 
     private void SetTargets(IReadOnlyList<ProbeTarget> targets, long now)
@@ -197,7 +198,8 @@ internal sealed class PeerProbes
     {
         foreach (var peer in _peers)
         {
-            if (!peer.IsOpen || peer.WaitingSinceMs is not null || now < peer.ThrottledUntilMs)
+            var isPingPending = peer.WaitingSinceMs is not null;
+            if (!peer.IsOpen || isPingPending || now < peer.ThrottledUntilMs)
                 continue;
             peer.WaitingSinceMs = now;
             _outputs.Add(new ProbeOutput.Ping(peer.Target));
@@ -217,8 +219,7 @@ internal sealed class PeerProbes
     private void OnOpened(PeerState peer)
     {
         peer.WaitingSinceMs = null;
-        peer.IsConnecting = false;
-        peer.IsOpen = true;
+        peer.Connection = ConnectionState.Open;
         peer.WasEverReached = true;
         peer.NextConnectMs = long.MaxValue;
         // A peer that never disconnected was never suspected, so there is nothing to report.
@@ -226,10 +227,17 @@ internal sealed class PeerProbes
             ReportResult(peer, ProbeResult.Reached);
     }
 
-    private static void OnClosed(PeerState peer, long now)
+    private static void OnClosed(PeerState peer, bool isTimeout, long now)
     {
-        peer.IsConnecting = false;
-        peer.IsOpen = false;
+        peer.Connection = ConnectionState.Closed;
+        // A peer that closes the connection is not silent. After a timeout, its silence continues.
+        if (!isTimeout)
+            peer.WaitingSinceMs = null;
+        ScheduleProbeAfterDisconnect(peer, now);
+    }
+
+    private static void ScheduleProbeAfterDisconnect(PeerState peer, long now)
+    {
         if (now - peer.LastClosedMs > BackoffResetMs)
             peer.CloseCount = 0;
         peer.LastClosedMs = now;
@@ -241,18 +249,8 @@ internal sealed class PeerProbes
 
     private void OnConnectFailed(PeerState peer, LinkFailure failure, long now)
     {
-        peer.IsConnecting = false;
-        peer.IsOpen = false;
-
-        // Any failure other than these, such as a rejected login or a connection limit, comes from the peer's process
-        // and ends its silence. A refused connection does not, because the operating system refuses it.
-        var isWithoutResponseFromProcess =
-            failure
-            is LinkFailure.TimedOut
-                or LinkFailure.Unreachable
-                or LinkFailure.Refused
-                or LinkFailure.UnknownName;
-        if (!isWithoutResponseFromProcess)
+        peer.Connection = ConnectionState.Closed;
+        if (EndsSilence(failure))
             peer.WaitingSinceMs = null;
         switch (failure)
         {
@@ -262,7 +260,7 @@ internal sealed class PeerProbes
                 break;
             case LinkFailure.EndOfStream or LinkFailure.Reset:
                 // The connection was accepted and then closed. The listener of a dying process does that too.
-                OnClosed(peer, now);
+                ScheduleProbeAfterDisconnect(peer, now);
                 break;
             default:
                 peer.NextConnectMs = now + InconclusiveBackoffMs;
@@ -272,6 +270,14 @@ internal sealed class PeerProbes
                 break;
         }
     }
+
+    /// <summary>
+    /// Whether a failure comes from the peer's process, such as a rejected login or a connection limit, and so shows
+    /// that the process still runs. A refused connection does not, because the operating system refuses it.
+    /// </summary>
+    private static bool EndsSilence(LinkFailure failure) =>
+        failure
+            is not (LinkFailure.TimedOut or LinkFailure.Unreachable or LinkFailure.Refused or LinkFailure.UnknownName);
 
     private void ReportResult(PeerState peer, ProbeResult result)
     {
@@ -285,11 +291,11 @@ internal sealed class PeerProbes
         Deadline = long.MaxValue;
         foreach (var peer in _peers)
         {
-            if (peer.IsConnecting || peer.IsOpen)
+            if (peer.Connection != ConnectionState.Closed)
                 continue;
             if (peer.NextConnectMs <= now)
             {
-                peer.IsConnecting = true;
+                peer.Connection = ConnectionState.Connecting;
                 peer.WaitingSinceMs ??= now;
                 _outputs.Add(new ProbeOutput.Connect(peer.Target));
             }
@@ -302,13 +308,20 @@ internal sealed class PeerProbes
 
     private PeerState? Find(ProbeTarget target) => _peers.Find(state => state.Target == target);
 
+    private enum ConnectionState
+    {
+        Closed,
+        Connecting,
+        Open,
+    }
+
     private sealed class PeerState(ProbeTarget target)
     {
         public ProbeTarget Target => target;
 
-        public bool IsConnecting { get; set; }
+        public ConnectionState Connection { get; set; } = ConnectionState.Closed;
 
-        public bool IsOpen { get; set; }
+        public bool IsOpen => Connection == ConnectionState.Open;
 
         public bool WasEverReached { get; set; }
 

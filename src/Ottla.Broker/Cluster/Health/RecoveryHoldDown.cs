@@ -11,18 +11,20 @@ internal sealed class RecoveryHoldDown
 {
     private long _healthySinceMs;
     private long _endedMs;
-    private int _count;
+    private int _faultCount;
 
     public bool IsActive { get; private set; }
 
     public void Begin(long now)
     {
         Invariant.That(!IsActive);
-        _count = now - _endedMs < HealthTiming.RelapseMs ? _count + 1 : 1;
+        var isRelapse = now - _endedMs < HealthTiming.RelapseMs;
+        _faultCount = isRelapse ? _faultCount + 1 : 1;
         _healthySinceMs = now;
         IsActive = true;
     }
 
+    /// <summary>Restarts the hold-down period, because the fault is still present.</summary>
     public void RecordFault(long now) => _healthySinceMs = now;
 
     /// <param name="isNeeded">
@@ -30,7 +32,7 @@ internal sealed class RecoveryHoldDown
     /// regardless of relapses.
     /// </param>
     public bool HasElapsed(long now, bool isNeeded = false) =>
-        now - _healthySinceMs >= HealthTiming.HoldDownMs(isNeeded ? 1 : _count);
+        now - _healthySinceMs >= HealthTiming.HoldDownMs(isNeeded ? 1 : _faultCount);
 
     public void End(long now)
     {

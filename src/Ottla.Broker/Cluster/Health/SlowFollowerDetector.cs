@@ -40,33 +40,59 @@ internal sealed class SlowFollowerDetector(BrokerId self)
 
         var samplesByBroker = samples.ToLookup(sample => sample.Location.Broker);
         foreach (var follower in _followers)
-        {
-            // A broker that was never reached has no entry, and gets the default value: no wait and no round-trip time.
-            var peer = peers.Find(peer => peer.Target.Role == ProcessRole.Broker && peer.Target.Id == follower.Id);
-            var isDemoted =
-                view.Demotions.Of(follower.Location.Broker)?.AppliesToDirectory(follower.Location.Directory) == true;
-            // If fencing before the session timeout (FencesEarly) is disabled, a follower that does not respond to
-            // pings is left to Kafka's usual timeouts.
-            var waitsForSessionTimeout = peer.Level != HealthLevel.Healthy && !view.Settings.FencesEarly;
-            if (isDemoted || waitsForSessionTimeout || !view.Image.Cluster.IsActive(follower.Location.Broker))
-            {
-                // The controller has demoted the follower, or it is no longer active. That supersedes this broker's own
-                // exclusion.
-                if (follower.IsExcluded && !waitsForSessionTimeout)
-                    follower.HoldDown.End(now);
-                follower.Tracker.Reset();
-                continue;
-            }
+            ObserveFollower(follower, samplesByBroker[follower.Location.Broker], peers, view, now);
+    }
 
-            // Allow for the network's round-trip time. Within a rack, only the best time ever measured is allowed,
-            // because a slower network there is a fault. Between racks, the current time is allowed, because distance
-            // explains it.
-            var isSameRack = view.Broker(follower.Id)!.Rack == view.Broker(self)?.Rack;
-            var networkDelayMs = RoundTripsPerFetch * (isSameRack ? peer.BestRoundTripMs : peer.RoundTripMs);
-            follower.Tracker.Observe(SampleOf(follower, samplesByBroker[follower.Location.Broker]), networkDelayMs);
-            if (follower.Tracker.Level == HealthLevel.Sick)
-                follower.HoldDown.RecordFault(now);
+    private void ObserveFollower(
+        Follower follower,
+        IEnumerable<FollowerSample> brokerSamples,
+        List<PeerLatency> peers,
+        HealthView view,
+        long now
+    )
+    {
+        // A broker that was never reached has no entry, and gets the default value: no wait and no round-trip time.
+        var peer = peers.Find(peer => peer.Target.Role == ProcessRole.Broker && peer.Target.Id == follower.Id);
+
+        // If fencing before the session timeout (FencesEarly) is disabled, a follower that does not respond to pings is
+        // left to Kafka's usual timeouts.
+        var waitsForSessionTimeout = peer.Level != HealthLevel.Healthy && !view.Settings.FencesEarly;
+        if (waitsForSessionTimeout)
+        {
+            follower.Tracker.Reset();
+            return;
         }
+
+        // A decision of the controller supersedes this broker's own exclusion.
+        if (IsDemotedOrInactive(follower.Location, view))
+        {
+            if (follower.IsExcluded)
+                follower.HoldDown.End(now);
+            follower.Tracker.Reset();
+            return;
+        }
+
+        var networkDelayMs = AllowedNetworkDelayMs(follower, peer, view);
+        follower.Tracker.Observe(SampleOf(follower, brokerSamples), networkDelayMs);
+        if (follower.Tracker.Level == HealthLevel.Sick)
+            follower.HoldDown.RecordFault(now);
+    }
+
+    private static bool IsDemotedOrInactive(FollowerDirectory location, HealthView view)
+    {
+        var isDemoted = view.Demotions.Of(location.Broker)?.AppliesToDirectory(location.Directory) == true;
+        return isDemoted || !view.Image.Cluster.IsActive(location.Broker);
+    }
+
+    /// <summary>
+    /// How much of a fetch's latency the network may explain. Within a rack, only the best round-trip time ever
+    /// measured is allowed, because a slower network there is a fault. Between racks, the current time is allowed,
+    /// because distance explains it.
+    /// </summary>
+    private long AllowedNetworkDelayMs(Follower follower, PeerLatency peer, HealthView view)
+    {
+        var isSameRack = view.Broker(follower.Id)!.Rack == view.Broker(self)?.Rack;
+        return RoundTripsPerFetch * (isSameRack ? peer.BestRoundTripMs : peer.RoundTripMs);
     }
 
     /// <summary>
@@ -76,23 +102,36 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     public IEnumerable<HealthEvent> Decide(bool isSelfSlow, long now)
     {
         var outlier = isSelfSlow ? null : _followers.Find(IsOutlier);
+
+        // If another follower has become slow, an excluded one is needed again, so its shortest hold-down period
+        // applies.
+        var needsExcludedFollowers = outlier is not null;
         foreach (var follower in _followers)
         {
-            // If another follower has become slow, the excluded one is needed again, so its shortest hold-down period
-            // applies.
-            var hasRecovered = follower.IsExcluded && follower.HoldDown.HasElapsed(now, isNeeded: outlier is not null);
-            if (!hasRecovered)
-                continue;
-            follower.HoldDown.End(now);
-            yield return new HealthEvent(
-                HealthEventKind.Restored,
-                $"Broker {follower.Id} is no longer demoted as a follower of broker {self}."
-            );
+            if (follower.IsExcluded && follower.HoldDown.HasElapsed(now, needsExcludedFollowers))
+                yield return EndExclusion(follower, now);
         }
 
-        // At most one broker is excluded at a time.
-        if (outlier is null || _followers.Exists(other => other.Id != outlier.Id && other.IsExcluded))
+        if (outlier is null)
             yield break;
+
+        // At most one broker is excluded at a time.
+        var isAnotherBrokerExcluded = _followers.Exists(other => other.Id != outlier.Id && other.IsExcluded);
+        if (!isAnotherBrokerExcluded)
+            yield return BeginExclusion(outlier, now);
+    }
+
+    private HealthEvent EndExclusion(Follower follower, long now)
+    {
+        follower.HoldDown.End(now);
+        return new HealthEvent(
+            HealthEventKind.Restored,
+            $"Broker {follower.Id} is no longer demoted as a follower of broker {self}."
+        );
+    }
+
+    private HealthEvent BeginExclusion(Follower outlier, long now)
+    {
         var latencyMs = outlier.Tracker.LatencyMs;
         var fault = outlier.Tracker.IsHung
             ? $"it has not fetched new records for {latencyMs} ms"
@@ -101,7 +140,7 @@ internal sealed class SlowFollowerDetector(BrokerId self)
         outlier.Alert =
             $"Broker {outlier.Id} was demoted as a follower of broker {self}: {fault}; the others take {othersMs} ms.";
         outlier.HoldDown.Begin(now);
-        yield return new HealthEvent(HealthEventKind.SlowFollower, outlier.Alert);
+        return new HealthEvent(HealthEventKind.SlowFollower, outlier.Alert);
     }
 
     /// <summary>

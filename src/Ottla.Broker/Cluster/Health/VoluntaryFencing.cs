@@ -11,8 +11,10 @@ namespace Ottla.Broker.Cluster.Health;
 /// An Ottla controller moves leaders away from such a broker by itself. With an Apache Kafka controller, requesting to
 /// be fenced is the only way to give up leadership without stopping. That controller does not compare the brokers'
 /// disks, so a disk that is merely slow is not reason enough.
-/// A broker first waits 500 ms for each active broker with a lower ID. If several brokers fail together, each then sees
-/// the ISRs that the previous broker's fencing has left.
+/// <para>
+/// A broker first waits 500 ms for each active broker with a lower ID. If several brokers fail together, they therefore
+/// leave one at a time, and each can check that the remaining ISRs stay large enough without it.
+/// </para>
 /// </remarks>
 internal sealed class VoluntaryFencing(BrokerId self, StaticConfig staticConfig)
 {
@@ -20,6 +22,8 @@ internal sealed class VoluntaryFencing(BrokerId self, StaticConfig staticConfig)
 
     /// <summary>Keeps the broker fenced until its disks have been healthy for a while.</summary>
     private readonly RecoveryHoldDown _holdDown = new();
+
+    /// <summary>The last time at which at least one disk was neither hung nor full.</summary>
     private long _lastUsableMs;
 
     /// <summary>The message for operators while the broker requests to be fenced; otherwise null.</summary>

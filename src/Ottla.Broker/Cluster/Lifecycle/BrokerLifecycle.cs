@@ -11,8 +11,12 @@ namespace Ottla.Broker.Cluster.Lifecycle;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Owned by the loop `broker-lifecycle`. It does no I/O and reads no clock. One request is in flight at a time; changes
-/// in the meantime go with the next heartbeat, which then follows immediately.
+/// Kafka's counterpart is BrokerLifecycleManager. The stages are NotStarted, Registering, Registered (fenced or
+/// unfenced), Stopping and Ended. Each <see cref="Step"/> applies one input and then sends a request if one is due.
+/// </para>
+/// <para>
+/// Owned by the loop `broker-lifecycle` of <see cref="BrokerMembership"/>. It does no I/O and reads no clock. One
+/// request is in flight at a time; changes in the meantime go with the next heartbeat, which then follows immediately.
 /// </para>
 /// <para>
 /// The controller unfences a broker once it has applied its own registration record. The broker detects that itself,
@@ -52,16 +56,16 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     private const int ShutdownSilenceMsMax = 4_000;
 
     private readonly List<LifecycleOutput> _outputs = [];
+    private Stage _stage = Stage.NotStarted;
+    private BrokerEpoch _epoch = BrokerEpoch.None;
 
-    /// <summary>
-    /// The failed log directories that no successful heartbeat has reported yet, oldest first. The broker stops if one
-    /// reaches its deadline.
-    /// </summary>
-    private readonly List<(Uuid Directory, long DeadlineMs)> _unreportedDirectoryFailures = [];
+    // What the heartbeats report.
+    private Offset _appliedEndOffset = Offset.Zero;
     private readonly List<Uuid> _offlineDirectories = [];
     private List<Uuid> _cordonedDirectories = [.. settings.Cordoned];
-    private BrokerEpoch _epoch = BrokerEpoch.None;
-    private Offset _appliedEndOffset = Offset.Zero;
+
+    /// <summary>Whether the broker has loaded its metadata and partitions, and can be unfenced.</summary>
+    private bool _isReady;
 
     /// <summary>
     /// This broker's results of connecting to other brokers, which heartbeats carry so that the controller detects dead
@@ -74,23 +78,29 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     /// request fencing, for example for a hung disk. Null before the first report.
     /// </summary>
     private LifecycleInput.HealthChanged? _health;
-    private Stage _stage = Stage.NotStarted;
 
-    /// <summary>Whether the broker has loaded its metadata and partitions, and can be unfenced.</summary>
-    private bool _isReady;
+    // When the next request is sent.
+    private long _nextRequestMs = long.MaxValue;
     private bool _isRequestInFlight;
+    private int _consecutiveFailures;
 
     /// <summary>Whether the next request should be sent without waiting for the heartbeat interval.</summary>
     private bool _hasUrgentChange;
+
+    // The timeouts of the registration, of controlled shutdown, and of the report of a failed directory.
+    private long _registrationStartedMs;
     private bool _hasWarnedOfSlowRegistration;
-    private int _consecutiveFailures;
+    private long _stopRequestedMs;
+    private long _lastResponseMs;
+
+    /// <summary>
+    /// The failed log directories that no successful heartbeat has reported yet, oldest first. The broker stops if one
+    /// reaches its deadline.
+    /// </summary>
+    private readonly List<(Uuid Directory, long DeadlineMs)> _unreportedDirectoryFailures = [];
 
     /// <summary>How many of the offline directories the last heartbeat listed.</summary>
     private int _offlineDirectoriesSentCount;
-    private long _registrationStartedMs;
-    private long _stopRequestedMs;
-    private long _lastResponseMs;
-    private long _nextRequestMs = long.MaxValue;
 
     private enum Stage
     {
@@ -164,18 +174,8 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _stage = Stage.Registering;
                 _registrationStartedMs = _lastResponseMs = _nextRequestMs = now;
                 break;
-            // The node is the only voter, and has registered and unfenced itself without a request.
             case LifecycleInput.RegisteredLocally(var assignedEpoch):
-                Invariant.That(_stage == Stage.NotStarted);
-                _stage = Stage.Registered;
-                _epoch = assignedEpoch;
-                _isReady = true;
-                IsFenced = false;
-                _registrationStartedMs = _lastResponseMs = now;
-                _nextRequestMs = now + settings.HeartbeatIntervalMs;
-                // The local registration covered everything except offline and cordoned directories.
-                _hasUrgentChange = _offlineDirectories.Count > 0 || _cordonedDirectories.Count > 0;
-                _outputs.Add(new LifecycleOutput.EpochAssigned(assignedEpoch));
+                StartAsRegistered(assignedEpoch, now);
                 break;
             case LifecycleInput.TimePassed:
                 break;
@@ -196,23 +196,14 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                 _consecutiveFailures = 0;
                 break;
             case LifecycleInput.MetadataApplied(var end, var isAwaitedByShutdown):
-                var wasFenceRequested = WantsFence;
-                _appliedEndOffset = Offset.Max(_appliedEndOffset, end);
-                // Send a heartbeat at once if the new offset allows unfencing, or if another broker's controlled
-                // shutdown waits until all brokers have applied it.
-                var needsFencingChange = wasFenceRequested != WantsFence && WantsFence != IsFenced;
-                _hasUrgentChange |= isAwaitedByShutdown || needsFencingChange;
+                HandleMetadataApplied(end, isAwaitedByShutdown);
                 break;
             case LifecycleInput.Ready:
                 _isReady = true;
                 _hasUrgentChange = true;
                 break;
             case LifecycleInput.DirectoryFailed(var directory):
-                if (_offlineDirectories.Contains(directory))
-                    break;
-                _offlineDirectories.Add(directory);
-                _unreportedDirectoryFailures.Add((directory, now + settings.DirectoryFailureTimeoutMs));
-                _hasUrgentChange = true;
+                HandleDirectoryFailure(directory, now);
                 break;
             case LifecycleInput.CordonedDirectoriesChanged(var directories):
                 _cordonedDirectories = [.. directories];
@@ -232,6 +223,45 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             default:
                 throw new InvariantException($"Unexpected input of type {input.GetType()}");
         }
+    }
+
+    /// <summary>
+    /// Skips the registration, because the node is the only voter and has registered and unfenced itself without a
+    /// request.
+    /// </summary>
+    private void StartAsRegistered(BrokerEpoch epoch, long now)
+    {
+        Invariant.That(_stage == Stage.NotStarted);
+        _stage = Stage.Registered;
+        _epoch = epoch;
+        _isReady = true;
+        IsFenced = false;
+        _registrationStartedMs = _lastResponseMs = now;
+        _nextRequestMs = now + settings.HeartbeatIntervalMs;
+        // The local registration covered everything except offline and cordoned directories.
+        _hasUrgentChange = _offlineDirectories.Count > 0 || _cordonedDirectories.Count > 0;
+        _outputs.Add(new LifecycleOutput.EpochAssigned(epoch));
+    }
+
+    private void HandleMetadataApplied(Offset end, bool isAwaitedByShutdown)
+    {
+        var wasFenceRequested = WantsFence;
+        _appliedEndOffset = Offset.Max(_appliedEndOffset, end);
+
+        // Send a heartbeat at once if the new offset allows unfencing, or if another broker's controlled shutdown waits
+        // until all brokers have applied it.
+        var needsFencingChange = wasFenceRequested != WantsFence && WantsFence != IsFenced;
+        if (isAwaitedByShutdown || needsFencingChange)
+            _hasUrgentChange = true;
+    }
+
+    private void HandleDirectoryFailure(Uuid directory, long now)
+    {
+        if (_offlineDirectories.Contains(directory))
+            return;
+        _offlineDirectories.Add(directory);
+        _unreportedDirectoryFailures.Add((directory, now + settings.DirectoryFailureTimeoutMs));
+        _hasUrgentChange = true;
     }
 
     private void HandleRegistrationResponse(ErrorCode error, BrokerEpoch epoch, long now)
@@ -321,11 +351,12 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             _outputs.Add(new LifecycleOutput.FencingChanged(IsFenced));
         }
 
-        if (_stage == Stage.Stopping && response.ShouldShutDown)
+        if (_stage != Stage.Stopping)
+            _nextRequestMs = now + settings.HeartbeatIntervalMs;
+        else if (response.ShouldShutDown)
             CompleteShutdown();
         else
-            _nextRequestMs =
-                now + (_stage == Stage.Stopping ? ShutdownHeartbeatIntervalMs : settings.HeartbeatIntervalMs);
+            _nextRequestMs = now + ShutdownHeartbeatIntervalMs;
     }
 
     private void Reregister(long now)
@@ -335,7 +366,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         if (IsFenced)
             return;
         IsFenced = true;
-        _outputs.Add(new LifecycleOutput.FencingChanged(true));
+        _outputs.Add(new LifecycleOutput.FencingChanged(IsFenced: true));
     }
 
     private void BeginShutdown(long now)

@@ -16,7 +16,8 @@ internal static class ReachabilityTag
 
     public static UnknownTag Request(BrokerId node)
     {
-        byte[] bytes = [Version, 0, 0, 0, 0];
+        var bytes = new byte[sizeof(byte) + sizeof(int)];
+        bytes[0] = Version;
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(1), node.Value);
         return new(Tag, bytes);
     }
@@ -28,6 +29,7 @@ internal static class ReachabilityTag
 
     public static UnknownTag Response(bool isReached) => new(Tag, new[] { Version, Convert.ToByte(isReached) });
 
+    /// <summary>Whether a response has the field, and its one byte is 0 (false): the node was not reached.</summary>
     public static bool ReportsFailure(IReadOnlyList<UnknownTag>? tags) =>
         HealthTags.Find(tags, Tag, Version) is { Span: [0] };
 }

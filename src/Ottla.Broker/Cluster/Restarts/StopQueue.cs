@@ -16,7 +16,7 @@ namespace Ottla.Broker.Cluster.Restarts;
 /// no longer renews the ticket.
 /// </remarks>
 /// <param name="ownWait">
-/// Has a <c>Reason</c> while this broker waits after its start for the other nodes to be able to connect to it.
+/// Has a <c>WaitReason</c> while this broker waits after its start for the other nodes to be able to connect to it.
 /// </param>
 internal sealed class StopQueue(
     BrokerId self,
@@ -70,7 +70,7 @@ internal sealed class StopQueue(
 
     private async Task<List<int>> FindUnreachable(List<BrokerId> nodes)
     {
-        // Reaches returns null if a node has no listener that this broker can use. Such a node counts as reachable.
+        // Probe returns null if a node has no listener that this broker can use. Such a node counts as reachable.
         var attempts = nodes.Select(node => probes.Probe(node) ?? Task.FromResult(true));
         var isReached = await Task.WhenAll(attempts).ConfigureAwait(false);
         return [.. nodes.Where((_, index) => !isReached[index]).Select(node => node.Value)];
