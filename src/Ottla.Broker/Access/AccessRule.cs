@@ -27,16 +27,19 @@ internal static class Rules
         Operation operation,
         ResourceType type,
         string name = AclRule.ClusterName
-    ) =>
-        context.Authorize(operation, type, name)
-            ? ErrorCode.None
-            : type switch
-            {
-                ResourceType.Topic => ErrorCode.TopicAuthorizationFailed,
-                ResourceType.Group => ErrorCode.GroupAuthorizationFailed,
-                ResourceType.TransactionalId => ErrorCode.TransactionalIdAuthorizationFailed,
-                _ => ErrorCode.ClusterAuthorizationFailed,
-            };
+    )
+    {
+        if (context.Authorize(operation, type, name))
+            return ErrorCode.None;
+
+        return type switch
+        {
+            ResourceType.Topic => ErrorCode.TopicAuthorizationFailed,
+            ResourceType.Group => ErrorCode.GroupAuthorizationFailed,
+            ResourceType.TransactionalId => ErrorCode.TransactionalIdAuthorizationFailed,
+            _ => ErrorCode.ClusterAuthorizationFailed,
+        };
+    }
 
     /// <summary>
     /// Authorizes a topic that is given by ID or by name. An unknown ID is rejected here, because the handler might
@@ -128,11 +131,15 @@ internal static class Rules
             {
                 requestEntries.Clear();
                 requestEntries.AddRange(group);
-                deniedResults.AddRange(
-                    deniedResult is null
-                        ? results((TResponse)endpoint.Refuse(context, group.Key)!)
-                        : group.Select(entry => deniedResult(entry, group.Key, context))
-                );
+                if (deniedResult is null)
+                {
+                    var errorResponse = (TResponse)endpoint.Refuse(context, group.Key)!;
+                    deniedResults.AddRange(results(errorResponse));
+                }
+                else
+                {
+                    deniedResults.AddRange(group.Select(entry => deniedResult(entry, group.Key, context)));
+                }
             }
 
             if (deniedResults.Count == 0)

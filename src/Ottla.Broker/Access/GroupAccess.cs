@@ -70,15 +70,7 @@ internal static class GroupAccess
                 (DeleteGroupsResponse response) => response.Results,
                 (group, context) => context.Check(Operation.Delete, ResourceType.Group, group)
             ),
-            ApiKey.ListGroups => Unrestricted.WithResponseFilter<ListGroupsResponse>(
-                (response, context) =>
-                {
-                    if (!context.Allows(Operation.Describe, ResourceType.Cluster))
-                        response.Groups.RemoveAll(group =>
-                            !context.Allows(Operation.Describe, ResourceType.Group, group.GroupId)
-                        );
-                }
-            ),
+            ApiKey.ListGroups => Unrestricted.WithResponseFilter<ListGroupsResponse>(HideDeniedGroups),
             _ => null,
         };
 
@@ -87,6 +79,13 @@ internal static class GroupAccess
         topics.All(topic => context.Authorize(Operation.Describe, ResourceType.Topic, topic))
             ? ErrorCode.None
             : ErrorCode.TopicAuthorizationFailed;
+
+    /// <summary>Lists all groups for Describe on the cluster, and otherwise those with Describe on the group.</summary>
+    private static void HideDeniedGroups(ListGroupsResponse response, RequestContext context)
+    {
+        if (!context.Allows(Operation.Describe, ResourceType.Cluster))
+            response.Groups.RemoveAll(group => !context.Allows(Operation.Describe, ResourceType.Group, group.GroupId));
+    }
 
     private static AccessRule FindCoordinator()
     {
@@ -179,10 +178,7 @@ internal static class GroupAccess
         foreach (var group in response.Groups)
         {
             if (groupsWithAllTopics.Contains(group.GroupId))
-                group.Topics.RemoveAll(topic =>
-                    context.TopicName(topic.Name, topic.TopicId) is not { } name
-                    || !context.Allows(Operation.Describe, ResourceType.Topic, name)
-                );
+                group.Topics.RemoveAll(topic => !MayDescribeTopic(topic.Name, topic.TopicId, context));
             foreach (var topic in group.Topics)
             {
                 var error = context.CheckTopic(Operation.Describe, topic.Name, topic.TopicId);
@@ -199,6 +195,13 @@ internal static class GroupAccess
                 );
             }
         }
+    }
+
+    /// <summary>False for an unknown topic ID.</summary>
+    private static bool MayDescribeTopic(string? name, Uuid id, RequestContext context)
+    {
+        var knownName = context.TopicName(name, id);
+        return knownName is not null && context.Allows(Operation.Describe, ResourceType.Topic, knownName);
     }
 
     /// <summary>Replaces a group with an error if it is assigned a topic that the client may not describe.</summary>

@@ -114,12 +114,11 @@ internal static class ShareAccess
                 group.Topics.RemoveAll(topic =>
                     !context.Allows(Operation.Describe, ResourceType.Topic, topic.TopicName)
                 );
-            foreach (
-                var topic in group.Topics.Where(topic =>
-                    !context.Authorize(Operation.Describe, ResourceType.Topic, topic.TopicName)
-                )
-            )
+            foreach (var topic in group.Topics)
             {
+                if (context.Authorize(Operation.Describe, ResourceType.Topic, topic.TopicName))
+                    continue;
+
                 topic.TopicId = Uuid.Zero;
                 topic.Partitions = topic.Partitions.ConvertAll(
                     partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition

@@ -37,22 +37,27 @@ internal static class TokenAccess
     {
         var request = (CreateDelegationTokenRequest)context.Request!;
         var owner = TokenControl.OwnerOf(request, context.Principal);
-        var error = CheckLogin(context.Principal);
+        var error = CheckCreation(owner, context);
+        if (error == ErrorCode.None)
+            return endpoint.Run(context);
+
+        return new(new HandlerResult(TokenControl.Response(request, context.ApiVersion, context.Principal, error)));
+    }
+
+    private static ErrorCode CheckCreation(Principal owner, RequestContext context)
+    {
+        var loginError = CheckLogin(context.Principal);
+        if (loginError != ErrorCode.None)
+            return loginError;
 
         // In Ottla, a principal can belong to user groups, which ACLs can name. A login with the principal's token
         // would belong to no group, and so would escape the ACLs that deny access to these groups.
-        if (owner == context.Principal && context.Principal.Groups.Count > 0)
-            error = ErrorCode.DelegationTokenRequestNotAllowed;
+        if (owner == context.Principal)
+            return context.Principal.Groups.Count > 0 ? ErrorCode.DelegationTokenRequestNotAllowed : ErrorCode.None;
+
         // Creating a token for another user needs CreateTokens on that user.
-        if (
-            error == ErrorCode.None
-            && owner != context.Principal
-            && !context.Authorize(Operation.CreateTokens, ResourceType.User, owner.ToString())
-        )
-            error = ErrorCode.DelegationTokenAuthorizationFailed;
-        return error == ErrorCode.None
-            ? endpoint.Run(context)
-            : new(new HandlerResult(TokenControl.Response(request, context.ApiVersion, context.Principal, error)));
+        var isAuthorized = context.Authorize(Operation.CreateTokens, ResourceType.User, owner.ToString());
+        return isAuthorized ? ErrorCode.None : ErrorCode.DelegationTokenAuthorizationFailed;
     }
 
     private static ErrorCode CheckLogin(Principal principal) =>

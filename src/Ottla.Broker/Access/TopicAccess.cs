@@ -62,20 +62,23 @@ internal static class TopicAccess
             ApiKey.CreateTopics => PerEntry(
                     (CreateTopicsRequest request) => request.Topics,
                     (CreateTopicsResponse response) => response.Topics,
-                    (topic, context) =>
-                    {
-                        var createError = CreateTopics.IsAuthorized(topic.Name, context)
-                            ? ErrorCode.None
-                            : ErrorCode.TopicAuthorizationFailed;
-                        // Setting a config in which Ottla keeps its own state also needs Alter on the cluster.
-                        var configNames = topic.Configs.Select(config => config.Name);
-                        return createError.ThenCheckStateConfigs(ConfigResourceType.Topic, configNames, context);
-                    }
+                    CheckCreation
                 )
                 .WithResponseFilter<CreateTopicsResponse>(HideConfigs),
             ApiKey.DeleteTopics => DeleteTopics(),
             _ => null,
         };
+
+    private static ErrorCode CheckCreation(CreateTopicsRequest.CreatableTopic topic, RequestContext context)
+    {
+        var createError = CreateTopics.IsAuthorized(topic.Name, context)
+            ? ErrorCode.None
+            : ErrorCode.TopicAuthorizationFailed;
+
+        // Setting a config in which Ottla keeps its own state also needs Alter on the cluster.
+        var configNames = topic.Configs.Select(config => config.Name);
+        return createError.ThenCheckStateConfigs(ConfigResourceType.Topic, configNames, context);
+    }
 
     /// <summary>
     /// Requires Write on the transactional ID, if there is one. The handler checks Write on each topic.
@@ -83,10 +86,10 @@ internal static class TopicAccess
     private static ValueTask<HandlerResult> Produce(Endpoint endpoint, RequestContext context)
     {
         var request = (ProduceRequest)context.Request!;
-        if (
-            request.TransactionalId is not { } id
-            || context.Authorize(Operation.Write, ResourceType.TransactionalId, id)
-        )
+        var isAuthorized =
+            request.TransactionalId is null
+            || context.Authorize(Operation.Write, ResourceType.TransactionalId, request.TransactionalId);
+        if (isAuthorized)
             return endpoint.Run(context);
         if (request.Acks == 0)
             throw new IOException("A request with acks=0 was denied; only closing the connection tells the client");

@@ -51,23 +51,23 @@ internal static class TransactionAccess
                     (DescribeTransactionsResponse response) => response.TransactionStates,
                     (id, context) => context.Check(Operation.Describe, ResourceType.TransactionalId, id)
                 )
-                .WithResponseFilter<DescribeTransactionsResponse>(
-                    (response, context) =>
-                    {
-                        foreach (var transaction in response.TransactionStates)
-                            transaction.Topics.RemoveAll(topic =>
-                                !context.Allows(Operation.Describe, ResourceType.Topic, topic.Topic)
-                            );
-                    }
-                ),
+                .WithResponseFilter<DescribeTransactionsResponse>(HideDeniedTopics),
             ApiKey.ListTransactions => Unrestricted.WithResponseFilter<ListTransactionsResponse>(
-                (response, context) =>
-                    response.TransactionStates.RemoveAll(state =>
-                        !context.Allows(Operation.Describe, ResourceType.TransactionalId, state.TransactionalId)
-                    )
+                HideDeniedTransactions
             ),
             _ => null,
         };
+
+    private static void HideDeniedTopics(DescribeTransactionsResponse response, RequestContext context)
+    {
+        foreach (var transaction in response.TransactionStates)
+            transaction.Topics.RemoveAll(topic => !context.Allows(Operation.Describe, ResourceType.Topic, topic.Topic));
+    }
+
+    private static void HideDeniedTransactions(ListTransactionsResponse response, RequestContext context) =>
+        response.TransactionStates.RemoveAll(state =>
+            !context.Allows(Operation.Describe, ResourceType.TransactionalId, state.TransactionalId)
+        );
 
     private static ErrorCode CheckInitProducerId(InitProducerIdRequest request, RequestContext context)
     {

@@ -13,7 +13,10 @@ internal static class StatusEntry
         IReadOnlyCollection<string>? requested
     )
     {
-        if (requested?.Contains(name) != true || string.Join('\n', lines) is not { Length: > 0 } text)
+        if (requested is null || !requested.Contains(name))
+            return [];
+        var text = string.Join('\n', lines);
+        if (text.Length == 0)
             return [];
         return
         [

@@ -22,9 +22,17 @@ namespace Ottla.Broker.Fetching;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Used by one request, on one thread at a time. File ranges stay open until they are sent or released by
-/// <see cref="ReleaseRecords"/>. A waiting fetch holds none, and only remembers their sizes.
+/// The Fetch handler creates one reader per request, and uses it on one thread at a time, in these steps:
 /// </para>
+/// <list type="number">
+/// <item><see cref="ReadAll"/> reads each partition once. Records are open file ranges, and are not copied.</item>
+/// <item>
+/// Until <see cref="IsReadyToRespond"/>, the fetch waits. It holds no file ranges then, and only remembers their sizes
+/// (<see cref="ReleaseRecords"/>). After each change, it calls <see cref="ReadChangedPartitions"/>.
+/// </item>
+/// <item><see cref="CollectResponses"/> reads the released records again, and returns the responses.</item>
+/// <item><see cref="UpdateSession"/> marks the partitions that have nothing left to send as idle.</item>
+/// </list>
 /// <para>
 /// A follower's session can have thousands of partitions of which few have changed. A partition whose state
 /// (<see cref="ObservedPartitionState"/>) is the same as at the last fetch is neither read nor included in the
@@ -270,12 +278,12 @@ internal sealed class FetchReader(
     {
         if (partition?.Topic.Traffic is not { } traffic)
             return;
-        if (
+        var isReadFailure =
             response.ErrorCode
             is ErrorCode.KafkaStorageError
                 or ErrorCode.CorruptMessage
-                or ErrorCode.UnknownServerError
-        )
+                or ErrorCode.UnknownServerError;
+        if (isReadFailure)
             traffic.RecordFetchFailure();
         if (source.IsFollower)
             traffic.RecordFollowerFetch(response.Records.Length, partition.IsAddingReplica(source.Replica.Value));
@@ -290,45 +298,59 @@ internal sealed class FetchReader(
     {
         ref var result = ref _results[index];
         var entry = plan.Entries[index];
-        // Remove the previous result from the totals. The new result is added at the end.
+
+        // Remove the previous result from the totals.
         _recordBytes -= result.Bytes;
         if (result.IsUrgent)
             _urgentCount--;
         result.Response?.Records.Source?.Dispose();
-        // Keep the partition from the first read: a topic that is recreated during the wait is a different topic.
-        var partition = result.WasRead
-            ? result.Partition
-            : finder.Find(entry.Key.Topic, entry.Key.TopicId, usesTopicIds, entry.Key.Partition);
-        var isDenied = IsDenied(entry, partition);
-        if (isDenied)
-            partition = null;
-        var updated = new PartitionResult { WasRead = true, Partition = partition };
-        if (partition is null)
-        {
-            updated.Response = ErrorResponse(
-                isDenied ? ErrorCode.TopicAuthorizationFailed : GetMissingPartitionError(entry)
-            );
-            // An unknown partition is reported with the others but does not end the wait, or clients would poll in a
-            // tight loop.
-            updated.IsUrgent =
-                updated.Response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.InconsistentTopicId;
-        }
-        else
-        {
-            // A waiting fetch rereads the partition at each change, and reuses the response of its previous read. An
-            // urgent response is not reused, because it may hold an error or a redirection.
-            updated.Response = result.IsUrgent ? null : result.Response;
-            ReadHostedPartition(ref updated, entry, partition, isFirstRead: !result.WasRead);
-        }
 
-        HasPartitionsToWaitFor |= partition is not null || updated.IsUrgent;
+        var updated = ReadPartition(entry, previous: result);
         if (updated.Response is not null)
             updated.Response.PartitionIndex = entry.Key.Partition;
+
+        // Add the new result to the totals.
+        HasPartitionsToWaitFor |= updated.Partition is not null || updated.IsUrgent;
         _recordBytes += updated.Bytes;
         if (updated.IsUrgent)
             _urgentCount++;
         result = updated;
     }
+
+    private PartitionResult ReadPartition(FetchEntry entry, in PartitionResult previous)
+    {
+        // Keep the partition from the first read: a topic that is recreated during the wait is a different topic.
+        var partition = previous.WasRead
+            ? previous.Partition
+            : finder.Find(entry.Key.Topic, entry.Key.TopicId, usesTopicIds, entry.Key.Partition);
+        if (IsDenied(entry, partition))
+            return ResultWithoutPartition(ErrorCode.TopicAuthorizationFailed);
+        if (partition is null)
+            return ResultWithoutPartition(GetMissingPartitionError(entry));
+
+        // A waiting fetch rereads the partition at each change, and reuses the response of its previous read. An urgent
+        // response is not reused, because it may hold an error or a redirection.
+        var updated = new PartitionResult
+        {
+            WasRead = true,
+            Partition = partition,
+            Response = previous.IsUrgent ? null : previous.Response,
+        };
+        ReadHostedPartition(ref updated, entry, partition, isFirstRead: !previous.WasRead);
+        return updated;
+    }
+
+    /// <summary>
+    /// An unknown or denied partition is reported with the others but does not end the wait, or clients would poll in a
+    /// tight loop.
+    /// </summary>
+    private static PartitionResult ResultWithoutPartition(ErrorCode error) =>
+        new()
+        {
+            WasRead = true,
+            Response = ErrorResponse(error),
+            IsUrgent = error is ErrorCode.NotLeaderOrFollower or ErrorCode.InconsistentTopicId,
+        };
 
     /// <summary>Fills in the result of a partition that this broker hosts.</summary>
     private void ReadHostedPartition(
@@ -344,7 +366,8 @@ internal sealed class FetchReader(
         updated.ObservedState = ObservedPartitionState.Of(partition);
         // Only the first read of a request can be skipped. A later read follows a change, or reloads released
         // records.
-        if (!isFirstRead || !TrySkipUnchanged(entry, partition))
+        var isSkipped = isFirstRead && TrySkipUnchanged(entry, partition);
+        if (!isSkipped)
         {
             updated.Response = BuildPartitionResponse(
                 entry,
@@ -411,12 +434,14 @@ internal sealed class FetchReader(
         if (response.ErrorCode != ErrorCode.None)
             return true;
 
-        var mustTruncate = response.DivergingEpoch.Epoch != -1;
+        var mustTruncate = HasDivergingEpoch(response);
         var isRedirected = response.PreferredReadReplica != -1;
 
         // A follower's consumers can read only up to the high watermark that the follower knows (KIP-392).
         return mustTruncate || isRedirected || (HasNewHighWatermark && finder.FollowersServeConsumers);
     }
+
+    private static bool HasDivergingEpoch(FetchResponse.PartitionData response) => response.DivergingEpoch.Epoch != -1;
 
     /// <summary>
     /// Returns true if the read can be skipped, because the partition is unchanged since the session's client was last
@@ -424,11 +449,9 @@ internal sealed class FetchReader(
     /// </summary>
     private bool TrySkipUnchanged(FetchEntry entry, Partition partition)
     {
-        if (
-            !plan.IsIncremental
-            || !WasUpToDate(entry)
-            || entry.StateWhenUpToDate != ObservedPartitionState.Of(partition)
-        )
+        if (!plan.IsIncremental || !WasUpToDate(entry))
+            return false;
+        if (entry.StateWhenUpToDate != ObservedPartitionState.Of(partition))
             return false;
 
         // A replica that gets no new records (its broker is isolated, or it cannot replicate) never changes. Its
@@ -471,23 +494,23 @@ internal sealed class FetchReader(
             return ErrorResponse(ErrorCode.KafkaStorageError);
         if (source.IsFollower && WouldDiscardRetainedRecords(entry, log))
             return ErrorResponse(ErrorCode.KafkaStorageError);
+
         var response = reusable ?? new FetchResponse.PartitionData();
         response.AbortedTransactions = source.Isolation == FetchIsolation.Committed ? [] : null;
         response.Records = Records.Empty;
         response.UnknownTags = null;
+
         var epochError = CheckDivergingEpoch(entry, partition, log, response);
         if (epochError != ErrorCode.None)
             return ErrorResponse(epochError);
-        var diverges = response.DivergingEpoch.Epoch != -1;
-        if (!diverges && (entry.FetchOffset < log.LogStartOffset || entry.FetchOffset > log.LogEndOffset))
-            return ErrorResponse(ErrorCode.OffsetOutOfRange);
-        // The fetch offset shows the follower's progress only if its log matches this one. Rereads repeat the same
-        // offset.
-        if (!diverges && isFirstRead && source.IsFollower)
+
+        // The fetch offset has a meaning in this log only if the client's log matches it.
+        var diverges = HasDivergingEpoch(response);
+        if (!diverges)
         {
-            var followerError = RecordFollowerFetch(entry, partition);
-            if (followerError != ErrorCode.None)
-                return ErrorResponse(followerError);
+            var offsetError = AcceptFetchOffset(entry, partition, log, isFirstRead);
+            if (offsetError != ErrorCode.None)
+                return ErrorResponse(offsetError);
         }
 
         var highWatermark = partition.HighWatermark;
@@ -499,20 +522,50 @@ internal sealed class FetchReader(
         response.LogStartOffset = source.IsFollower ? log.State.ConfirmedLogStartOffset : log.LogStartOffset.Value;
         if (diverges)
             return response;
+
         // Tombstones must stay while a replica is outside the ISR, because that replica could miss them. The leader
         // learns of a smaller ISR before its followers do, so it warns them in the notice.
         if (source.IsFollower)
             response.UnknownTags = partition.TombstoneGuard.NoticeForHighWatermark().Write();
-        if (
-            source.Rack.Length > 0
-            && finder.PreferredReplica(partition, source.Rack, source.Listener, entry.FetchOffset)
-                is { } preferredReplica
-        )
+
+        if (FindPreferredReplica(entry, partition) is { } preferredReplica)
         {
             response.PreferredReadReplica = preferredReplica.Value;
             return response;
         }
 
+        return ReadRecordsIfAny(entry, partition, log, response, stateBeforeRead, highWatermark, lastStableOffset);
+    }
+
+    /// <summary>Checks that the fetch offset is within the log, and records it as a follower's progress.</summary>
+    private ErrorCode AcceptFetchOffset(FetchEntry entry, Partition partition, PartitionLog log, bool isFirstRead)
+    {
+        if (entry.FetchOffset < log.LogStartOffset || entry.FetchOffset > log.LogEndOffset)
+            return ErrorCode.OffsetOutOfRange;
+
+        // Later reads of the same request repeat the same offset.
+        return isFirstRead && source.IsFollower ? RecordFollowerFetch(entry, partition) : ErrorCode.None;
+    }
+
+    /// <summary>The replica to redirect a consumer with a rack to (KIP-392), or null to serve it here.</summary>
+    private BrokerId? FindPreferredReplica(FetchEntry entry, Partition partition) =>
+        source.Rack.Length > 0
+            ? finder.PreferredReplica(partition, source.Rack, source.Listener, entry.FetchOffset)
+            : null;
+
+    /// <summary>
+    /// Adds records to the response, unless the client has all that it may read, or is a throttled follower.
+    /// </summary>
+    private FetchResponse.PartitionData ReadRecordsIfAny(
+        FetchEntry entry,
+        Partition partition,
+        PartitionLog log,
+        FetchResponse.PartitionData response,
+        in ObservedPartitionState stateBeforeRead,
+        HighWatermark highWatermark,
+        LastStableOffset lastStableOffset
+    )
+    {
         // Track the read position for the page cache. A follower at or above the high watermark does not count: those
         // records stay cached anyway, and it does not read them twice.
         if (!source.IsFollower || entry.FetchOffset < highWatermark.Value)
@@ -623,28 +676,19 @@ internal sealed class FetchReader(
                     return ErrorResponse(slice.Error);
                 if (slice.Records is not { } range)
                     return response;
-                if (source.IsFollower || source.IsRepair)
+                var needsNotice = source.IsFollower || source.IsRepair;
+                if (needsNotice && !TryAddNotice(response, partition, log, from, removalVersion))
                 {
-                    var notice = partition.TombstoneGuard.NoticeForRecords(log, from, removalVersion);
-                    if (notice is null)
-                    {
-                        // Compaction removed tombstones or markers during the read, so the records must not be sent.
-                        range.Dispose();
-                        return response;
-                    }
-
-                    response.UnknownTags = notice.Value.Write() ?? response.UnknownTags;
+                    // Compaction removed tombstones or markers during the read, so the records must not be sent.
+                    range.Dispose();
+                    return response;
                 }
 
                 // The file is read only when the response is sent, so the range carries its partition and the disk's
                 // read tracker.
                 (range.Owner, range.Reads) = (partition, diskReads);
                 if (source.IsFollower)
-                {
-                    finder.LeaderThrottle.Record(partition, finder.Self, range.Length);
-                    partition.Leader.RecordBytesSent(source.Replica.Value, range.Length);
-                }
-
+                    RecordBytesSentToFollower(partition, range.Length);
                 SetRecords(response, range, transactions);
                 return response;
             }
@@ -653,6 +697,31 @@ internal sealed class FetchReader(
         {
             return ErrorResponse(partition.ReportStorageFailure(log, fault, "reading"));
         }
+    }
+
+    /// <summary>
+    /// Adds the <see cref="TombstoneRemovalNotice"/> for the records that were just read. Returns false if compaction
+    /// has removed tombstones or markers since <paramref name="removalVersion"/> was captured.
+    /// </summary>
+    private static bool TryAddNotice(
+        FetchResponse.PartitionData response,
+        Partition partition,
+        PartitionLog log,
+        Offset from,
+        int removalVersion
+    )
+    {
+        var notice = partition.TombstoneGuard.NoticeForRecords(log, from, removalVersion);
+        if (notice is null)
+            return false;
+        response.UnknownTags = notice.Value.Write() ?? response.UnknownTags;
+        return true;
+    }
+
+    private void RecordBytesSentToFollower(Partition partition, int bytes)
+    {
+        finder.LeaderThrottle.Record(partition, finder.Self, bytes);
+        partition.Leader.RecordBytesSent(source.Replica.Value, bytes);
     }
 
     private bool MustAvoidDisk(

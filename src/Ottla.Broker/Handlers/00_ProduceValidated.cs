@@ -53,19 +53,25 @@ internal sealed class ProduceValidated(
         {
             var hosted = finder.FindTopic(topic.Name, topic.TopicId, byId: context.ApiVersion >= 13);
             // Unknown topics and unauthorized writes are left to the Produce handler.
-            if (
-                hosted?.Policy.ValidatesSchemas != true
-                || !context.Allows(Operation.Write, ResourceType.Topic, hosted.Name)
-            )
+            if (hosted is null || !hosted.Policy.ValidatesSchemas)
                 continue;
+            if (!context.Allows(Operation.Write, ResourceType.Topic, hosted.Name))
+                continue;
+
             foreach (var data in topic.PartitionData)
             {
                 var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-                if (
-                    SchemaValidation.Check(data.Records.Memory.Span, hosted, registry(), nowMs, mayParseSchemas) is
-                    { } violation
-                )
-                    (invalidBatches ??= []).Add(new(hosted, topic, data, violation));
+                var found = SchemaValidation.Check(
+                    data.Records.Memory.Span,
+                    hosted,
+                    registry(),
+                    nowMs,
+                    mayParseSchemas
+                );
+                if (found is not { } violation)
+                    continue;
+                invalidBatches ??= [];
+                invalidBatches.Add(new InvalidBatch(hosted, topic, data, violation));
             }
         }
 
@@ -112,15 +118,7 @@ internal sealed class ProduceValidated(
         var rejections = invalidBatches.ConvertAll(failure =>
             (failure.Topic, Response: CreateRejection(failure, registryError))
         );
-        foreach (var failure in invalidBatches)
-        {
-            failure.Topic.PartitionData.Remove(failure.Data);
-
-            // These fields point into the request's receive buffer, which must be free while the other batches wait for
-            // their commit.
-            failure.Data.Records = Records.Null;
-            failure.Data.UnknownTags = null;
-        }
+        RemoveFromRequest(invalidBatches);
 
         var result = await produce.Handle(request, context).ConfigureAwait(false);
         var response = (ProduceResponse?)result.Response;
@@ -138,6 +136,19 @@ internal sealed class ProduceValidated(
         }
 
         return result;
+    }
+
+    private static void RemoveFromRequest(List<InvalidBatch> invalidBatches)
+    {
+        foreach (var failure in invalidBatches)
+        {
+            failure.Topic.PartitionData.Remove(failure.Data);
+
+            // These fields point into the request's receive buffer, which must be free while the other batches wait for
+            // their commit.
+            failure.Data.Records = Records.Null;
+            failure.Data.UnknownTags = null;
+        }
     }
 
     private static ProduceResponse.PartitionProduceResponse CreateRejection(InvalidBatch failure, string? registryError)

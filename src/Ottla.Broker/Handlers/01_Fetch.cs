@@ -87,6 +87,18 @@ internal sealed class Fetch(
         context.IsInterBroker = source.IsFollower;
         if (source.IsFollower)
             Pipelining?.RecordFollowerSupport(source.Replica, request);
+        var reader = CreateReader(request, plan, source, context);
+        using (BeginLeaderDelayMeasurement(source))
+            reader.ReadAll();
+        var waitMs = Math.Max(request.MaxWaitMs, reader.RemoteWaitMs);
+        if (!reader.IsReadyToRespond && waitMs > 0 && reader.HasPartitionsToWaitFor)
+            return WaitAndRespond(plan, reader, waitMs, context);
+        using (reader)
+            return new(BuildResponse(plan, reader, context));
+    }
+
+    private FetchReader CreateReader(FetchRequest request, FetchPlan plan, FetchSource source, RequestContext context)
+    {
         var bytesMax = Math.Min(request.MaxBytes, fetchBytesMax());
         if (HasFetchQuota(context))
             bytesMax = Math.Min(bytesMax, context.Quotas!.FetchBytesMax(context.Principal.Name, context.ClientId));
@@ -96,17 +108,10 @@ internal sealed class Fetch(
         // A follower, or a broker that fetches to repair its replica, was authorized for ClusterAction and needs no
         // topic ACLs.
         var consumerAccess = source.IsFollower || source.IsRepair ? null : context.Access;
-        var reader = new FetchReader(plan, source, finder, UsesTopicIds(context), bytesMax, bytesMin)
+        return new FetchReader(plan, source, finder, UsesTopicIds(context), bytesMax, bytesMin)
         {
             ConsumerAccess = consumerAccess,
         };
-        using (BeginLeaderDelayMeasurement(source))
-            reader.ReadAll();
-        var waitMs = Math.Max(request.MaxWaitMs, reader.RemoteWaitMs);
-        if (!reader.IsReadyToRespond && waitMs > 0 && reader.HasPartitionsToWaitFor)
-            return WaitAndRespond(plan, reader, waitMs, context);
-        using (reader)
-            return new(BuildResponse(plan, reader, context));
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -218,10 +223,10 @@ internal sealed class Fetch(
     {
         // Leave brokers out of the statistics on which clients use a topic. They fetch like consumers to repair logs,
         // to copy records to dead-letter topics, and to read internal topics.
-        if (
+        var isFromBroker =
             BrokerLinks.IsBrokerClientId(context.ClientId)
-            && context.Allows(Operation.ClusterAction, ResourceType.Cluster)
-        )
+            && context.Allows(Operation.ClusterAction, ResourceType.Cluster);
+        if (isFromBroker)
             return;
         foreach (var topic in response.Responses)
         {
@@ -272,10 +277,8 @@ internal sealed class Fetch(
         RequestContext context
     )
     {
-        if (
-            finder.LeaderOf(key.Topic, key.TopicId, UsesTopicIds(context), key.Partition, context.ListenerName)
-            is not { } leader
-        )
+        var found = finder.LeaderOf(key.Topic, key.TopicId, UsesTopicIds(context), key.Partition, context.ListenerName);
+        if (found is not { } leader)
             return;
         partitionResponse.CurrentLeader.LeaderId = leader.Leader;
         partitionResponse.CurrentLeader.LeaderEpoch = leader.Epoch.Value;

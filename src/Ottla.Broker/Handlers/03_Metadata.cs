@@ -97,27 +97,37 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
             return DescribeTopic(topic, image, request, context);
         if (TopicName.WhyInvalid(requested.Name) is not null)
             return new() { ErrorCode = ErrorCode.InvalidTopicException, Name = requested.Name };
+
         var clientAllowsCreation = context.ApiVersion < 4 || request.AllowAutoTopicCreation;
+        return clientAllowsCreation ? StartAutoCreation(requested.Name, context) : UnknownTopic(requested.Name);
+    }
+
+    /// <summary>Starts to create a missing topic if that is allowed, and returns the result for the client.</summary>
+    private MetadataResponse.MetadataResponseTopic StartAutoCreation(string name, RequestContext context)
+    {
         // If the broker would create this topic automatically, the client needs the Create permission, and the broker's
         // limits must admit it.
-        if (clientAllowsCreation && creation.MayAutoCreate(requested.Name))
+        if (creation.MayAutoCreate(name))
         {
-            if (!CreateTopics.IsAuthorized(requested.Name, context))
-                return Denied(requested.Name);
+            if (!CreateTopics.IsAuthorized(name, context))
+                return Denied(name);
 
-            if (!creation.IsWithinLimits(requested.Name, context))
-                return new() { ErrorCode = ErrorCode.PolicyViolation, Name = requested.Name };
+            if (!creation.IsWithinLimits(name, context))
+                return new() { ErrorCode = ErrorCode.PolicyViolation, Name = name };
         }
+
         // This starts the creation only if the broker allows it, and does not wait for it.
-        if (clientAllowsCreation)
-            creation.StartAutoCreation(requested.Name, context);
-        return new()
+        creation.StartAutoCreation(name, context);
+        return UnknownTopic(name);
+    }
+
+    private static MetadataResponse.MetadataResponseTopic UnknownTopic(string name) =>
+        new()
         {
             ErrorCode = ErrorCode.UnknownTopicOrPartition,
-            Name = requested.Name,
-            IsInternal = TopicNames.IsInternal(requested.Name),
+            Name = name,
+            IsInternal = TopicNames.IsInternal(name),
         };
-    }
 
     private static MetadataResponse.MetadataResponseTopic DescribeTopicById(
         MetadataRequest.MetadataRequestTopic requested,

@@ -24,13 +24,16 @@ internal sealed class OffsetCommit(GroupCoordinator groups, PublishedMetadata cl
     {
         // A mirror copies topics and group offsets from another cluster. Once a topic is promoted to a normal topic,
         // consumers commit here, and a delayed commit from the mirror must not move their group back.
-        if (context.ClientId == MirrorHost.ClientId && !request.Topics.TrueForAll(topic => IsImported(topic.Name)))
-            return new(
-                (OffsetCommitResponse?)ErrorResponses.ForRequest(request, context.ApiVersion, ErrorCode.PolicyViolation)
-            );
+        var isFromMirror = context.ClientId == MirrorHost.ClientId;
+        if (isFromMirror && !request.Topics.TrueForAll(topic => IsImported(topic.Name)))
+        {
+            var refusal = ErrorResponses.ForRequest(request, context.ApiVersion, ErrorCode.PolicyViolation);
+            return new((OffsetCommitResponse?)refusal);
+        }
+
         // For mirrored topics, a leader epoch marks an offset as committed by a local client. The mirror commits
         // without an epoch.
-        if (context.ClientId != MirrorHost.ClientId)
+        if (!isFromMirror)
             LocalCommits.AddLeaderEpochs(request, cluster.Image);
         return new(groups.CommitOffsets(request, context.ToCoordinatorCaller())!);
     }

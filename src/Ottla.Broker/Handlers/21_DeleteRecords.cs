@@ -11,8 +11,7 @@ namespace Ottla.Broker.Handlers;
 /// <remarks>
 /// Offset -1 means the high watermark. Internal topics reject the request, and so do compact-only topics and topics
 /// with deletion protection (POLICY_VIOLATION). The response waits until every live replica has advanced its log start
-/// offset, or fails with REQUEST_TIMED_OUT. v2:
-/// flexible.
+/// offset, or fails with REQUEST_TIMED_OUT. v2: flexible.
 /// </remarks>
 internal sealed class DeleteRecords(PartitionFinder finder, LogDirectories logs, TimeProvider time)
     : IHandler<DeleteRecordsRequest, DeleteRecordsResponse>

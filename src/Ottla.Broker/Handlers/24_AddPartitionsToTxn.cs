@@ -107,9 +107,11 @@ internal sealed class AddPartitionsToTxn(TransactionCoordinator transactions, Pu
             return BuildResults(topics, partition =>
                 unknown.Contains(partition) ? ErrorCode.UnknownTopicOrPartition : ErrorCode.OperationNotAttempted
             );
-        var result = await (
-            verifyOnly ? transactions.VerifyPartitions(request, caller) : transactions.AddPartitions(request, caller)
-        ).ConfigureAwait(false);
+
+        var operation = verifyOnly
+            ? transactions.VerifyPartitions(request, caller)
+            : transactions.AddPartitions(request, caller);
+        var result = await operation.ConfigureAwait(false);
         return BuildResults(topics, partition => ErrorForVersion(result.ErrorOf(partition), caller.ApiVersion));
     }
 

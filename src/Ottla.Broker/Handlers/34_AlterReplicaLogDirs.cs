@@ -46,8 +46,13 @@ internal sealed class AlterReplicaLogDirs(LogDirectories directories, PublishedM
         return new AlterReplicaLogDirsResponse { Results = [.. results.Values] };
     }
 
-    private ErrorCode Move(TopicPartition partition, string path) =>
-        directories.FindDirectory(path) is not null && cluster.Image.Topics.Find(partition) is null
-            ? ErrorCode.UnknownTopicOrPartition
-            : directories.BeginMove(partition, path);
+    private ErrorCode Move(TopicPartition partition, string path)
+    {
+        // An unknown directory is reported first, by BeginMove.
+        var isKnownDirectory = directories.FindDirectory(path) is not null;
+        if (isKnownDirectory && cluster.Image.Topics.Find(partition) is null)
+            return ErrorCode.UnknownTopicOrPartition;
+
+        return directories.BeginMove(partition, path);
+    }
 }

@@ -38,24 +38,16 @@ internal sealed class DescribeLogDirs(LogDirectories directories)
             var requestedLogs = described.Logs.Where(log => requested is null || requested.Contains(log.Partition));
             foreach (var topic in requestedLogs.GroupBy(log => log.Partition.Topic))
             {
-                result.Topics.Add(
-                    new()
+                var partitions = topic
+                    .OrderBy(log => log.Partition.Partition)
+                    .Select(log => new DescribeLogDirsResponse.DescribeLogDirsPartition
                     {
-                        Name = topic.Key,
-                        Partitions =
-                        [
-                            .. topic
-                                .OrderBy(log => log.Partition.Partition)
-                                .Select(log => new DescribeLogDirsResponse.DescribeLogDirsPartition
-                                {
-                                    PartitionIndex = log.Partition.Partition,
-                                    PartitionSize = log.SizeBytes,
-                                    OffsetLag = log.OffsetLag,
-                                    IsFutureKey = log.IsFuture,
-                                }),
-                        ],
-                    }
-                );
+                        PartitionIndex = log.Partition.Partition,
+                        PartitionSize = log.SizeBytes,
+                        OffsetLag = log.OffsetLag,
+                        IsFutureKey = log.IsFuture,
+                    });
+                result.Topics.Add(new() { Name = topic.Key, Partitions = [.. partitions] });
             }
 
             response.Results.Add(result);

@@ -82,28 +82,7 @@ internal sealed class IncrementalAlterConfigsAtNode(
         // Validation may read key stores, so this first moves off the thread that polls sockets if necessary.
         if (validator is not null)
             await validator.SwitchToWorkerThread;
-        List<IncrementalAlterConfigsRequest.AlterConfigsResource> resourcesToForward = [],
-            loggerResources = [];
-        var localResults = new List<IncrementalAlterConfigsResponse.AlterConfigsResourceResponse>();
-        foreach (var resource in request.Resources)
-        {
-            if (resource.ResourceType == (sbyte)ConfigResourceType.BrokerLogger)
-                loggerResources.Add(resource);
-            else if (ValidateBrokerResource(resource) is { } refusal)
-                localResults.Add(ToResult(resource, refusal));
-            else
-                resourcesToForward.Add(resource);
-        }
-
-        foreach (var resource in loggerResources)
-        {
-            var isDuplicate = loggerResources.Count(other => other.ResourceName == resource.ResourceName) > 1;
-            var loggerRefusal = isDuplicate
-                ? new ConfigRefusal(ErrorCode.InvalidRequest, "Each resource must appear at most once.")
-                : AlterLoggers(resource, request.ValidateOnly);
-            localResults.Add(ToResult(resource, loggerRefusal));
-        }
-
+        var localResults = HandleLocalResources(request, out var resourcesToForward);
         var response = new IncrementalAlterConfigsResponse();
         var isFullyHandledLocally = resourcesToForward.Count == 0 && localResults.Count > 0;
         if (!isFullyHandledLocally)
@@ -129,6 +108,40 @@ internal sealed class IncrementalAlterConfigsAtNode(
 
         response.Responses.AddRange(localResults);
         return response;
+    }
+
+    /// <summary>
+    /// Rejects invalid broker configs and applies logger changes. Returns the results of these resources.
+    /// </summary>
+    /// <param name="resourcesToForward">All other resources, on which the controller must decide.</param>
+    private List<IncrementalAlterConfigsResponse.AlterConfigsResourceResponse> HandleLocalResources(
+        IncrementalAlterConfigsRequest request,
+        out List<IncrementalAlterConfigsRequest.AlterConfigsResource> resourcesToForward
+    )
+    {
+        resourcesToForward = [];
+        var loggerResources = new List<IncrementalAlterConfigsRequest.AlterConfigsResource>();
+        var localResults = new List<IncrementalAlterConfigsResponse.AlterConfigsResourceResponse>();
+        foreach (var resource in request.Resources)
+        {
+            if (resource.ResourceType == (sbyte)ConfigResourceType.BrokerLogger)
+                loggerResources.Add(resource);
+            else if (ValidateBrokerResource(resource) is { } refusal)
+                localResults.Add(ToResult(resource, refusal));
+            else
+                resourcesToForward.Add(resource);
+        }
+
+        foreach (var resource in loggerResources)
+        {
+            var isDuplicate = loggerResources.Count(other => other.ResourceName == resource.ResourceName) > 1;
+            var loggerRefusal = isDuplicate
+                ? new ConfigRefusal(ErrorCode.InvalidRequest, "Each resource must appear at most once.")
+                : AlterLoggers(resource, request.ValidateOnly);
+            localResults.Add(ToResult(resource, loggerRefusal));
+        }
+
+        return localResults;
     }
 
     private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse ToResult(

@@ -45,9 +45,8 @@ internal sealed class DescribeQuorum(ControllerService controller, Forwarder? fo
         if (context.ApiVersion < 2)
         {
             response.Nodes.Clear();
-            foreach (
-                var replica in partitions.SelectMany(partition => partition.CurrentVoters.Concat(partition.Observers))
-            )
+            var replicas = partitions.SelectMany(partition => partition.CurrentVoters.Concat(partition.Observers));
+            foreach (var replica in replicas)
                 replica.ReplicaDirectoryId = Uuid.Zero;
         }
 

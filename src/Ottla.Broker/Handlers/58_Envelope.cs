@@ -104,11 +104,9 @@ internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? author
             return ErrorCode.InvalidRequest;
         if (_endpoints!.Find(header.ApiKey) is not { } endpoint || !endpoint.Versions.Contains(header.ApiVersion))
             return ErrorCode.UnsupportedVersion;
-        (innerContext.ApiKey, innerContext.ApiVersion, innerContext.ClientId) = (
-            header.ApiKey,
-            header.ApiVersion,
-            header.ClientId
-        );
+        innerContext.ApiKey = header.ApiKey;
+        innerContext.ApiVersion = header.ApiVersion;
+        innerContext.ClientId = header.ClientId;
         innerResult = endpoint.Run(ref reader, innerContext);
         return ErrorCode.None;
     }

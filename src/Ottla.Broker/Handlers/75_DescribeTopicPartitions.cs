@@ -33,16 +33,15 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
     )
     {
         var image = cluster.Image;
+        if (HasInvalidCursor(request))
+        {
+            var failedTopics = request.Topics.Select(topic => InvalidRequestResult(topic.Name));
+            return new(new DescribeTopicPartitionsResponse { Topics = [.. failedTopics] });
+        }
+
         // An empty list requests all topics.
         var hasTopicList = request.Topics.Count > 0;
-        if (HasInvalidCursor(request))
-            return new(
-                new DescribeTopicPartitionsResponse
-                {
-                    Topics = [.. request.Topics.Select(topic => InvalidRequestResult(topic.Name))],
-                }
-            );
-        var names = hasTopicList ? request.Topics.Select(t => t.Name) : image.Topics.ByName.Keys;
+        var names = hasTopicList ? request.Topics.Select(topic => topic.Name) : image.Topics.ByName.Keys;
         var response = new DescribeTopicPartitionsResponse();
         var remainingPartitions = Math.Clamp(request.ResponsePartitionLimit, 1, partitionsMax);
         foreach (var name in SortedFrom(names, request.Cursor?.TopicName ?? ""))

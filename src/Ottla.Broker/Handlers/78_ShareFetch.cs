@@ -211,10 +211,9 @@ internal sealed class ShareFetch(
 
         void RecordRead(Uuid id, long bytes)
         {
-            if (
-                finder.FindTopic("", id, byId: true) is { } topic
-                && context.Allows(Operation.Read, ResourceType.Topic, topic.Name)
-            )
+            if (finder.FindTopic(name: "", id, byId: true) is not { } topic)
+                return;
+            if (context.Allows(Operation.Read, ResourceType.Topic, topic.Name))
                 context.TopicUsage?.Record(topic.Name, writes: false, bytes);
         }
     }

@@ -42,26 +42,7 @@ internal sealed class ShareAcknowledge(
             return Failed(error, error.UsualMessage());
 
         var settings = settingsOf(session.Group);
-        var acknowledge = new AcknowledgeOperation(session, settings, request.IsRenewAck);
-        foreach (var topic in request.Topics)
-        {
-            foreach (var partition in topic.Partitions)
-            {
-                // A partition that the client may not read is added with that error, and its acknowledgements are not
-                // applied.
-                var added = acknowledge.AddPartition(
-                    new(topic.TopicId, partition.PartitionIndex),
-                    context.CheckRead(finder, topic.TopicId)
-                );
-                foreach (var batch in partition.AcknowledgementBatches)
-                    added.Acknowledgements.Add(
-                        batch.FirstOffset,
-                        batch.LastOffset,
-                        CollectionsMarshal.AsSpan(batch.AcknowledgeTypes)
-                    );
-            }
-        }
-
+        var acknowledge = CollectAcknowledgements(request, session, settings, context);
         await acknowledge.ApplyAndStore().ConfigureAwait(false);
         // Wake the fetches that wait for the records that these acknowledgements have made available.
         acknowledge.WakeWaiters();
@@ -71,6 +52,34 @@ internal sealed class ShareAcknowledge(
         foreach (var result in acknowledge.Partitions)
             AddPartitionResult(response, result, context);
         return response;
+    }
+
+    /// <summary>Returns the request's acknowledgements, which are not applied yet.</summary>
+    private AcknowledgeOperation CollectAcknowledgements(
+        ShareAcknowledgeRequest request,
+        ShareSession session,
+        ShareGroupSettings settings,
+        RequestContext context
+    )
+    {
+        var acknowledge = new AcknowledgeOperation(session, settings, request.IsRenewAck);
+        foreach (var topic in request.Topics)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                // A partition that the client may not read is added with that error, and its acknowledgements are not
+                // applied.
+                var readError = context.CheckRead(finder, topic.TopicId);
+                var added = acknowledge.AddPartition(new(topic.TopicId, partition.PartitionIndex), readError);
+                foreach (var batch in partition.AcknowledgementBatches)
+                {
+                    var types = CollectionsMarshal.AsSpan(batch.AcknowledgeTypes);
+                    added.Acknowledgements.Add(batch.FirstOffset, batch.LastOffset, types);
+                }
+            }
+        }
+
+        return acknowledge;
     }
 
     private static ShareAcknowledgeResponse Failed(ErrorCode error, string? message) =>
@@ -93,23 +102,34 @@ internal sealed class ShareAcknowledge(
             ErrorMessage = result.Message,
         };
         response.Responses[^1].Partitions.Add(partition);
-        if (result.Error != ErrorCode.NotLeaderOrFollower)
+        if (result.Error == ErrorCode.NotLeaderOrFollower)
+            AddLeaderHint(response, topic, partition, context.ListenerName);
+    }
+
+    /// <summary>Adds the current leader and its endpoint to a leadership error (KIP-951).</summary>
+    private void AddLeaderHint(
+        ShareAcknowledgeResponse response,
+        Uuid topicId,
+        ShareAcknowledgeResponse.PartitionData partition,
+        string listener
+    )
+    {
+        var found = finder.LeaderOf(name: "", topicId, byId: true, partition.PartitionIndex, listener);
+        partition.CurrentLeader = new() { LeaderId = found?.Leader ?? -1, LeaderEpoch = found?.Epoch.Value ?? -1 };
+        if (found is not { Endpoint: { } endpoint } leader)
             return;
-        // Add the current leader and its endpoint (KIP-951). The lookup is by topic ID, so the name is empty.
-        var leader = finder.LeaderOf("", topic, byId: true, index, context.ListenerName);
-        partition.CurrentLeader = new() { LeaderId = leader?.Leader ?? -1, LeaderEpoch = leader?.Epoch.Value ?? -1 };
-        if (
-            leader is { Endpoint: { } endpoint, Leader: var id, Rack: var rack }
-            && !response.NodeEndpoints.Exists(node => node.NodeId == id)
-        )
-            response.NodeEndpoints.Add(
-                new()
-                {
-                    NodeId = id,
-                    Host = endpoint.Host,
-                    Port = endpoint.Port,
-                    Rack = rack,
-                }
-            );
+
+        if (response.NodeEndpoints.Exists(node => node.NodeId == leader.Leader))
+            return;
+
+        response.NodeEndpoints.Add(
+            new()
+            {
+                NodeId = leader.Leader,
+                Host = endpoint.Host,
+                Port = endpoint.Port,
+                Rack = leader.Rack,
+            }
+        );
     }
 }

@@ -39,13 +39,26 @@ internal sealed class StreamsGroupHeartbeat(
         var (response, missingTopics) = await groups
             .StreamsHeartbeat(request, context.ToCoordinatorCaller())
             .ConfigureAwait(false);
-        if (missingTopics.Count == 0)
-            return response;
+        if (missingTopics.Count > 0)
+            CreateMissingTopics(missingTopics, response, context);
+        return response;
+    }
+
+    /// <summary>
+    /// Starts to create the missing topics that the client may create, and adds the reasons why topics are still
+    /// missing to the response.
+    /// </summary>
+    private void CreateMissingTopics(
+        IEnumerable<CreateTopicsRequest.CreatableTopic> missingTopics,
+        StreamsGroupHeartbeatResponse response,
+        RequestContext context
+    )
+    {
         var byIsAuthorized = missingTopics.ToLookup(topic => CreateTopics.IsAuthorized(topic.Name, context));
         var authorized = byIsAuthorized[true];
         var unauthorized = byIsAuthorized[false];
-        // The coordinator adds this status whenever it reports missing topics. The reasons why they are still missing
-        // are appended to it.
+
+        // The coordinator adds this status whenever it reports missing topics.
         var status = response.Status!.Find(static status =>
             status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics
         )!;
@@ -56,8 +69,6 @@ internal sealed class StreamsGroupHeartbeat(
             var names = string.Join(", ", unauthorized.Select(static topic => topic.Name));
             status.StatusDetail += $"; Unauthorized to CREATE on topics {Quote.Of(names)}.";
         }
-
-        return response;
     }
 
     /// <summary>Every topic that a topology names.</summary>

@@ -10,10 +10,18 @@ namespace Ottla.Broker.Importing;
 /// once the result is replicated, and so would survive the loss of this leader. Any thread.
 /// </summary>
 /// <remarks>
+/// <para>
 /// An import appends batches from another cluster or from a backup at their original offsets. Clients cannot write to
-/// the topic until the import has ended. Each request is one step, with one chunk of work per partition. The tool first
-/// appends batches, then closes each partition (optionally aborting its open transactions), and finally confirms that
-/// each leader accepts normal writes.
+/// the topic until the import has ended. Each request is one step, with one chunk of work per partition:
+/// </para>
+/// <list type="number">
+/// <item>The tool appends batches, in as many requests as it needs.</item>
+/// <item>
+/// The tool seals the import through a topic config, so that no more batches are accepted. It then closes each
+/// partition, and optionally aborts its open transactions.
+/// </item>
+/// <item>The tool ends the import in the topic's config, and confirms that each leader accepts normal writes.</item>
+/// </list>
 /// </remarks>
 internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>> storeLogStarts, TimeProvider time)
 {
@@ -47,27 +55,16 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         if (finder.Find(topic, number) is not { } partition)
             return new(finder.GetNotHostedError(topic, number));
         if (request.Step == ImportStep.ConfirmWritable)
-        {
-            // A retriable error, until this leader has applied the metadata change that ends the import.
-            if (partition.Topic.Policy.Import.IsImporting)
-                return new(ErrorCode.LeaderNotAvailable);
-            return new(partition.CheckLeader(LeaderEpoch.None));
-        }
+            return ConfirmWritable(partition);
 
         await partition.WriteMonitor.SwitchToDiskThreadIfSlow().ConfigureAwait(false);
 
-        // The owner identifies the restore or mirror, and must match the topic's config. Before the closing step, the
-        // tool seals the import through a topic config, so that no more batches are accepted.
+        // The owner identifies the restore or mirror, and must match the topic's config.
         var import = new PartitionImport(partition, request.Owner, time);
-        var result =
-            request.Step == ImportStep.Append
-                ? import.Append(chunk, sourceEpoch: LeaderEpoch.None, out var committed)
-                : import.FinishSealedImport(
-                    abortsOpenTransactions: request.Step == ImportStep.AbortOpenTransactions,
-                    out committed
-                );
+        var result = AppendOrClose(import, request.Step, chunk, out var committed);
         if (result.Error != ErrorCode.None)
             return result;
+
         var error = await deadline.AwaitOrTimeOut(committed).ConfigureAwait(false);
 
         // A retried request appends nothing, but the batches of the first attempt may not be replicated yet.
@@ -87,9 +84,30 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
             error = await deadline.AwaitOrTimeOut(import.AdvanceLogStartOffset(chunk.Start)).ConfigureAwait(false);
         if (error != ErrorCode.None)
             return new(error);
-        return result with
-        {
-            Position = result.Position with { Start = Offset.Max(result.Position.Start, chunk.Start) },
-        };
+
+        var logStart = Offset.Max(result.Position.Start, chunk.Start);
+        return result with { Position = result.Position with { Start = logStart } };
+    }
+
+    private static ImportResult ConfirmWritable(Partition partition)
+    {
+        // A retriable error, until this leader has applied the metadata change that ends the import.
+        if (partition.Topic.Policy.Import.IsImporting)
+            return new(ErrorCode.LeaderNotAvailable);
+        return new(partition.CheckLeader(LeaderEpoch.None));
+    }
+
+    private static ImportResult AppendOrClose(
+        PartitionImport import,
+        ImportStep step,
+        ImportChunk chunk,
+        out Task<ErrorCode> committed
+    )
+    {
+        if (step == ImportStep.Append)
+            return import.Append(chunk, sourceEpoch: LeaderEpoch.None, out committed);
+
+        var abortsOpenTransactions = step == ImportStep.AbortOpenTransactions;
+        return import.FinishSealedImport(abortsOpenTransactions, out committed);
     }
 }

@@ -145,9 +145,10 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
                 return new(error, "The import was sealed, and accepts no more records.");
             if (error != ErrorCode.None)
                 return new(error);
-            if (batches[^1].Error != ErrorCode.None)
-                return new(batches[^1].Error);
-            Invariant.That(batches[^1].BaseOffset + batches[^1].Header.LastOffsetDelta + 1 == plan.EndOffset);
+            ref readonly var lastBatch = ref batches[^1];
+            if (lastBatch.Error != ErrorCode.None)
+                return new(lastBatch.Error);
+            Invariant.That(lastBatch.BaseOffset + lastBatch.Header.LastOffsetDelta + 1 == plan.EndOffset);
         }
 
         return new ImportResult(

@@ -158,10 +158,7 @@ internal sealed class GroupMetrics : IMetricSource
             Metric.Gauge(
                 "ottla_consumergroup_lag_unknown",
                 "Committed offsets whose lag is missing or outdated in this scrape.",
-                () =>
-                    _committed.Count(committed =>
-                        _collector.IsOverdue || _endOffsets.MissedLastRefresh(new(committed.Topic, committed.Partition))
-                    )
+                () => _committed.Count(IsLagUnknown)
             ),
             Metric.Gauge(
                 "ottla_consumergroup_end_offsets_age_seconds",
@@ -216,14 +213,12 @@ internal sealed class GroupMetrics : IMetricSource
 
     private void AddGroupCounts(ISamples samples)
     {
-        foreach (
-            var kind in (ReadOnlySpan<GroupKind>)
-                [GroupKind.Classic, GroupKind.Consumer, GroupKind.Share, GroupKind.Streams]
-        )
-            samples.Add(
-                _snapshot.Groups.Where(entry => entry.Key.Kind == kind).Sum(static entry => entry.Value),
-                new Label("protocol", kind.WireName())
-            );
+        ReadOnlySpan<GroupKind> kinds = [GroupKind.Classic, GroupKind.Consumer, GroupKind.Share, GroupKind.Streams];
+        foreach (var kind in kinds)
+        {
+            var count = _snapshot.Groups.Where(entry => entry.Key.Kind == kind).Sum(static entry => entry.Value);
+            samples.Add(count, new Label("protocol", kind.WireName()));
+        }
     }
 
     private void AddStateCounts(ISamples samples, GroupKind kind, string[] states)
@@ -237,6 +232,9 @@ internal sealed class GroupMetrics : IMetricSource
         samples.Add(_snapshot.Partitions, new Label("state", "active"));
         samples.Add(_snapshot.Loading, new Label("state", "loading"));
     }
+
+    private bool IsLagUnknown(CommittedOffset committed) =>
+        _collector.IsOverdue || _endOffsets.MissedLastRefresh(new(committed.Topic, committed.Partition));
 
     private double? LagOf(CommittedOffset committed) =>
         _endOffsets.FindHistory(new(committed.Topic, committed.Partition)) is { } history

@@ -122,17 +122,14 @@ internal sealed class MirrorMetrics : IMetricSource
 
     private void AddStateCounts(ISamples samples)
     {
+        MirrorState[] states = [MirrorState.Copying, MirrorState.Waiting, MirrorState.Paused, MirrorState.Stopped];
         foreach (var (session, ledPartitions) in _mirrors)
         {
-            foreach (
-                var state in (MirrorState[])
-                    [MirrorState.Copying, MirrorState.Waiting, MirrorState.Paused, MirrorState.Stopped]
-            )
-                samples.Add(
-                    ledPartitions.Count(status => status.State == state),
-                    MirrorLabelOf(session),
-                    new("state", $"{state}")
-                );
+            foreach (var state in states)
+            {
+                var count = ledPartitions.Count(status => status.State == state);
+                samples.Add(count, MirrorLabelOf(session), new("state", $"{state}"));
+            }
         }
     }
 

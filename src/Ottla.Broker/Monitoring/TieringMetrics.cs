@@ -107,16 +107,13 @@ internal sealed class TieringMetrics : IMetricSource
 
     public ValueTask Refresh(CancellationToken cancellation)
     {
-        _topics =
-        [
-            .. _partitions()
-                .GroupBy(static partition => partition.Name.Topic)
-                .Select(static topic =>
-                    (topic.Key, topic.Select(static partition => partition.Usage()).OfType<RemoteUsage>().ToArray())
-                ),
-        ];
+        var partitionsByTopic = _partitions().GroupBy(static partition => partition.Name.Topic);
+        _topics = [.. partitionsByTopic.Select(static topic => (topic.Key, UsagesOfLedPartitions(topic)))];
         return ValueTask.CompletedTask;
     }
+
+    private static RemoteUsage[] UsagesOfLedPartitions(IEnumerable<TieredPartition> partitions) =>
+        [.. partitions.Select(static partition => partition.Usage()).OfType<RemoteUsage>()];
 
     private Metric TotalAndPerTopicCounter(string name, string help, Func<RemoteCounters, long> value) =>
         Metric.Counter($"{Prefix}{name}_total", help, samples =>

@@ -92,16 +92,17 @@ internal sealed class TimeLagEstimator
 
         // Estimate the append time only once. The history drops samples as it grows, so a later estimate would be less
         // accurate.
-        if (lag.AppendedAtMs is null)
-        {
-            var appendedAtMs = history.LastSampleMs - history.AgeOfMs(first.Offset);
-            var isOlderThanHistory = first.Offset < history.FirstOffset;
-            if (isOlderThanHistory && first.TimestampMs is { } timestampMs)
-                appendedAtMs = Math.Min(appendedAtMs, timestampMs);
-            lag.AppendedAtMs = appendedAtMs;
-        }
-
+        lag.AppendedAtMs ??= EstimateAppendTimeMs(first, history);
         return Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds() - lag.AppendedAtMs.Value);
+    }
+
+    private static long EstimateAppendTimeMs(FirstRecord record, EndOffsetHistory history)
+    {
+        var appendedAtMs = history.LastSampleMs - history.AgeOfMs(record.Offset);
+        var isOlderThanHistory = record.Offset < history.FirstOffset;
+        if (isOlderThanHistory && record.TimestampMs is { } timestampMs)
+            return Math.Min(appendedAtMs, timestampMs);
+        return appendedAtMs;
     }
 
     /// <summary>

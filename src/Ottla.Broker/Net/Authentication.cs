@@ -19,9 +19,17 @@ namespace Ottla.Broker.Net;
 /// The TLS handshake, the SASL login and the re-authentications (KIP-368) of one connection, which owns it.
 /// </summary>
 /// <remarks>
+/// <para>
+/// The connection first calls <see cref="Begin"/> for the TLS handshake. It then shows each frame to
+/// <see cref="AdmitToHandler"/>, and passes the frames that are not admitted to <see cref="HandleLoginFrame"/>. A SASL
+/// login is an optional ApiVersions request, a SaslHandshake, and an exchange of SaslAuthenticate requests. A
+/// re-authentication repeats the last two steps.
+/// </para>
+/// <para>
 /// Until the peer has authenticated, its frames must be small, it has a deadline, and it may send only one ApiVersions
 /// request besides the SASL requests. Every failure closes the connection, so requests that were pipelined behind a
 /// failed login never run. An expired session is closed at its next request, as in Kafka.
+/// </para>
 /// </remarks>
 /// <param name="endpoints">
 /// The listener's APIs. An endpoint has the supported versions, the parser and the handler of one API.
@@ -101,6 +109,15 @@ internal sealed class Authentication(
         // With SASL, the login follows and determines the principal.
         if (_stage != Stage.Done)
             return true;
+        return CompleteTlsLogin(tls);
+    }
+
+    /// <summary>
+    /// Logs the client in on a listener without SASL, as the user that its certificate names, if it has one. False if
+    /// the connection must be closed.
+    /// </summary>
+    private bool CompleteTlsLogin(TlsStream tls)
+    {
         if (tls.PeerCertificate is { } certificate)
         {
             var subject = SubjectOf(certificate);
@@ -172,20 +189,7 @@ internal sealed class Authentication(
 
         var header = ParseRequestIntoContext(frame, out var endpoint);
         if (_stage != Stage.Exchange)
-        {
-            if (context.Request is SaslHandshakeRequest handshake)
-                return Handshake(handshake, header, responses);
-            if (_hasLoggedIn)
-                return Fail(
-                    MechanismName,
-                    "the session has expired, and the client did not re-authenticate",
-                    context.Principal.Name
-                );
-            return Fail(
-                MechanismName,
-                $"the client sent {header.ApiKey} before a SASL handshake. Check its security.protocol"
-            );
-        }
+            return HandleRequestBeforeExchange(header, responses);
 
         if (context.Request is not SaslAuthenticateRequest request)
         {
@@ -201,6 +205,27 @@ internal sealed class Authentication(
 
     public void Dispose() => ReleaseLoginResources();
 
+    /// <summary>
+    /// Handles a request outside a SASL exchange, where only a SaslHandshake is valid. False if the connection must be
+    /// closed.
+    /// </summary>
+    private bool HandleRequestBeforeExchange(RequestHeader header, ResponseBuffer responses)
+    {
+        if (context.Request is SaslHandshakeRequest handshake)
+            return Handshake(handshake, header, responses);
+
+        if (_hasLoggedIn)
+        {
+            const string reason = "the session has expired, and the client did not re-authenticate";
+            return Fail(MechanismName, reason, context.Principal.Name);
+        }
+
+        return Fail(
+            MechanismName,
+            $"the client sent {header.ApiKey} before a SASL handshake. Check its security.protocol"
+        );
+    }
+
     private void ReleaseLoginResources()
     {
         _deadlineTimer?.Dispose();
@@ -215,12 +240,16 @@ internal sealed class Authentication(
     {
         var reader = new MessageReader(frame);
         var header = RequestHeader.Read(ref reader);
-        var isExpected = header.ApiKey == (_stage == Stage.Exchange ? ApiKey.SaslAuthenticate : ApiKey.SaslHandshake);
+        var expectedApi = _stage == Stage.Exchange ? ApiKey.SaslAuthenticate : ApiKey.SaslHandshake;
         var getsRefusal = _stage == Stage.Exchange && frame.Length <= RefusedRequestBytesMax;
-        endpoint = isExpected || getsRefusal ? endpoints.Find(header.ApiKey) : null;
+        var getsResponse = header.ApiKey == expectedApi || getsRefusal;
+        endpoint = getsResponse ? endpoints.Find(header.ApiKey) : null;
         if (endpoint is not null && !endpoint.Versions.Contains(header.ApiVersion))
             endpoint = null;
-        (context.ApiKey, context.ApiVersion, context.Request) = (header.ApiKey, header.ApiVersion, null);
+
+        context.ApiKey = header.ApiKey;
+        context.ApiVersion = header.ApiVersion;
+        context.Request = null;
         context.ClientId = header.ClientId;
         endpoint?.Read(ref reader, context);
         return header;
@@ -304,13 +333,7 @@ internal sealed class Authentication(
             };
         }
 
-        // The session ends when the credential expires or at the configured limit, whichever is first. 0 means no
-        // limit.
-        var limitMs = _mechanism!.SessionMsMax;
-        var effectiveLimitMs = limitMs > 0 ? limitMs : long.MaxValue;
-        _sessionLifetimeMs = expiresAtMs is { } expiry
-            ? Math.Clamp(expiry - security.Environment.UnixMs, 1, effectiveLimitMs)
-            : limitMs;
+        _sessionLifetimeMs = SessionLifetimeMsFor(expiresAtMs);
         context.Principal = principal;
         if (!_hasLoggedIn)
             AssignToUser(MechanismName);
@@ -323,10 +346,22 @@ internal sealed class Authentication(
         _saslServer = null;
     }
 
+    /// <summary>
+    /// The session ends when the credential expires or at the configured limit, whichever is first. 0 means no limit.
+    /// </summary>
+    private long SessionLifetimeMsFor(long? credentialExpiresAtMs)
+    {
+        var limitMs = _mechanism!.SessionMsMax;
+        if (credentialExpiresAtMs is not { } expiresAtMs)
+            return limitMs;
+
+        var remainingMs = expiresAtMs - security.Environment.UnixMs;
+        return Math.Clamp(remainingMs, 1, limitMs > 0 ? limitMs : long.MaxValue);
+    }
+
     /// <summary>Charges the connection and its frames to the authenticated user.</summary>
     /// <exception cref="IOException">
-    /// The user has too many connections. Unlike an error response, closing makes the client
-    /// retry.
+    /// The user has too many connections. Unlike an error response, closing makes the client retry.
     /// </exception>
     private void AssignToUser(string method)
     {

@@ -158,15 +158,7 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
     private void Close(RequestContext connection, long openedMs)
     {
         var uses = connection.TopicUsage!.Snapshot();
-        // A connection that ended before or during its login is a port check or a failed login.
-        var wasUsed =
-            connection.ClientId is not null
-            && connection.ApiKey is not (ApiKey.ApiVersions or ApiKey.SaslHandshake or ApiKey.SaslAuthenticate);
-        if (wasUsed && NowMs() - openedMs < ShortConnectionMs)
-        {
-            var kind = uses.Length > 0 ? IncidentKind.ShortTopicConnection : IncidentKind.ShortConnection;
-            connection.RecordIncident(new IncidentCause(kind, connection.ListenerName));
-        }
+        RecordIncidentIfShortLived(connection, openedMs, hasUsedTopics: uses.Length > 0);
 
         using var locked = _lock.EnterScope();
         if (!_openConnectionPorts.Remove(connection))
@@ -184,6 +176,19 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
             if (_closedLastUseMs.Count > ClosedUsesMax)
                 ForgetOldest();
         }
+    }
+
+    private void RecordIncidentIfShortLived(RequestContext connection, long openedMs, bool hasUsedTopics)
+    {
+        // A connection that ended before or during its login is a port check or a failed login.
+        var wasUsed =
+            connection.ClientId is not null
+            && connection.ApiKey is not (ApiKey.ApiVersions or ApiKey.SaslHandshake or ApiKey.SaslAuthenticate);
+        if (!wasUsed || NowMs() - openedMs >= ShortConnectionMs)
+            return;
+
+        var kind = hasUsedTopics ? IncidentKind.ShortTopicConnection : IncidentKind.ShortConnection;
+        connection.RecordIncident(new IncidentCause(kind, connection.ListenerName));
     }
 
     /// <summary>

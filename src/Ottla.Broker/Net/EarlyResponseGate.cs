@@ -29,6 +29,8 @@ internal sealed class EarlyResponseGate
     /// <summary>Starts <paramref name="respond"/> if the window is open for this request.</summary>
     public void Begin(IMessage request, Func<Task> respond)
     {
+        // The state must hold the response's task before the response may start. So it gets a stand-in task, which
+        // completes with the real one.
         var started = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
         if (Interlocked.CompareExchange(ref _state, started.Task.Unwrap(), request) == request)
             started.SetResult(respond());

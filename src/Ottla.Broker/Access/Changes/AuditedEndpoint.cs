@@ -112,12 +112,8 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
     /// </summary>
     private void WriteAuditLines(Change[] changes, AuditSource source, IMessage? response)
     {
-        var keys = changes.Select(change => change.Key).ToHashSet();
         var allResults = response is null ? [] : audit.ResultsOf(response);
-        var requestedResults = allResults.Where(result => keys.Contains(result.Key)).Distinct();
-        var resultsByKey = requestedResults
-            .GroupBy(result => result.Key)
-            .ToDictionary(sameKey => sameKey.Key, sameKey => sameKey.ToList());
+        var resultsByKey = GroupResultsByKey(allResults, changes);
         var error = (response as IErrorResponse)?.ErrorCode ?? ErrorCode.None;
         foreach (var change in changes)
         {
@@ -131,6 +127,19 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
 
         void Write(Change change, string outcome) =>
             log.Write(new(AuditKind.Change, source, Key.ToString(), change.Resource, outcome, change.Detail));
+    }
+
+    /// <summary>Groups the results that belong to one of the changes, without duplicates.</summary>
+    private static Dictionary<object, List<ChangeResult>> GroupResultsByKey(
+        IEnumerable<ChangeResult> results,
+        Change[] changes
+    )
+    {
+        var keys = changes.Select(change => change.Key).ToHashSet();
+        var requestedResults = results.Where(result => keys.Contains(result.Key)).Distinct();
+        return requestedResults
+            .GroupBy(result => result.Key)
+            .ToDictionary(sameKey => sameKey.Key, sameKey => sameKey.ToList());
     }
 
     /// <summary>

@@ -19,21 +19,7 @@ internal static class ClusterAudits
             ApiKey.CreateAcls => AclCreations(),
             ApiKey.DeleteAcls => AclDeletions(),
             ApiKey.AlterUserScramCredentials => ScramCredentialChanges(),
-            ApiKey.CreateDelegationToken => ChangeAudit.Of<CreateDelegationTokenRequest, CreateDelegationTokenResponse>(
-                _ => [new Change("DelegationToken", Detail: null, Key: "")],
-                token =>
-                    [
-                        new ChangeResult(
-                            Key: "",
-                            token.ErrorCode,
-                            Actual: new Change(
-                                $"DelegationToken:{token.TokenId}",
-                                $"owner={token.PrincipalName}",
-                                Key: ""
-                            )
-                        ),
-                    ]
-            ),
+            ApiKey.CreateDelegationToken => TokenCreation(),
 
             // These two requests identify the token only by its secret, so the audit line does not name the token.
             ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken => ChangeAudit.OfSingle<object>(_ =>
@@ -54,6 +40,16 @@ internal static class ClusterAudits
             ),
             _ => null,
         };
+
+    private static ChangeAudit TokenCreation() =>
+        ChangeAudit.Of<CreateDelegationTokenRequest, CreateDelegationTokenResponse>(
+            _ => [new Change("DelegationToken", Detail: null, Key: "")],
+            token =>
+            {
+                var created = new Change($"DelegationToken:{token.TokenId}", $"owner={token.PrincipalName}", Key: "");
+                return [new ChangeResult(Key: "", token.ErrorCode, Actual: created)];
+            }
+        );
 
     private static ChangeAudit AclCreations() =>
         ChangeAudit.Of<CreateAclsRequest, CreateAclsResponse>(

@@ -58,17 +58,7 @@ internal static class ConfigAudits
 
     private static ChangeAudit AuditOfIncrementalAlterConfigs() =>
         ChangeAudit.Of<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
-            request =>
-                request.ValidateOnly
-                    ? []
-                    : from resource in request.Resources
-                    from config in resource.Configs
-                    let setting = FormatSetting((ConfigResourceType)resource.ResourceType, config.Name, config.Value)
-                    select ResourceChange(
-                        resource.ResourceType,
-                        resource.ResourceName,
-                        $"{(ConfigOperation)config.ConfigOperation} {setting}"
-                    ),
+            request => request.ValidateOnly ? [] : ChangesOfIncrementalAlterConfigs(request),
             response =>
                 response.Responses.Select(result => new ChangeResult(
                     (result.ResourceType, result.ResourceName),
@@ -76,19 +66,22 @@ internal static class ConfigAudits
                 ))
         );
 
+    private static IEnumerable<Change> ChangesOfIncrementalAlterConfigs(IncrementalAlterConfigsRequest request)
+    {
+        foreach (var resource in request.Resources)
+        {
+            foreach (var config in resource.Configs)
+            {
+                var setting = FormatSetting((ConfigResourceType)resource.ResourceType, config.Name, config.Value);
+                var detail = $"{(ConfigOperation)config.ConfigOperation} {setting}";
+                yield return ResourceChange(resource.ResourceType, resource.ResourceName, detail);
+            }
+        }
+    }
+
     private static ChangeAudit AuditOfAlterClientQuotas() =>
         ChangeAudit.Of<AlterClientQuotasRequest, AlterClientQuotasResponse>(
-            request =>
-                request.ValidateOnly
-                    ? []
-                    : from entry in request.Entries
-                    let entity = FormatQuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName)))
-                    from quota in entry.Ops
-                    select new Change(
-                        entity,
-                        quota.Remove ? $"Delete {quota.Key}" : $"Set {quota.Key}={quota.Value}",
-                        entity
-                    ),
+            request => request.ValidateOnly ? [] : ChangesOfAlterClientQuotas(request),
             response =>
                 from entry in response.Entries
                 select new ChangeResult(
@@ -96,6 +89,19 @@ internal static class ConfigAudits
                     entry.ErrorCode
                 )
         );
+
+    private static IEnumerable<Change> ChangesOfAlterClientQuotas(AlterClientQuotasRequest request)
+    {
+        foreach (var entry in request.Entries)
+        {
+            var entity = FormatQuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName)));
+            foreach (var quota in entry.Ops)
+            {
+                var detail = quota.Remove ? $"Delete {quota.Key}" : $"Set {quota.Key}={quota.Value}";
+                yield return new Change(Resource: entity, detail, Key: entity);
+            }
+        }
+    }
 
     /// <summary>
     /// Formats a quota entity, such as <c>Quota:client-id=app,user=alice</c>. The parts are sorted, so that the request
@@ -108,8 +114,11 @@ internal static class ConfigAudits
             parts.Select(part => $"{part.Type}={part.Name ?? "<default>"}").Order(StringComparer.Ordinal)
         );
 
-    private static Change ResourceChange(sbyte type, string name, string detail) =>
-        new($"{(ConfigResourceType)type}:{(name.Length == 0 ? "<default>" : Quote.Of(name))}", detail, (type, name));
+    private static Change ResourceChange(sbyte type, string name, string detail)
+    {
+        var shownName = name.Length == 0 ? "<default>" : Quote.Of(name);
+        return new Change($"{(ConfigResourceType)type}:{shownName}", detail, Key: (type, name));
+    }
 
     private static bool MayLogValue(ConfigResourceType type, string name) =>
         type switch

@@ -15,8 +15,9 @@ internal sealed class ResetDetector(TimeProvider time)
 {
     private const int ResetsInSeriesMax = 10;
 
-    private static readonly TimeSpan _pause = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan _seriesTimeout = TimeSpan.FromMinutes(2);
 
+    /// <summary>The current series of each connection. A connection reuses its context for all its requests.</summary>
     private readonly ConditionalWeakTable<RequestContext, Series> _connections = [];
 
     /// <summary>Must be called once for each OffsetCommit.</summary>
@@ -26,7 +27,7 @@ internal sealed class ResetDetector(TimeProvider time)
         if (request.GenerationIdOrMemberEpoch >= 0)
             return false;
         var series = _connections.GetValue(context, static _ => new());
-        var continues = series.GroupId == request.GroupId && time.GetElapsedTime(series.LastAt) < _pause;
+        var continues = series.GroupId == request.GroupId && time.GetElapsedTime(series.LastAt) < _seriesTimeout;
         series.Commits = continues ? series.Commits + 1 : 1;
         series.GroupId = request.GroupId;
         series.LastAt = time.GetTimestamp();

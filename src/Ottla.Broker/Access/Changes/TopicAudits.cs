@@ -46,26 +46,37 @@ internal static class TopicAudits
         return TopicChange(topic.Name, $"partitions={partitions} replicas={replicas}{string.Concat(configs)}");
     }
 
-    /// <summary>A request has either the name or the ID of a topic, and its response may have both.</summary>
     private static ChangeAudit DeleteTopics(Func<string?, Uuid, string> topicName) =>
         ChangeAudit.Of<DeleteTopicsRequest, DeleteTopicsResponse>(
-            request =>
-                request
-                    .TopicNames.Select(name => TopicChange(name, detail: null))
-                    .Concat(
-                        from topic in request.Topics
-                        select new Change(
-                            $"Topic:{topicName(topic.Name, topic.TopicId)}",
-                            Detail: null,
-                            Key: topic.Name ?? (object)topic.TopicId
-                        )
-                    ),
-            // Each result is listed under both its name and its ID, so that either key finds it.
-            response =>
-                from topic in response.Responses
-                from key in (object[])[topic.Name ?? "", topic.TopicId]
-                select new ChangeResult(key, topic.ErrorCode)
+            request => DeletionChanges(request, topicName),
+            DeletionResults
         );
+
+    /// <summary>Versions 0 to 5 list topic names. Later versions give each topic by either name or ID.</summary>
+    private static IEnumerable<Change> DeletionChanges(
+        DeleteTopicsRequest request,
+        Func<string?, Uuid, string> topicName
+    )
+    {
+        foreach (var name in request.TopicNames)
+            yield return TopicChange(name, detail: null);
+
+        foreach (var topic in request.Topics)
+        {
+            var nameOrId = topic.Name ?? (object)topic.TopicId;
+            yield return new Change($"Topic:{topicName(topic.Name, topic.TopicId)}", Detail: null, Key: nameOrId);
+        }
+    }
+
+    /// <summary>Lists each result under both the topic's name and its ID, so that either key finds it.</summary>
+    private static IEnumerable<ChangeResult> DeletionResults(DeleteTopicsResponse response)
+    {
+        foreach (var topic in response.Responses)
+        {
+            yield return new ChangeResult(Key: topic.Name ?? "", topic.ErrorCode);
+            yield return new ChangeResult(Key: topic.TopicId, topic.ErrorCode);
+        }
+    }
 
     private static ChangeAudit DeleteRecords() =>
         ChangeAudit.Of<DeleteRecordsRequest, DeleteRecordsResponse>(

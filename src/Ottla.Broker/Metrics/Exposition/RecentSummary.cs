@@ -29,15 +29,9 @@ internal sealed class RecentSummary(double unit)
     public Summary Read(Distribution cumulative, TimeProvider time)
     {
         var (sum, count) = (cumulative.Sum, cumulative.Count);
-        if (
-            count > _nextBaseline.Count
-            && (_nextBaselineAt == long.MinValue || time.GetElapsedTime(_nextBaselineAt) >= _window)
-        )
-        {
-            (_baseline, _nextBaseline, _nextBaselineAt) = (_nextBaseline, _baseline, time.GetTimestamp());
-            _nextBaseline.Clear();
-            _nextBaseline.Add(cumulative);
-        }
+        var hasNewValues = count > _nextBaseline.Count;
+        if (hasNewValues && HasWindowElapsed(time))
+            AdvanceBaselines(cumulative, time);
 
         cumulative.Subtract(_baseline);
         return new Summary(
@@ -45,5 +39,16 @@ internal sealed class RecentSummary(double unit)
             sum / unit,
             count
         );
+    }
+
+    private bool HasWindowElapsed(TimeProvider time) =>
+        _nextBaselineAt == long.MinValue || time.GetElapsedTime(_nextBaselineAt) >= _window;
+
+    private void AdvanceBaselines(Distribution cumulative, TimeProvider time)
+    {
+        (_baseline, _nextBaseline) = (_nextBaseline, _baseline);
+        _nextBaselineAt = time.GetTimestamp();
+        _nextBaseline.Clear();
+        _nextBaseline.Add(cumulative);
     }
 }

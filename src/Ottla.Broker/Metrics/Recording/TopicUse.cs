@@ -41,11 +41,14 @@ internal sealed class TopicUse(string topic, bool writes, long firstMs)
     /// <summary>
     /// Returns the bytes of both windows, shifted by the number of windows that have begun since the last use.
     /// </summary>
-    private (long Previous, long Current) WindowsAt(long nowMs) =>
-        ((nowMs / WindowMs) - (LastMs / WindowMs)) switch
+    private (long Previous, long Current) WindowsAt(long nowMs)
+    {
+        var windowsBegun = (nowMs / WindowMs) - (LastMs / WindowMs);
+        return windowsBegun switch
         {
-            <= 0 => (_previousBytes, _bytes),
-            1 => (_bytes, 0),
-            _ => (0, 0),
+            <= 0 => (Previous: _previousBytes, Current: _bytes),
+            1 => (Previous: _bytes, Current: 0),
+            _ => (Previous: 0, Current: 0),
         };
+    }
 }
