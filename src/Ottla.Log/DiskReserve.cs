@@ -16,7 +16,7 @@ namespace Ottla.Log;
 /// <param name="files">The disk.</param>
 /// <param name="directory">The log directory.</param>
 /// <param name="bytesMax">
-/// The reserve's maximum size. With the default, the reserve always has the minimum size.
+/// The upper limit of the reserve's full size. With the default, the full size is always <see cref="BytesMin"/>.
 /// </param>
 internal sealed class DiskReserve(IFileSystem files, string directory, int bytesMax = DiskReserve.BytesMin)
 {
@@ -31,7 +31,11 @@ internal sealed class DiskReserve(IFileSystem files, string directory, int bytes
     private readonly string _path = Path.Combine(directory, "ottla-reserve");
     private readonly Lock _lock = new();
     private volatile bool _isBelowFullSize;
+
+    /// <summary>Caches <see cref="FullSize"/>; null until it is first needed.</summary>
     private long? _fullSize;
+
+    /// <summary>How many operations are using borrowed space. The file does not grow back until this is 0.</summary>
     private int _activeLoanCount;
 
     /// <summary>Whether the reserve is below its full size, because borrowed space could not be restored yet.</summary>

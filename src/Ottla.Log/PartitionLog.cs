@@ -366,7 +366,8 @@ public sealed class PartitionLog
     public LastStableOffset LastStableOffset(HighWatermark highWatermark)
     {
         var stable = _state.Producers.StateOrNull?.LastStableOffset(highWatermark.Value) ?? highWatermark.Value;
-        return new(Offset.Min(Offset.Max(stable, LogStartOffset), highWatermark.Value));
+        var readable = Offset.Max(stable, LogStartOffset);
+        return new(Offset.Min(readable, highWatermark.Value));
     }
 
     /// <summary>

@@ -65,14 +65,9 @@ internal sealed class DuplicateBatchSearch
     /// </summary>
     public static ProducedBatch? Find(LogState log, ProducerEntry entry, in BatchHeader incoming)
     {
-        if (entry.OldestBatch is not { } oldestKnown || entry.Epoch != incoming.ProducerEpoch)
+        if (!MayPrecedeKnownBatches(entry, incoming, out var oldestKnown))
             return null;
-        var isNextInSequence = incoming.BaseSequence == BatchHeader.AddToSequence(entry.LastSequence, 1);
-        if (isNextInSequence)
-            return null;
-        // The entry has all batches from the oldest known one on, so only an older batch needs a search.
-        if (!IsSequenceBefore(incoming.LastSequence, oldestKnown.FirstSequence))
-            return null;
+
         // The producer's budget starts over in each new leader epoch.
         if (entry.DuplicateSearchLeaderEpoch != log.Epochs.Latest)
         {
@@ -87,6 +82,27 @@ internal sealed class DuplicateBatchSearch
             search._candidate?.FirstSequence == incoming.BaseSequence
             && search._candidate?.LastSequence == incoming.LastSequence;
         return hasSameSequences ? search._candidate : null;
+    }
+
+    /// <summary>Whether the incoming batch may be a retry of a batch that is older than all in the entry.</summary>
+    private static bool MayPrecedeKnownBatches(
+        ProducerEntry entry,
+        in BatchHeader incoming,
+        out ProducedBatch oldestKnown
+    )
+    {
+        oldestKnown = default;
+        if (entry.OldestBatch is not { } oldest)
+            return false;
+        oldestKnown = oldest;
+        if (entry.Epoch != incoming.ProducerEpoch)
+            return false;
+        var isNextInSequence = incoming.BaseSequence == BatchHeader.AddToSequence(entry.LastSequence, 1);
+        if (isNextInSequence)
+            return false;
+
+        // The entry has all batches from the oldest known one on, so only an older batch needs a search.
+        return IsSequenceBefore(incoming.LastSequence, oldest.FirstSequence);
     }
 
     /// <summary>Whether a sequence precedes another. Sequences wrap around, so the shorter distance decides.</summary>
@@ -110,9 +126,12 @@ internal sealed class DuplicateBatchSearch
         {
             if (_candidate is not null || _headersRead >= _headerBudget)
                 return;
+
             // The oldest epoch extends down to the log start, which ends the loop. A log without epochs (i is -1) is
-            // one range.
-            var epochStart = i > 0 ? Math.Max(logStart, epochs[i].StartOffset.Value) : logStart;
+            // searched as one range.
+            var isOldestEpoch = i <= 0;
+            var epochStart = isOldestEpoch ? logStart : Math.Max(logStart, epochs[i].StartOffset.Value);
+
             // Batches that the entry has count toward the five that can be retried from this epoch. If the entry has
             // two of this epoch's batches, only three more need to be read from the log.
             var batchesLeft = ProducerEntry.BatchesMax - _producerEntry.CountBatchesIn(epochStart, epochEnd);
@@ -135,8 +154,10 @@ internal sealed class DuplicateBatchSearch
         var windowOffsets = FirstWindowOffsets;
         while (end > start && batchesLeft > 0 && _headersRead < headersReadLimit)
         {
+            // A window lies within the range and within one segment.
             var segment = _segments[LogState.FloorSegmentIndex(_segments, end - 1)];
-            var from = Math.Max(Math.Max(start, segment.BaseOffset), end - windowOffsets);
+            var lowestOffset = Math.Max(start, segment.BaseOffset);
+            var from = Math.Max(lowestOffset, end - windowOffsets);
             var batches = ReadWindow(segment, from, end);
             while (batchesLeft > 0 && batches.TryPop(out var batch))
             {

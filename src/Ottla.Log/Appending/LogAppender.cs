@@ -76,14 +76,9 @@ internal static class LogAppender
         {
             RestoreReserveOrThrow(log);
             staged.Begin(log.LogEndOffset, log.Epochs.Latest);
-            // A follower cannot refuse new producers, so it evicts old ones to bound memory. The roll then stores a
-            // producer snapshot without them.
             if (origin == AppendOrigin.Replication)
-            {
-                var hasEvictedProducers = FollowerProducerEviction.EvictIfOverThreshold(log);
-                if (hasEvictedProducers)
-                    SegmentRolling.Roll(log, log.LogEndOffset);
-            }
+                EvictFollowerProducersIfNeeded(log);
+
             for (; processed < batches.Length; processed++)
             {
                 StageBatch(log, batches, processed, epoch, origin, staged);
@@ -116,9 +111,19 @@ internal static class LogAppender
     }
 
     /// <summary>
-    /// The reserve is only for internal logs and recovery. If space was
-    /// borrowed from the reserve, this tries to grow the file back. Until that succeeds, ordinary appends fail, because
-    /// producers would otherwise take that space.
+    /// A follower cannot refuse new producers, so it evicts old ones to bound memory. The roll then stores a producer
+    /// snapshot without them.
+    /// </summary>
+    private static void EvictFollowerProducersIfNeeded(LogState log)
+    {
+        var hasEvictedProducers = FollowerProducerEviction.EvictIfOverThreshold(log);
+        if (hasEvictedProducers)
+            SegmentRolling.Roll(log, log.LogEndOffset);
+    }
+
+    /// <summary>
+    /// If space was borrowed from the disk reserve, this tries to grow the reserve file back. Until that succeeds,
+    /// ordinary appends fail, because producers would otherwise take the space that internal logs and recovery need.
     /// </summary>
     private static void RestoreReserveOrThrow(LogState log)
     {
@@ -177,24 +182,13 @@ internal static class LogAppender
     {
         ref var batch = ref batches[index];
         ref readonly var header = ref batch.Header;
+        if (!TryAcceptBatch(log, ref batch, epoch, origin, staged, out var marker))
+            return;
+
+        // A follower keeps the offsets and the epoch that its leader assigned.
         var isFollower = origin == AppendOrigin.Replication;
-
-        // An import copies batches from another cluster (a mirror) or from a backup (a restore).
-        var isImport = origin is AppendOrigin.Import or AppendOrigin.ImportAbort;
-        if (isFollower)
-            batch.Error = CheckAsFollowerAndAlignEmptyLog(log, batch, staged, epoch);
-        else if (!isImport)
-            batch.Error = CheckAsLeader(log, batch);
-        if (batch.Error != ErrorCode.None)
-            return;
-
-        var marker = ReadTransactionMarker(batch);
-
-        var needsProducerCheck = header.HasProducerId && !isFollower && !isImport;
-        if (needsProducerCheck && !TryAcceptProducerBatch(log, ref batch, marker, origin, staged))
-            return;
-
         var baseOffset = isFollower ? header.BaseOffset.Value : staged.NextOffset;
+
         // Only a follower's batch can skip offsets. Record that the log has gaps, so that they are not mistaken for
         // damage.
         if (baseOffset > staged.NextOffset)
@@ -226,6 +220,39 @@ internal static class LogAppender
         batch.BaseOffset = new Offset(baseOffset);
         batch.LogAppendTime =
             header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : BatchHeader.NoTimestamp;
+    }
+
+    /// <summary>
+    /// Runs the checks that the batch's origin requires. Returns false if the batch must not be written, because it has
+    /// an error or is a duplicate.
+    /// </summary>
+    /// <param name="marker">For an accepted batch, its commit or abort marker; null if it is not one.</param>
+    private static bool TryAcceptBatch(
+        LogState log,
+        ref PendingBatch batch,
+        LeaderEpoch epoch,
+        AppendOrigin origin,
+        StagedAppend staged,
+        out TransactionMarker? marker
+    )
+    {
+        marker = null;
+        var isFollower = origin == AppendOrigin.Replication;
+
+        // An import copies batches from another cluster (a mirror) or from a backup (a restore).
+        var isImport = origin is AppendOrigin.Import or AppendOrigin.ImportAbort;
+        if (isFollower)
+            batch.Error = CheckAsFollowerAndAlignEmptyLog(log, batch, staged, epoch);
+        else if (!isImport)
+            batch.Error = CheckAsLeader(log, batch);
+        if (batch.Error != ErrorCode.None)
+            return false;
+
+        marker = ReadTransactionMarker(batch);
+        var needsProducerCheck = batch.Header.HasProducerId && !isFollower && !isImport;
+        if (!needsProducerCheck)
+            return true;
+        return TryAcceptProducerBatch(log, ref batch, marker, origin, staged);
     }
 
     /// <summary>Returns the batch's commit or abort marker; null for any other batch.</summary>
@@ -279,25 +306,10 @@ internal static class LogAppender
         StagedAppend staged
     )
     {
-        ref readonly var header = ref batch.Header;
-        // RefusalBefore is the error of an earlier batch of this producer. This batch gets the same error, unless the
-        // log contains the earlier batch by now.
-        if (batch.RefusalBefore != ErrorCode.None && log.Producers.StateOrNull?.HasAllBatchesBefore(header) != true)
-        {
-            batch.Error = batch.RefusalBefore;
+        if (!TryAdmitProducer(log, ref batch, origin, staged))
             return false;
-        }
 
-        // In a log that has never held a record, a producer's first batch must have sequence 0.
-        if (origin == AppendOrigin.Client && !FirstSequence.Admit(ref batch, staged.NextOffset))
-            return false;
-        batch.IsOfNewProducer =
-            origin == AppendOrigin.Client && log.Producers.StateOrNull?.Find(header.ProducerId.Value) is null;
-        if (batch.IsOfNewProducer && !log.Producers.CanAdmitProducer(log, header.ProducerId.Value))
-        {
-            batch.Error = ErrorCode.PolicyViolation;
-            return false;
-        }
+        ref readonly var header = ref batch.Header;
 
         // In a log without producer state, only a transactional batch needs to be checked. Reading State creates the
         // producer state, and reading StateOrNull does not.
@@ -328,6 +340,38 @@ internal static class LogAppender
         batch.IsDuplicate = true;
         batch.BaseOffset = new Offset(staged.NextOffset - 1);
         return false;
+    }
+
+    /// <summary>
+    /// Runs the checks that come before the duplicate search. Returns false, with the batch's error set, if an earlier
+    /// batch of the producer is missing or the broker has too many producers.
+    /// </summary>
+    private static bool TryAdmitProducer(LogState log, ref PendingBatch batch, AppendOrigin origin, StagedAppend staged)
+    {
+        ref readonly var header = ref batch.Header;
+
+        // RefusalBefore is the error of an earlier batch of this producer. This batch gets the same error, unless the
+        // log contains the earlier batch by now.
+        var followsRejectedBatch = batch.RefusalBefore != ErrorCode.None;
+        if (followsRejectedBatch && log.Producers.StateOrNull?.HasAllBatchesBefore(header) != true)
+        {
+            batch.Error = batch.RefusalBefore;
+            return false;
+        }
+
+        // In a log that has never held a record, a producer's first batch must have sequence 0.
+        var isFromClient = origin == AppendOrigin.Client;
+        if (isFromClient && !FirstSequence.Admit(ref batch, staged.NextOffset))
+            return false;
+
+        batch.IsOfNewProducer = isFromClient && log.Producers.StateOrNull?.Find(header.ProducerId.Value) is null;
+        if (batch.IsOfNewProducer && !log.Producers.CanAdmitProducer(log, header.ProducerId.Value))
+        {
+            batch.Error = ErrorCode.PolicyViolation;
+            return false;
+        }
+
+        return true;
     }
 
     private static ProducedBatch? FindDuplicate(LogState log, ProducerState producers, in BatchHeader header)

@@ -28,16 +28,23 @@ internal static class SegmentRolling
             return false;
         if (active.GetOrLoadIndexes().IsFull(settings.SegmentIndexBytes))
             return true;
-        // As in Kafka, the age is the new batch's timestamp minus the segment's first timestamp. If the segment has no
-        // timestamp (a negative value), the wall clock is used. If only the batch has none, it causes no roll.
-        var firstTimestamp = active.FirstTimestamp();
-        var ageMs = 0L;
-        if (firstTimestamp < 0)
-            ageMs = log.Context.NowMs - active.CreatedMs;
-        else if (header.MaxTimestamp >= 0)
-            ageMs = header.MaxTimestamp - firstTimestamp;
+        var ageMs = ActiveSegmentAgeMs(log, active, header);
         var rollAfterMs = settings.MaxSegmentMs - Math.Min(log.RollJitterMs, settings.MaxSegmentMs);
         return ageMs > rollAfterMs;
+    }
+
+    /// <summary>As in Kafka, the age is the new batch's timestamp minus the segment's first timestamp.</summary>
+    private static long ActiveSegmentAgeMs(LogState log, Segment active, in BatchHeader header)
+    {
+        // A negative value means "no timestamp". A segment without one ages by the wall clock.
+        var firstTimestamp = active.FirstTimestamp();
+        if (firstTimestamp < 0)
+            return log.Context.NowMs - active.CreatedMs;
+
+        // If only the batch has none, it causes no roll.
+        if (header.MaxTimestamp < 0)
+            return 0;
+        return header.MaxTimestamp - firstTimestamp;
     }
 
     /// <summary>

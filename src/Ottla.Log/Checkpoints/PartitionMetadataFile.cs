@@ -34,8 +34,12 @@ public static class PartitionMetadataFile
     }
 
     /// <summary>Returns the value of a `name: value` line, or null if the line has another name or form.</summary>
-    private static string? Value(string line, string name) =>
-        line.StartsWith(name, StringComparison.Ordinal) && line[name.Length..].TrimStart() is [':', .. var value]
-            ? value.Trim()
-            : null;
+    private static string? Value(string line, string name)
+    {
+        if (!line.StartsWith(name, StringComparison.Ordinal))
+            return null;
+
+        var afterName = line[name.Length..].TrimStart();
+        return afterName.StartsWith(':') ? afterName[1..].Trim() : null;
+    }
 }

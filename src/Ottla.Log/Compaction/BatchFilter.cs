@@ -21,8 +21,8 @@ internal readonly record struct BatchFilterResult(bool IsKept, long MaxTimestamp
 /// <remarks>
 /// Owned by one compaction; does no I/O. A record is removed if its key has a later record, it has no key, its
 /// transaction was aborted, or it is a tombstone past its delete horizon. A marker is removed once its transaction has
-/// no records left and its delete horizon has passed. <see cref="TombstoneRemovalRules"/> decides about delete
-/// horizons.
+/// no records left and its delete horizon has passed. The delete horizon (KIP-534) is a time that compaction stores in
+/// the batch header; <see cref="TombstoneRemovalRules"/> sets and checks it.
 /// </remarks>
 /// <param name="mapLatestOffset">The last offset that the offset map covers. Later records are always retained.</param>
 /// <param name="transactions">Tracks which transactions were aborted, and which still have records.</param>
@@ -146,7 +146,10 @@ internal sealed class BatchFilter(
     {
         if (offset > mapLatestOffset)
             return true;
-        if (key.IsNull || offset < map.GetLatestOffset(key.Span))
+        if (key.IsNull)
+            return false;
+        var hasLaterRecord = offset < map.GetLatestOffset(key.Span);
+        if (hasLaterRecord)
             return false;
 
         // As with a marker, TryRemove refuses while a replica is out of sync, because that replica could miss the

@@ -29,7 +29,9 @@ internal sealed class CleanerThrottle(long nowMs)
         var bytesPerMs = Math.Max(bytesPerSecondMax, 1) / MsPerSecond;
         lock (_lock)
         {
-            _debtBytes = Math.Max(0, _debtBytes - Math.Max(0, nowMs - _lastChargeMs) * bytesPerMs) + bytes;
+            var elapsedMs = Math.Max(0, nowMs - _lastChargeMs);
+            var remainingDebtBytes = Math.Max(0, _debtBytes - elapsedMs * bytesPerMs);
+            _debtBytes = remainingDebtBytes + bytes;
             _lastChargeMs = nowMs;
             _totalBytes += bytes;
             var waitMs = _debtBytes / bytesPerMs;

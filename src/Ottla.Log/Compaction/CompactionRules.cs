@@ -38,15 +38,8 @@ internal static class CompactionRules
         var firstDirty = cleanedUpTo ?? logStart;
         if (firstDirty < logStart || firstDirty > logEnd)
             firstDirty = logStart;
-        var firstUncleanableIndex = Math.Min(
-            LogState.FloorSegmentIndex(segments, lastStableOffset),
-            segments.Length - 1
-        );
-        if (settings.MinCompactionLagMs > 0)
-            firstUncleanableIndex = Math.Min(
-                firstUncleanableIndex,
-                FirstIndexWithinMinLag(segments, firstUncleanableIndex, nowMs - settings.MinCompactionLagMs)
-            );
+
+        var firstUncleanableIndex = FirstUncleanableIndex(segments, settings, lastStableOffset, nowMs);
         var firstUncleanable = segments[firstUncleanableIndex].BaseOffset;
         long cleanBytes = 0,
             dirtyBytes = 0;
@@ -68,6 +61,24 @@ internal static class CompactionRules
             overdueMs = OverdueMs(dirtySegments, nowMs - settings.MaxCompactionLagMs);
         }
         return new CleanableRange(firstDirty, firstUncleanable, cleanBytes, dirtyBytes, overdueMs);
+    }
+
+    /// <summary>The index of the first segment that must not be compacted yet.</summary>
+    private static int FirstUncleanableIndex(
+        Segment[] segments,
+        LogSettings settings,
+        long lastStableOffset,
+        long nowMs
+    )
+    {
+        var activeSegmentIndex = segments.Length - 1;
+        var firstUnstableIndex = LogState.FloorSegmentIndex(segments, lastStableOffset);
+        var index = Math.Min(firstUnstableIndex, activeSegmentIndex);
+        if (settings.MinCompactionLagMs <= 0)
+            return index;
+
+        var firstTooYoungIndex = FirstIndexWithinMinLag(segments, index, nowMs - settings.MinCompactionLagMs);
+        return Math.Min(index, firstTooYoungIndex);
     }
 
     /// <summary>

@@ -21,10 +21,14 @@ internal enum CompactionStage
 
 /// <summary>One compaction of one log, step by step.</summary>
 /// <remarks>
-/// One cleaner's loop owns and disposes it, while the log continues to be written and read. It first builds a map of
-/// the latest offset of each dirty key, and then filters all segments up to there in groups. A group is a series of
-/// adjacent segments that are merged into one cleaned segment. Each group is replaced before the next begins, so older
-/// records of a key are always removed before its tombstone.
+/// One cleaner's loop owns and disposes it, while the log continues to be written and read. Kafka's counterpart is
+/// <c>Cleaner.doClean</c>. The steps are:
+/// <list type="number">
+/// <item>Build the offset map: the latest offset of each key in the dirty range.</item>
+/// <item>Filter the next group of adjacent segments into one cleaned segment, beginning at the log's start.</item>
+/// <item>Replace the group with that segment, and repeat from step 2 up to the last offset in the map.</item>
+/// </list>
+/// Each group is replaced before the next begins, so older records of a key are always removed before its tombstone.
 /// <para>
 /// Truncating, moving or closing the log makes the run stale. It is then aborted, and groups that were already replaced
 /// stay replaced.
@@ -47,8 +51,14 @@ internal sealed class CompactionRun : IDisposable
     private readonly int _truncationGeneration;
     private readonly CleanedTransactions _transactions = new();
     private readonly OffsetMap _map;
+
+    /// <summary>Runs step 1; null once the offset map is complete.</summary>
     private OffsetMapBuilder? _mapBuilder;
+
+    /// <summary>Shared by all groups; null until the offset map is complete.</summary>
     private BatchFilter? _filter;
+
+    /// <summary>Runs step 2 for the current group; null between groups.</summary>
     private SegmentGroupCleaner? _groupCleaner;
 
     /// <summary>The size of each segment that this run compacts. Set once the offset map is complete.</summary>
@@ -256,17 +266,24 @@ internal sealed class CompactionRun : IDisposable
         if (_groupStartIndex > 0)
             _log.Context.Files.FlushDirectory(_log.Folder.Path);
         if (_groupStartIndex == _segmentSizes.Length)
-        {
-            // All groups are done. Tombstones and markers that could not be removed yet, for example because a replica
-            // is out of sync, are "deferred". Record their delete horizons, so that the log is compacted again then.
-            var deferred = _log.TombstoneRemovalsOrNull?.Deferred;
-            var remaining = _tombstoneRules.MergeDeferredRemovals(deferred);
-            if (remaining != deferred)
-                _log.TombstoneRemovals.StoreDeferredRemovals(remaining);
-            Stage = CompactionStage.Done;
-            return;
-        }
+            Finish();
+        else
+            BeginNextGroup();
+    }
 
+    private void Finish()
+    {
+        // Tombstones and markers that could not be removed yet, for example because a replica is out of sync, are
+        // "deferred". Record their delete horizons, so that the log is compacted again then.
+        var deferred = _log.TombstoneRemovalsOrNull?.Deferred;
+        var remaining = _tombstoneRules.MergeDeferredRemovals(deferred);
+        if (remaining != deferred)
+            _log.TombstoneRemovals.StoreDeferredRemovals(remaining);
+        Stage = CompactionStage.Done;
+    }
+
+    private void BeginNextGroup()
+    {
         var settings = _log.Settings;
         var segmentsInGroup = SegmentGroups.CountSegmentsInGroup(
             _segmentSizes,

@@ -20,6 +20,7 @@ internal readonly struct KeyHash(ulong secret0, ulong secret1)
         foreach (var word in words)
             state.Add(BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word));
 
+        // SipHash's last word holds the remaining bytes, and the low byte of the key's length in its top byte.
         var rest = key[(words.Length * sizeof(ulong))..];
         var last = (ulong)key.Length << 56;
         for (var i = 0; i < rest.Length; i++)

@@ -43,12 +43,26 @@ internal static class SegmentReplacement
         // An empty suffix gives the files their final names.
         foreach (var replacement in replacements)
             replacement.RenameToStage("");
-        if (originals.Length == 1)
-            return true;
-        // Delete the producer snapshots at segment boundaries that no longer exist.
-        var (from, to) = (replacements[0].BaseOffset, segments[first + originals.Length].BaseOffset);
-        var bases = replacements.Select(segment => segment.BaseOffset).ToHashSet();
-        log.Producers.DeleteSnapshots(log, offset => offset > from && offset < to && !bases.Contains(offset));
+
+        if (originals.Length != 1)
+        {
+            var endOffset = segments[first + originals.Length].BaseOffset;
+            DeleteSnapshotsAtFormerBoundaries(log, replacements, endOffset);
+        }
+
         return true;
+    }
+
+    /// <summary>
+    /// Each segment has a producer snapshot at its base offset. This deletes those inside the replaced range where no
+    /// segment begins any more.
+    /// </summary>
+    private static void DeleteSnapshotsAtFormerBoundaries(LogState log, Segment[] replacements, long endOffset)
+    {
+        var startOffset = replacements[0].BaseOffset;
+        var baseOffsets = replacements.Select(segment => segment.BaseOffset).ToHashSet();
+        log.Producers.DeleteSnapshots(log, offset =>
+            offset > startOffset && offset < endOffset && !baseOffsets.Contains(offset)
+        );
     }
 }

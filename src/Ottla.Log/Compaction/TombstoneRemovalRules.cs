@@ -83,8 +83,12 @@ internal sealed class TombstoneRemovalRules(
     /// The range that earlier compactions deferred. If its latest horizon is still in the future, that horizon is added
     /// to this compaction's range. Otherwise the earlier range is dropped.
     /// </param>
-    public DeferredRemoval? MergeDeferredRemovals(DeferredRemoval? before) =>
-        before?.LastMs > nowMs ? DeferredRemoval.Including(_deferred, before.LastMs) : _deferred;
+    public DeferredRemoval? MergeDeferredRemovals(DeferredRemoval? before)
+    {
+        if (before is null || before.LastMs <= nowMs)
+            return _deferred;
+        return DeferredRemoval.Including(_deferred, before.LastMs);
+    }
 
     /// <summary>
     /// Whether the batch arrived through replication with a delete horizon already set, which is the case if it has a

@@ -204,15 +204,8 @@ internal sealed class HostedDirectories
             offlinePartitions.Add(hostedLog.Partition);
         }
 
-        const int examplesMax = 5;
-        var examples =
-            string.Join(", ", offlinePartitions.Take(examplesMax))
-            + (offlinePartitions.Count > examplesMax ? ", ..." : "");
-        var cause = directory.Cause!.Message.TrimEnd('.');
-        if (offlinePartitions.Count == 0)
-            DirectoryMessages.DirectoryUnusable(Context.Logger, directory.Path, cause);
-        else
-            DirectoryMessages.DirectoryFailed(Context.Logger, directory.Path, cause, offlinePartitions.Count, examples);
+        LogDirectoryFailure(directory, offlinePartitions);
+
         // As in Kafka, a node cannot run without any log directory, or without its metadata log.
         var mustStopNode =
             All.TrueForAll(d => !d.IsOnline)
@@ -225,5 +218,18 @@ internal sealed class HostedDirectories
             else
                 _pendingFailures.Add(failure);
         }
+    }
+
+    private void LogDirectoryFailure(LogDirectory directory, List<TopicPartition> offlinePartitions)
+    {
+        const int examplesMax = 5;
+        var examples =
+            string.Join(", ", offlinePartitions.Take(examplesMax))
+            + (offlinePartitions.Count > examplesMax ? ", ..." : "");
+        var cause = directory.Cause!.Message.TrimEnd('.');
+        if (offlinePartitions.Count == 0)
+            DirectoryMessages.DirectoryUnusable(Context.Logger, directory.Path, cause);
+        else
+            DirectoryMessages.DirectoryFailed(Context.Logger, directory.Path, cause, offlinePartitions.Count, examples);
     }
 }

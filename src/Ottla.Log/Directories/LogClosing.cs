@@ -9,6 +9,10 @@ namespace Ottla.Log.Directories;
 /// <remarks>
 /// It also records each partition folder's final state (a <see cref="FolderAtShutdown"/>). If the folder is unchanged
 /// at the next startup, the log is opened without listing the folder or reading its files.
+/// <para>
+/// One fsync per file is slow for thousands of logs. A directory with many unflushed logs therefore has its whole file
+/// system (its volume) flushed instead, once before its logs are closed and once afterwards.
+/// </para>
 /// </remarks>
 internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpoints checkpoints)
 {
@@ -24,26 +28,15 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
                 return;
             directories.IsServing = false;
 
-            // Take and release each lock, to wait for any checkpoint write in progress. Closing a log can raise its
-            // recovery point before the volume is flushed, and such a write must not store that recovery point.
-            foreach (var directory in directories.All)
-                directory.CheckpointLock.EnterScope().Dispose();
-            // In these directories, one flush of the whole file system (volume) replaces the flush of each log.
+            WaitForCheckpointWrites();
             var flushedByVolume = FlushVolumesWithManyDirtyLogs();
+
             // A directory stays in this set, and gets the clean shutdown marker, only if closing and flushing its logs
             // succeed.
             var cleanDirectories = new HashSet<LogDirectory>(directories.All.Where(d => d.IsOnline));
             var logs = directories.Logs.All.ToArray();
             var foldersAtShutdown = CloseLogsInParallel(logs, flushedByVolume, cleanDirectories);
-            // The second volume flush covers the indexes and snapshots that closing has written.
-            foreach (var directory in flushedByVolume)
-            {
-                var hasSucceeded = HostedDirectories.TryRun(directory, "flushing its logs", d =>
-                    directories.Context.Files.TryFlushVolume(d.Path)
-                );
-                if (!hasSucceeded)
-                    cleanDirectories.Remove(directory);
-            }
+            FlushVolumesAgain(flushedByVolume, cleanDirectories);
 
             foreach (var directory in directories.All.Where(cleanDirectories.Contains))
             {
@@ -54,6 +47,32 @@ internal sealed class LogClosing(HostedDirectories directories, DirectoryCheckpo
 
             var elapsedMs = (long)directories.Context.Time.GetElapsedTime(startTimestamp).TotalMilliseconds;
             DirectoryMessages.Closed(directories.Context.Logger, logs.Length, elapsedMs);
+        }
+    }
+
+    /// <summary>
+    /// Takes and releases each checkpoint lock, to wait for any write in progress. Closing a log can raise its recovery
+    /// point before the volume is flushed, and such a write must not store that recovery point.
+    /// </summary>
+    private void WaitForCheckpointWrites()
+    {
+        foreach (var directory in directories.All)
+            directory.CheckpointLock.EnterScope().Dispose();
+    }
+
+    /// <summary>
+    /// Flushes the indexes and snapshots that closing the logs has written. A directory in which that fails is removed
+    /// from <paramref name="cleanDirectories"/>.
+    /// </summary>
+    private void FlushVolumesAgain(HashSet<LogDirectory> flushedByVolume, HashSet<LogDirectory> cleanDirectories)
+    {
+        foreach (var directory in flushedByVolume)
+        {
+            var hasSucceeded = HostedDirectories.TryRun(directory, "flushing its logs", d =>
+                directories.Context.Files.TryFlushVolume(d.Path)
+            );
+            if (!hasSucceeded)
+                cleanDirectories.Remove(directory);
         }
     }
 

@@ -107,11 +107,7 @@ public sealed class LogDirectories
             _checkpoints,
             _deletion
         ));
-        var directoryTasks = _maintenance.Select(maintenance => AsMaintenanceTask(maintenance.Tick));
-        var evictIdleProducers = AsMaintenanceTask(new ProducerEviction(_directories).Tick);
-        var closeIdleFiles = AsMaintenanceTask(() => context.Handles.CloseIdle(context.ElapsedMs));
-        Func<bool> copyMovingLogs = () => _directories.IsServing && _mover.AdvanceMoves(MoveMsPerTickMax);
-        MaintenanceTasks = [.. directoryTasks, evictIdleProducers, closeIdleFiles, copyMovingLogs];
+        MaintenanceTasks = CreateMaintenanceTasks(context);
         Cleaner = new LogCleaner(_directories, _checkpoints, random);
         _diskLoop = new EventLoop("log-directories", options.Fault, options.Loops);
         Threads = new DiskThreads(options.Fault, options.Loops);
@@ -375,22 +371,29 @@ public sealed class LogDirectories
                 }
             }
 
-            // Loading found these logs with the name of another log but a different topic id. One of them becomes
-            // current if the other log was just removed as a stray.
-            foreach (var conflicting in _loading.ConflictingLogs)
-            {
-                var (log, directory) = conflicting;
-                var isCurrent = _directories.Logs.Find(log.Partition) is null && belongs(log.Partition, log.TopicId);
-                if (isCurrent)
-                    _directories.Logs.Register(new HostedLog(log, directory, log.LogStartOffset));
-                else
-                    _directories.MarkAsStray(conflicting);
-            }
-
-            _loading.ConflictingLogs.Clear();
+            ResolveConflictingLogs(belongs);
         }
 
         return strays;
+    }
+
+    /// <summary>
+    /// Handles the logs that loading found with the name of another log but a different topic id. One of them becomes
+    /// current if that other log was just removed as a stray. The rest are marked as strays too.
+    /// </summary>
+    private void ResolveConflictingLogs(Func<TopicPartition, Uuid, bool> belongs)
+    {
+        foreach (var conflicting in _loading.ConflictingLogs)
+        {
+            var (log, directory) = conflicting;
+            var isCurrent = _directories.Logs.Find(log.Partition) is null && belongs(log.Partition, log.TopicId);
+            if (isCurrent)
+                _directories.Logs.Register(new HostedLog(log, directory, log.LogStartOffset));
+            else
+                _directories.MarkAsStray(conflicting);
+        }
+
+        _loading.ConflictingLogs.Clear();
     }
 
     /// <summary>
@@ -516,18 +519,28 @@ public sealed class LogDirectories
         return new HostedLog(log, directory, log.LogStartOffset);
     }
 
+    /// <summary>
+    /// If the partition existed before, its new empty log may lack records that this replica once had. The checkpointed
+    /// high watermark, which startup has kept for each missing log, shows how many (0 if there is none).
+    /// </summary>
     private void CheckForLostRecords(HostedLog hosted, LogDirectory directory, TopicPartition partition, bool isNew)
     {
-        // If the partition existed before, this empty log may lack records that the replica once had.
-        // Startup has kept the checkpointed high watermarks of missing logs (0 if there is none). In a
-        // directory that was restored from a backup that value cannot be trusted, so it is unknown how many records are
-        // lost.
         _loading.MissingLogHighWatermarks.Remove(partition, out var checkpointedHighWatermark);
-        if (!isNew)
-        {
-            var formerHighWatermark = directory.IsRestoredFromOldCopy ? LostEnd.Unknown : checkpointedHighWatermark;
-            hosted.DetectLostEnd(formerHighWatermark, flushedEnd: Offset.Zero);
-        }
+        if (isNew)
+            return;
+
+        // In a directory that was restored from a backup, the checkpoint does not show how many records are lost.
+        var formerHighWatermark = directory.IsRestoredFromOldCopy ? LostEnd.Unknown : checkpointedHighWatermark;
+        hosted.DetectLostEnd(formerHighWatermark, flushedEnd: Offset.Zero);
+    }
+
+    private IReadOnlyList<Func<bool>> CreateMaintenanceTasks(LogContext context)
+    {
+        var directoryTasks = _maintenance.Select(maintenance => AsMaintenanceTask(maintenance.Tick));
+        var evictIdleProducers = AsMaintenanceTask(new ProducerEviction(_directories).Tick);
+        var closeIdleFiles = AsMaintenanceTask(() => context.Handles.CloseIdle(context.ElapsedMs));
+        Func<bool> copyMovingLogs = () => _directories.IsServing && _mover.AdvanceMoves(MoveMsPerTickMax);
+        return [.. directoryTasks, evictIdleProducers, closeIdleFiles, copyMovingLogs];
     }
 
     /// <summary>

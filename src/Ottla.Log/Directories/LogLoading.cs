@@ -59,6 +59,14 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         LogCheckpointState Checkpointed
     );
 
+    /// <summary>The offset checkpoints of one log directory.</summary>
+    private sealed record StoredOffsets(
+        Dictionary<TopicPartition, Offset> RecoveryPoints,
+        Dictionary<TopicPartition, Offset> LogStarts,
+        Dictionary<TopicPartition, Offset> HighWatermarks,
+        Dictionary<TopicPartition, Offset> CleanerOffsets
+    );
+
     public void Load(Func<TopicPartition, LogSettings> settings)
     {
         var startTimestamp = directories.Context.Time.GetTimestamp();
@@ -98,8 +106,9 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         {
             if (directory.WasClean)
                 continue;
-            // A killed process may have left data only in the page cache. Schedule a flush of the
-            // folder and its topic id. Records that flush.messages requires on disk are flushed now.
+
+            // A killed process may have left data only in the page cache. Schedule a flush of the folder and its topic
+            // id. Records that flush.messages requires on disk are flushed now.
             directory.ScheduleFolderFlush(log.Directory);
             if (log.IsFlushDue)
                 HostedDirectories.TryRun(directory, $"flushing {log.Partition}", _ => log.Flush());
@@ -143,31 +152,10 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
     /// </summary>
     private List<LogToOpen> Scan(LogDirectory directory)
     {
-        var recoveryPoints = directory.ReadCheckpoint(OffsetCheckpoint.RecoveryPointFile, "a slower startup");
-        var logStarts = directory.ReadCheckpoint(
-            OffsetCheckpoint.LogStartFile,
-            "records deleted by DeleteRecords may reappear"
-        );
-        var highWatermarks = directory.ReadCheckpoint(
-            OffsetCheckpoint.HighWatermarkFile,
-            "high watermarks restart at the log start offsets"
-        );
-        var cleanerOffsets = directory.ReadCheckpoint(
-            OffsetCheckpoint.CleanerFile,
-            "compaction starts over, and offset gaps may be mistaken for data loss"
-        );
+        var stored = ReadCheckpoints(directory);
         var foldersAtShutdown = TakeFoldersAtShutdown(directory);
-        // Assume that every log is missing. Register removes the entry of each log that is found.
-        foreach (var (partition, offset) in highWatermarks.Where(entry => entry.Value > Offset.Zero))
-            MissingLogHighWatermarks[partition] = offset;
-        // Treat each entry as stale until its log is found, so that it is never applied to a later log of the same
-        // name.
-        var checkpointedPartitions = recoveryPoints
-            .Keys.Concat(logStarts.Keys)
-            .Concat(highWatermarks.Keys)
-            .Concat(cleanerOffsets.Keys);
-        foreach (var partition in checkpointedPartitions)
-            directory.MarkLogRemoved(partition);
+        MarkCheckpointedLogsAsMissing(directory, stored);
+
         var logsToOpen = new List<LogToOpen>();
         foreach (var entry in directories.Context.Files.List(directory.Path))
         {
@@ -202,10 +190,10 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                             directory,
                             name,
                             path,
-                            RecoveryPoint: recoveryPoints.GetValueOrDefault(name.Partition),
-                            LogStart: logStarts.GetValueOrDefault(name.Partition),
-                            HighWatermark: highWatermarks.GetValueOrDefault(name.Partition),
-                            CleanedUpTo: cleanerOffsets.GetValueOrDefault(name.Partition),
+                            RecoveryPoint: stored.RecoveryPoints.GetValueOrDefault(name.Partition),
+                            LogStart: stored.LogStarts.GetValueOrDefault(name.Partition),
+                            HighWatermark: stored.HighWatermarks.GetValueOrDefault(name.Partition),
+                            CleanedUpTo: stored.CleanerOffsets.GetValueOrDefault(name.Partition),
                             StateAtShutdown: foldersAtShutdown.GetValueOrDefault(entry.Name)
                         )
                     );
@@ -220,7 +208,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                             path,
                             RecoveryPoint: Offset.Zero,
                             LogStart: Offset.Zero,
-                            HighWatermark: highWatermarks.GetValueOrDefault(name.Partition),
+                            HighWatermark: stored.HighWatermarks.GetValueOrDefault(name.Partition),
                             CleanedUpTo: Offset.Zero,
                             StateAtShutdown: null
                         )
@@ -230,6 +218,43 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         }
 
         return logsToOpen;
+    }
+
+    /// <summary>A corrupt checkpoint is ignored, with a warning that names the consequence.</summary>
+    private static StoredOffsets ReadCheckpoints(LogDirectory directory)
+    {
+        var recoveryPoints = directory.ReadCheckpoint(OffsetCheckpoint.RecoveryPointFile, "a slower startup");
+        var logStarts = directory.ReadCheckpoint(
+            OffsetCheckpoint.LogStartFile,
+            "records deleted by DeleteRecords may reappear"
+        );
+        var highWatermarks = directory.ReadCheckpoint(
+            OffsetCheckpoint.HighWatermarkFile,
+            "high watermarks restart at the log start offsets"
+        );
+        var cleanerOffsets = directory.ReadCheckpoint(
+            OffsetCheckpoint.CleanerFile,
+            "compaction starts over, and offset gaps may be mistaken for data loss"
+        );
+        return new StoredOffsets(recoveryPoints, logStarts, highWatermarks, cleanerOffsets);
+    }
+
+    /// <summary>
+    /// Assumes that every log in the checkpoints is missing. <see cref="Register"/> undoes that for each log that is
+    /// found.
+    /// </summary>
+    private void MarkCheckpointedLogsAsMissing(LogDirectory directory, StoredOffsets stored)
+    {
+        foreach (var (partition, offset) in stored.HighWatermarks.Where(entry => entry.Value > Offset.Zero))
+            MissingLogHighWatermarks[partition] = offset;
+
+        // The entries of a missing log are stale, and must never be applied to a later log of the same name.
+        var checkpointedPartitions = stored
+            .RecoveryPoints.Keys.Concat(stored.LogStarts.Keys)
+            .Concat(stored.HighWatermarks.Keys)
+            .Concat(stored.CleanerOffsets.Keys);
+        foreach (var partition in checkpointedPartitions)
+            directory.MarkLogRemoved(partition);
     }
 
     /// <summary>
@@ -323,16 +348,10 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             // durable once the log has grown past it again.
             if (recoveryPoint > log.LogEndOffset)
                 directory.HasLoweredRecoveryPoints = true;
-            // LostEnd.Unknown is not an offset. It marks a log that may lack records up to an unknown offset.
-            var storedHighWatermark = highWatermark == LostEnd.Unknown ? Offset.Zero : highWatermark;
-            var clampedHighWatermark = Offset.Max(
-                log.LogStartOffset,
-                Offset.Min(storedHighWatermark, log.LogEndOffset)
-            );
             return new OpenedLog(
                 new LogPlace(log, directory),
                 name,
-                clampedHighWatermark,
+                ClampHighWatermark(highWatermark, log),
                 Offset.Min(cleanedUpTo, log.LogEndOffset),
                 checkpointed
             );
@@ -342,6 +361,14 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             directory.Report(fault, $"opening {path}");
             return null;
         }
+    }
+
+    /// <summary>Limits a checkpointed high watermark to the offsets that the log has.</summary>
+    private static Offset ClampHighWatermark(Offset checkpointed, PartitionLog log)
+    {
+        // LostEnd.Unknown is not an offset. It marks a log that may lack records up to an unknown offset.
+        var highWatermark = checkpointed == LostEnd.Unknown ? Offset.Zero : checkpointed;
+        return Offset.Max(log.LogStartOffset, Offset.Min(highWatermark, log.LogEndOffset));
     }
 
     /// <summary>
@@ -430,17 +457,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             && currentLog.Directory != opened.Place.Directory
         )
         {
-            // The copy must not keep records that the log lost in a crash, because their offsets will be reused.
-            var isTruncated = HostedDirectories.TryRun(
-                opened.Place.Directory,
-                $"cutting {opened.Place.Log.Directory}",
-                _ => opened.Place.Log.TruncateTo(currentLog.Log.LogEndOffset)
-            );
-            if (!isTruncated)
-                return;
-            currentLog.Future = opened.Place;
-            LogsBeingMoved.Add(currentLog);
-            opened.Place.Directory.AdjustPartitionCount(+1);
+            ResumeMove(currentLog, opened.Place);
             return;
         }
 
@@ -448,6 +465,20 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         // directory.
         if (currentLog is not null || directories.All.TrueForAll(d => d.IsOnline))
             directories.CloseAndRename(opened.Place, DirectoryKind.Deleted);
+    }
+
+    private void ResumeMove(HostedLog currentLog, LogPlace future)
+    {
+        // The copy must not keep records that the log lost in a crash, because their offsets will be reused.
+        var isTruncated = HostedDirectories.TryRun(future.Directory, $"cutting {future.Log.Directory}", _ =>
+            future.Log.TruncateTo(currentLog.Log.LogEndOffset)
+        );
+        if (!isTruncated)
+            return;
+
+        currentLog.Future = future;
+        LogsBeingMoved.Add(currentLog);
+        future.Directory.AdjustPartitionCount(+1);
     }
 
     private bool TryFindCurrentLog(OpenedLog opened, [NotNullWhen(true)] out HostedLog? currentLog)

@@ -71,6 +71,15 @@ internal sealed class LogMaintenance
             FlushDueLogs();
         if (_epochCheckpointSchedule.IsDue(now))
             WriteEpochs();
+        WriteCheckpointsIfDue(now);
+        if (_retentionSchedule.IsDue(now))
+            ApplyRetention();
+        if (_producerExpirySchedule.IsDue(now))
+            ExpireProducers();
+    }
+
+    private void WriteCheckpointsIfDue(long now)
+    {
         // If a crash has cost a log its last records (a lost end), the checkpoint keeps the former high watermark as
         // evidence. Once the log has the records again or their loss is accepted, the checkpoint is rewritten without
         // waiting for the interval.
@@ -83,15 +92,12 @@ internal sealed class LogMaintenance
         // IsDue advances its schedule, so both are always called.
         var areRecoveryPointsDue = _recoveryPointSchedule.IsDue(now);
         var areLogStartsDue = _logStartSchedule.IsDue(now);
+
         // DeleteRecords and truncations are checkpointed without waiting for the interval.
         if (areRecoveryPointsDue || areLogStartsDue)
             _checkpoints.TryWrite(_directory);
         else
             _checkpoints.TryWriteAfterDeletionOrTruncation(_directory);
-        if (_retentionSchedule.IsDue(now))
-            ApplyRetention();
-        if (_producerExpirySchedule.IsDue(now))
-            ExpireProducers();
     }
 
     /// <summary>Applies retention to every log now.</summary>

@@ -281,10 +281,14 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     {
         var source = movingLog.Place;
         LogSlice slice = default;
-        if (!TryStep(movingLog, future, future.Directory, () => AlignFutureReplica(movingLog, future.Log)))
+        var isAligned = TryStep(movingLog, future, future.Directory, () => AlignFutureReplica(movingLog, future.Log));
+        if (!isAligned)
             return 0;
-        void Read() => slice = source.Log.ReadToEnd(future.Log.LogEndOffset, ChunkBytes, atLeastOneBatch: true);
-        if (!TryStep(movingLog, future, source.Directory, Read))
+
+        var wasRead = TryStep(movingLog, future, source.Directory, () =>
+            slice = source.Log.ReadToEnd(future.Log.LogEndOffset, ChunkBytes, atLeastOneBatch: true)
+        );
+        if (!wasRead)
             return 0;
         if (slice.Error == ErrorCode.CorruptMessage)
             HandleCorruption(source, future, future.Log.LogEndOffset);
@@ -364,19 +368,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     private static void AlignFutureReplica(HostedLog movingLog, PartitionLog copy)
     {
         var log = movingLog.Log;
-
-        // The log may have been discarded and fetched again from its leader. Afterwards it can
-        // have the same epochs and offsets as before but different records, which the epoch comparison below would
-        // miss. RefetchCount counts these events, and the copy keeps the count that it has last seen.
-        if (
-            log.State.TombstoneRemovalsOrNull?.RefetchCount is { } refetchCount
-            && refetchCount != copy.State.TombstoneRemovals.RefetchCount
-        )
-        {
-            RestartFutureReplica(movingLog, copy);
-            copy.State.TombstoneRemovals.RefetchCount = refetchCount;
-        }
-
+        RestartIfLogWasRefetched(movingLog, log, copy);
         TruncateDivergentEpochs(log, copy);
         if (copy.LogEndOffset > log.LogEndOffset)
             copy.TruncateTo(log.LogEndOffset);
@@ -385,6 +377,22 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             RestartFutureReplica(movingLog, copy);
         else if (copy.LogStartOffset < log.LogStartOffset)
             copy.DeleteRecords(log.LogStartOffset);
+    }
+
+    /// <summary>
+    /// The log may have been discarded and fetched again from its leader. Afterwards it can have the same epochs and
+    /// offsets as before but different records, which a comparison of epochs would miss. RefetchCount counts these
+    /// events, and the copy keeps the count that it has last seen.
+    /// </summary>
+    private static void RestartIfLogWasRefetched(HostedLog movingLog, PartitionLog log, PartitionLog copy)
+    {
+        if (log.State.TombstoneRemovalsOrNull?.RefetchCount is not { } refetchCount)
+            return;
+        if (refetchCount == copy.State.TombstoneRemovals.RefetchCount)
+            return;
+
+        RestartFutureReplica(movingLog, copy);
+        copy.State.TombstoneRemovals.RefetchCount = refetchCount;
     }
 
     /// <summary>

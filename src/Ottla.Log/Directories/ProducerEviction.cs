@@ -60,7 +60,8 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         if (directories.Context.ProducerLimit is not { } limit)
             return;
         var changeSinceRecount = Math.Abs(limit.UsedItems - _usedAtLastRecount);
-        if (isDue || changeSinceRecount * 100 >= limit.MaxItems * RecountPercent)
+        var hasUsageChangedMuch = changeSinceRecount * 100 >= limit.MaxItems * RecountPercent;
+        if (isDue || hasUsageChangedMuch)
             ExemptOldReplayedProducers(limit);
     }
 
@@ -151,24 +152,23 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     /// </remarks>
     private void RemoveExpiredFences()
     {
-        foreach (
-            var hostedLog in directories.Logs.All.Where(hostedLog =>
-                hostedLog.Log.State.Producers.EvictionFence is not null
-            )
-        )
+        var fencedLogs = directories.Logs.All.Where(hosted => hosted.Log.State.Producers.EvictionFence is not null);
+        foreach (var hostedLog in fencedLogs)
         {
             if (directories.ShouldSkipAsStalled(hostedLog.Directory))
                 continue;
             HostedDirectories.TryRun(
                 hostedLog.Directory,
                 $"removing the producer fence of {hostedLog.Log.Partition}",
-                _ =>
-                {
-                    lock (hostedLog.Writer)
-                        hostedLog.Log.State.Producers.RemoveExpiredFence(hostedLog.Log.State);
-                }
+                _ => RemoveFenceIfExpired(hostedLog)
             );
         }
+    }
+
+    private static void RemoveFenceIfExpired(HostedLog hostedLog)
+    {
+        lock (hostedLog.Writer)
+            hostedLog.Log.State.Producers.RemoveExpiredFence(hostedLog.Log.State);
     }
 
     private static long RemovedProducerCount(HostedLog hostedLog) =>

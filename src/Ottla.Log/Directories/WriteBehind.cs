@@ -72,7 +72,8 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
         Action<IStorageFile, int, int> action
     )
     {
-        foreach (var segment in segments.AsSpan(Math.Max(0, LogState.FloorSegmentIndex(segments, from.BaseOffset))))
+        var firstIndex = Math.Max(0, LogState.FloorSegmentIndex(segments, from.BaseOffset));
+        foreach (var segment in segments.AsSpan(firstIndex))
         {
             if (segment.BaseOffset > to.BaseOffset)
                 return;
@@ -184,7 +185,11 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
         public static Cursor StepBeforeEndOf(Segment segment) =>
             RoundedDown(segment, Math.Max(0, segment.Bytes - StepBytes));
 
-        public static Cursor Min(Cursor first, Cursor second) =>
-            (first.BaseOffset, first.Position).CompareTo((second.BaseOffset, second.Position)) <= 0 ? first : second;
+        public static Cursor Min(Cursor first, Cursor second)
+        {
+            if (first.BaseOffset != second.BaseOffset)
+                return first.BaseOffset < second.BaseOffset ? first : second;
+            return first.Position <= second.Position ? first : second;
+        }
     }
 }

@@ -91,6 +91,8 @@ internal sealed class LeaderEpochCache
         // The last entry already covers this offset with the same or a newer epoch.
         if (entries is [.., var last] && epoch <= last.Epoch && offset >= last.StartOffset)
             return;
+
+        // An entry conflicts with the new one unless both its epoch and its start offset are lower.
         var kept = entries.Length;
         while (kept > 0 && (entries[kept - 1].Epoch >= epoch || entries[kept - 1].StartOffset >= offset))
             kept--;
@@ -117,12 +119,8 @@ internal sealed class LeaderEpochCache
             var scanner = new HeaderScanner(lease.File, 0, segment.Bytes, buffer);
             while (scanner.Next())
             {
-                // The CRC does not cover the epoch. If a single batch has a higher epoch than both its neighbors, as in
-                // 3, 900, 3, that epoch is corrupt, and its entry is removed again.
                 var epoch = scanner.Header.PartitionLeaderEpoch;
-                var isAtLeastPreviousEpoch = _entries.Length < 2 || epoch >= _entries[^2].Epoch;
-                var contradictsOnlyLatestEntry = epoch.Value >= 0 && epoch < Latest && isAtLeastPreviousEpoch;
-                if (lastBatchStartedEpoch && contradictsOnlyLatestEntry)
+                if (lastBatchStartedEpoch && RefutesLatestEntry(epoch))
                     ReplaceEntries(_entries[..^1]);
                 lastBatchStartedEpoch = epoch > Latest;
                 if (lastBatchStartedEpoch)
@@ -131,6 +129,20 @@ internal sealed class LeaderEpochCache
         }
 
         TruncateFromStart(new Offset(logStart));
+    }
+
+    /// <summary>
+    /// Whether the epoch of the batch that follows the latest entry's first batch shows that this entry is corrupt. The
+    /// CRC does not cover the epoch. If a single batch has a higher epoch than both its neighbors, as in 3, 900, 3, its
+    /// epoch is wrong.
+    /// </summary>
+    private bool RefutesLatestEntry(LeaderEpoch nextBatchEpoch)
+    {
+        if (nextBatchEpoch.Value < 0 || nextBatchEpoch >= Latest)
+            return false;
+
+        // If the batch is below the previous entry too, then its own epoch is the suspicious one.
+        return _entries.Length < 2 || nextBatchEpoch >= _entries[^2].Epoch;
     }
 
     /// <summary>Removes the epochs that start at or after <paramref name="end"/>.</summary>
@@ -150,11 +162,13 @@ internal sealed class LeaderEpochCache
     public void TruncateFromStart(Offset start)
     {
         var entries = _entries;
+        if (entries.Length == 0)
+            return;
+
+        // Find the last epoch that starts at or before the offset.
         var first = 0;
         while (first + 1 < entries.Length && entries[first + 1].StartOffset <= start)
             first++;
-        if (entries.Length == 0)
-            return;
         if (first == 0 && entries[0].StartOffset >= start)
             return;
 

@@ -124,10 +124,12 @@ internal static class ImportBatches
     /// </summary>
     public static Offset FirstOffsetToCopy(ReadOnlySpan<byte> batches, Offset logStart)
     {
-        for (var reader = new BatchReader(batches); reader.Next() && reader.Header.BaseOffset < logStart; )
+        var reader = new BatchReader(batches);
+        while (reader.Next() && reader.Header.BaseOffset < logStart)
         {
             var header = reader.Header;
-            if (header.NextOffset > logStart && !CanSlice(reader.Current, logStart, header.NextOffset))
+            var containsLogStart = header.NextOffset > logStart;
+            if (containsLogStart && !CanSlice(reader.Current, logStart, header.NextOffset))
                 return header.BaseOffset;
         }
 

@@ -72,7 +72,10 @@ internal sealed class ImportPlan(Offset logEnd)
             FailAsTooFar(offset);
         // One batch spans at most int.MaxValue offsets, so a larger gap takes several.
         while (Error == ErrorCode.None && EndOffset < offset)
-            AddToPlan(ImportBatches.CreateGapBatch((int)Math.Min(offset - EndOffset, int.MaxValue), sourceEpoch));
+        {
+            var offsetCount = (int)Math.Min(offset - EndOffset, int.MaxValue);
+            AddToPlan(ImportBatches.CreateGapBatch(offsetCount, sourceEpoch));
+        }
     }
 
     /// <summary>

@@ -154,18 +154,20 @@ internal sealed class ProducerState
         entry.Add(new ProducedBatch(header.LastSequence, header.LastOffsetDelta, lastOffset, header.MaxTimestamp));
         entry.LastTimestamp = header.MaxTimestamp;
         if (header.IsTransactional && !entry.HasOpenTransaction)
-        {
-            // This batch opens the transaction, so its later batches need no verification.
-            _verifications.Remove(id);
-            entry.TransactionFirstOffset = baseOffset;
-            lock (_transactionsLock)
-            {
-                _sawTransactions = true;
-                _openTransactions[baseOffset] = id;
-            }
-        }
-
+            OpenTransaction(entry, baseOffset);
         return null;
+    }
+
+    private void OpenTransaction(ProducerEntry entry, long firstOffset)
+    {
+        // The later batches of an open transaction need no verification.
+        _verifications.Remove(entry.ProducerId);
+        entry.TransactionFirstOffset = firstOffset;
+        lock (_transactionsLock)
+        {
+            _sawTransactions = true;
+            _openTransactions[firstOffset] = entry.ProducerId;
+        }
     }
 
     /// <summary>Rolls back all changes since <paramref name="undo"/> was begun.</summary>
@@ -282,18 +284,19 @@ internal sealed class ProducerState
         var isFromCoordinator = header is { IsTransactional: true, BaseSequence: BatchHeader.None };
         if (isFromCoordinator)
             return ErrorCode.None;
-        if (header.ProducerEpoch != entry.Epoch)
-        {
-            // A new epoch must start at sequence 0, unless the entry has no epoch yet (-1).
-            if (header.BaseSequence != 0 && entry.Epoch >= 0)
-                return ErrorCode.OutOfOrderSequenceNumber;
-        }
-        else if (header.BaseSequence != BatchHeader.AddToSequence(entry.LastSequence, 1))
-        {
+        if (!HasExpectedSequence(entry, header))
             return ErrorCode.OutOfOrderSequenceNumber;
-        }
 
         return entry.HasOpenTransaction && !header.IsTransactional ? ErrorCode.InvalidTxnState : ErrorCode.None;
+    }
+
+    private static bool HasExpectedSequence(ProducerEntry entry, in BatchHeader header)
+    {
+        if (header.ProducerEpoch == entry.Epoch)
+            return header.BaseSequence == BatchHeader.AddToSequence(entry.LastSequence, 1);
+
+        // A new epoch must start at sequence 0, unless the entry has no epoch yet (-1).
+        return header.BaseSequence == 0 || entry.Epoch < 0;
     }
 
     private CompletedTransaction? ApplyMarker(

@@ -25,20 +25,21 @@ internal sealed class TransactionVerifications
     /// </param>
     public TransactionVerification Begin(ProducerId producer, short epoch, int sequence, bool bumpsEpoch)
     {
-        if (_verifications.TryGetValue(producer.Value, out var known) && known.Epoch >= epoch)
+        var isRegistered = _verifications.TryGetValue(producer.Value, out var known);
+        if (!isRegistered || known!.Epoch < epoch)
         {
-            // A verification for a stale epoch is not registered. The coordinator will reject it.
-            if (known.Epoch > epoch)
-                return new TransactionVerification(producer, epoch, sequence, bumpsEpoch);
-            known.LowestSequence = Math.Min(known.LowestSequence, sequence);
-            known.ReferenceCount++;
-            return known;
+            var created = new TransactionVerification(producer, epoch, sequence, bumpsEpoch) { ReferenceCount = 1 };
+            _verifications[producer.Value] = created;
+            return created;
         }
 
-        return _verifications[producer.Value] = new TransactionVerification(producer, epoch, sequence, bumpsEpoch)
-        {
-            ReferenceCount = 1,
-        };
+        // A verification for a stale epoch is not registered. The coordinator will reject it.
+        if (known.Epoch > epoch)
+            return new TransactionVerification(producer, epoch, sequence, bumpsEpoch);
+
+        known.LowestSequence = Math.Min(known.LowestSequence, sequence);
+        known.ReferenceCount++;
+        return known;
     }
 
     /// <summary>Releases one request's use of a verification, and removes the verification after the last.</summary>

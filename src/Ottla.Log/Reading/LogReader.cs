@@ -78,16 +78,8 @@ internal static class LogReader
     )
     {
         aborted = [];
-        // After disk damage, the transaction indexes can be incomplete for an offset range, in which aborted records
-        // would look committed. A read may only go up to that range.
-        if (log.Integrity.UnindexedAbortRange is { } unindexedRange && from.Value < unindexedRange.To)
-        {
-            // Fail if the read starts inside the range, or if the range begins in remote storage and so affects all
-            // reads from there.
-            if (from.Value >= unindexedRange.From || unindexedRange.From < log.LocalLogStartOffset)
-                return LogSlice.Failed(ErrorCode.KafkaStorageError);
-            upTo = Offset.Min(upTo, new Offset(unindexedRange.From));
-        }
+        if (!TryLimitToIndexedAborts(log, from, ref upTo))
+            return LogSlice.Failed(ErrorCode.KafkaStorageError);
 
         while (true)
         {
@@ -117,6 +109,30 @@ internal static class LogReader
                     slice.Records?.Dispose();
             }
         }
+    }
+
+    /// <summary>
+    /// After disk damage, the transaction indexes can be incomplete for an offset range, in which aborted records would
+    /// look committed. This lowers <paramref name="upTo"/> to the start of that range. Returns false if the read must
+    /// fail instead.
+    /// </summary>
+    private static bool TryLimitToIndexedAborts(LogState log, Offset from, ref Offset upTo)
+    {
+        if (log.Integrity.UnindexedAbortRange is not { } unindexedRange)
+            return true;
+        if (from.Value >= unindexedRange.To)
+            return true;
+
+        var startsInsideRange = from.Value >= unindexedRange.From;
+        if (startsInsideRange)
+            return false;
+
+        // A range that begins in remote storage affects all reads from there.
+        if (unindexedRange.From < log.LocalLogStartOffset)
+            return false;
+
+        upTo = Offset.Min(upTo, new Offset(unindexedRange.From));
+        return true;
     }
 
     private static LogSlice ReadOnce(
@@ -244,6 +260,7 @@ internal static class LogReader
         var lease = segment.LeaseLogFile();
         try
         {
+            // Find the first batch, in the position cache or else through the index.
             var firstOffset = request.From;
             if (!log.PositionCache.TryFind(segment, request.From, out var startPosition))
             {
@@ -254,6 +271,7 @@ internal static class LogReader
                     return SkipGap(request);
             }
 
+            // Find the end of the last batch.
             int endPosition;
             long nextOffset;
             if (request.Listing is null)

@@ -49,11 +49,14 @@ internal static class TimeLookup
             var replacementVersion = log.ReplacementVersion;
             var segmentWithMax = FindSegmentWithMaxTimestamp(log, out var maxTimestamp);
 
-            // Compaction may have replaced the segments during the search, so the log only seemed empty.
-            if (segmentWithMax is null && replacementVersion != log.ReplacementVersion)
-                continue;
             if (segmentWithMax is null)
+            {
+                // If compaction has replaced the segments during the search, the log only seemed empty.
+                if (replacementVersion != log.ReplacementVersion)
+                    continue;
                 return null;
+            }
+
             // The segment knows only the last offset of the batch with that timestamp, so the batch is read to find the
             // record. If no record has a timestamp, there is no such offset, and the first batch is read.
             var found = SearchUnlessDeleted(segmentWithMax, current =>

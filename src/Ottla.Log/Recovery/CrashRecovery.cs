@@ -29,6 +29,12 @@ internal static class CrashRecovery
     /// Recovers the log. A recovery point beyond the recovered end predates a truncation, so it is ignored and the
     /// earlier segments are scanned too.
     /// </summary>
+    /// <param name="recoveryPoint">
+    /// The checkpointed recovery point, where the scan begins. It may predate a truncation.
+    /// </param>
+    /// <param name="cleanedUpTo">
+    /// The cleaner checkpoint. Offset gaps below it come from compaction and are not losses.
+    /// </param>
     /// <param name="segmentListEnd">
     /// The end offset of the last segment in the log's segment list, a file that names its closed and flushed segments.
     /// Those segments need no recovery.
@@ -36,12 +42,6 @@ internal static class CrashRecovery
     /// <param name="flushedEnd">
     /// The offset below which the log is known to have been on disk. Invalid batches below it are disk damage, and are
     /// marked for repair instead of being truncated.
-    /// </param>
-    /// <param name="recoveryPoint">
-    /// The checkpointed recovery point, where the scan begins. It may predate a truncation.
-    /// </param>
-    /// <param name="cleanedUpTo">
-    /// The cleaner checkpoint. Offset gaps below it come from compaction and are not losses.
     /// </param>
     public static LogRecovery Run(
         LogState log,
@@ -114,36 +114,49 @@ internal static class CrashRecovery
         // Recovery rebuilds the indexes and the producer state, which a clean shutdown must write unless the log is
         // empty.
         log.NeedsSealOnClose = segments[firstToRecover].Bytes > 0 || firstToRecover > 0;
+
+        // A gap in the flushed or the compacted part of the log was not caused by this crash.
+        var gapsAllowedUpTo = Math.Max(recoveryPoint, cleanedUpTo);
         for (var i = firstToRecover; i < segments.Length; i++)
         {
             var originalBytes = segments[i].Bytes;
-            var nextBase = segments.ElementAtOrDefault(i + 1)?.BaseOffset;
-            var scanStopReason = SegmentRecovery.Run(log, segments[i], nextBase, repairableEnd, scanner =>
-                ReplayBatch(log, scanner)
-            );
+            var scanStopReason = ScanSegment(log, segments, i, repairableEnd);
             recovery = new LogRecovery(
                 recovery.SegmentsRecovered + 1,
                 recovery.BytesRecovered + originalBytes,
                 BytesCut: 0
             );
-            log.SetRecoveredEnd(log.Segments, segments[i].End.NextOffset);
+
             var isIntact = scanStopReason == BatchesEnd.Whole;
             var isLast = i + 1 == segments.Length;
             if (isLast && isIntact)
                 break;
-            // A gap in the flushed or the compacted part of the log was not caused by this crash.
-            var gapsAllowedUpTo = Math.Max(recoveryPoint, cleanedUpTo);
-            if (isIntact && !HasLostRecordsAfter(log, segments, i, gapsAllowedUpTo))
+
+            var mustEndHere = !isIntact || HasLostRecordsAfter(log, segments, i, gapsAllowedUpTo);
+            if (mustEndHere)
             {
-                SealAndAdvance(log, segments, i);
-                continue;
+                var truncatedBytes = TruncateAfter(log, segments, i, originalBytes, scanStopReason);
+                return recovery with { BytesCut = truncatedBytes };
             }
 
-            var truncatedBytes = TruncateAfter(log, segments, i, originalBytes, scanStopReason);
-            return recovery with { BytesCut = truncatedBytes };
+            SealAndAdvance(log, segments, i);
         }
 
         return recovery;
+    }
+
+    /// <summary>
+    /// Replays the valid batches of segment <paramref name="i"/>, and extends the log to their end. Returns
+    /// <see cref="BatchesEnd.Whole"/> if nothing was cut from the segment, and otherwise the reason for the cut.
+    /// </summary>
+    private static BatchesEnd ScanSegment(LogState log, Segment[] segments, int i, long repairableEnd)
+    {
+        var nextBaseOffset = segments.ElementAtOrDefault(i + 1)?.BaseOffset;
+        var scanStopReason = SegmentRecovery.Run(log, segments[i], nextBaseOffset, repairableEnd, scanner =>
+            ReplayBatch(log, scanner)
+        );
+        log.SetRecoveredEnd(log.Segments, segments[i].End.NextOffset);
+        return scanStopReason;
     }
 
     /// <summary>

@@ -130,9 +130,14 @@ internal sealed class DirectoryContents
     /// </summary>
     private void AddStartFile(LogContext context, string directory, long start)
     {
-        if (StartFileOffset is { } other)
-            context.Files.DeleteFile(Path.Combine(directory, SegmentListStore.StartFileName(Math.Min(start, other))));
-        StartFileOffset = Math.Max(start, StartFileOffset ?? start);
+        if (StartFileOffset is not { } other)
+        {
+            StartFileOffset = start;
+            return;
+        }
+
+        context.Files.DeleteFile(Path.Combine(directory, SegmentListStore.StartFileName(Math.Min(start, other))));
+        StartFileOffset = Math.Max(start, other);
     }
 
     private void AddSegmentFile(string directory, FileEntry entry, long offset, ReadOnlySpan<char> suffix)

@@ -23,16 +23,28 @@ internal static class InterruptedSwap
         if (cleaned.Count + swaps.Count == 0)
             return false;
 
+        // The swap was not committed from the first `.cleaned` file on.
         var firstCleaned = cleaned.Count == 0 ? long.MaxValue : cleaned.Min(entry => OffsetOf(entry.Name));
-        foreach (var entry in swaps.Where(entry => OffsetOf(entry.Name) >= firstCleaned))
-            context.Files.DeleteFile(Path.Combine(directory, entry.Name));
+        var uncommittedSwaps = swaps.FindAll(entry => OffsetOf(entry.Name) >= firstCleaned);
+        var committedSwaps = swaps.FindAll(entry => OffsetOf(entry.Name) < firstCleaned);
+
         // Delete the `.cleaned` files after the `.swap` files. Otherwise another crash could leave an incomplete set of
         // `.swap` files that looks complete.
-        foreach (var entry in cleaned)
+        foreach (var entry in uncommittedSwaps.Concat(cleaned))
             context.Files.DeleteFile(Path.Combine(directory, entry.Name));
 
-        swaps.RemoveAll(entry => OffsetOf(entry.Name) >= firstCleaned);
-        // The remaining swap files are complete, so they replace their originals.
+        ReplaceOriginals(context, directory, entries, committedSwaps);
+        return true;
+    }
+
+    /// <summary>Deletes the segments that the `.swap` files replace, and gives those files their final names.</summary>
+    private static void ReplaceOriginals(
+        LogContext context,
+        string directory,
+        List<FileEntry> entries,
+        List<FileEntry> swaps
+    )
+    {
         foreach (var swap in swaps)
         {
             var isLogFile = swap.Name.EndsWith(SegmentFiles.Log + SegmentFiles.Swap, StringComparison.Ordinal);
@@ -44,8 +56,6 @@ internal static class InterruptedSwap
             var path = Path.Combine(directory, entry.Name);
             context.Files.Rename(path, path[..^SegmentFiles.Swap.Length]);
         }
-
-        return true;
     }
 
     /// <summary>

@@ -75,16 +75,31 @@ internal static class LogOpening
             log.TopicId = unchangedFolder.TopicId;
         else
             LoadTopicId(log, contents, topicId);
-
         if (!checkpointed.WasCleanShutdown)
-        {
-            // A killed process may have left the topic id and the directory entries unflushed.
-            if (contents.HasPartitionMetadata)
-                log.Durability.MarkTopicIdDirty();
-            log.Durability.MarkDirectoryDirty();
-            log.Durability.MarkParentDirectoryDirty();
-        }
+            MarkFolderUnflushed(log, contents);
+        LoadProducerAndCompactionFiles(log, contents);
 
+        // The inventory compares the segments on disk with those that the log should have, and marks missing ones for
+        // repair.
+        var inventory = new SegmentInventory(log, contents, checkpointed);
+        if (contents.Segments.Count > 0)
+            return LoadSegments(log, contents, checkpointed, inventory);
+
+        StartEmptyAt(log, checkpointed.LogStart);
+        return default;
+    }
+
+    /// <summary>A killed process may have left the topic id and the directory entries unflushed.</summary>
+    private static void MarkFolderUnflushed(LogState log, DirectoryContents contents)
+    {
+        if (contents.HasPartitionMetadata)
+            log.Durability.MarkTopicIdDirty();
+        log.Durability.MarkDirectoryDirty();
+        log.Durability.MarkParentDirectoryDirty();
+    }
+
+    private static void LoadProducerAndCompactionFiles(LogState log, DirectoryContents contents)
+    {
         log.Producers.SetExistingSnapshots(contents.ProducerSnapshotOffsets);
 
         // The fence rejects unknown producers for a while after some were evicted from memory.
@@ -94,20 +109,18 @@ internal static class LogOpening
         // The removal file records up to which offset compaction has removed tombstones and markers.
         if (contents.HasRemovalFile)
             log.TombstoneRemovals.Load();
-        // The inventory compares the segments on disk with those that the log should have, and marks missing ones for
-        // repair.
-        var inventory = new SegmentInventory(log, contents, checkpointed);
-        if (contents.Segments.Count > 0)
-            return LoadSegments(log, contents, checkpointed, inventory);
-        // There are no segment files, so the log starts empty at its checkpointed start offset.
+    }
+
+    /// <summary>If the folder has no segment files, the log starts empty at its checkpointed start offset.</summary>
+    private static void StartEmptyAt(LogState log, long logStartOffset)
+    {
         log.Integrity.Clear();
-        log.StartEmptyAt(checkpointed.LogStart, checkpointed.LogStart);
+        log.StartEmptyAt(logStartOffset, logStartOffset);
 
         // A follower that was resetting its log to continue after remote storage may have been interrupted. Remove what
         // it left.
         LogRestart.DiscardIncomplete(log);
-        log.Durability.InitializeRecoveryPoint(checkpointed.LogStart);
-        return default;
+        log.Durability.InitializeRecoveryPoint(logStartOffset);
     }
 
     private static FolderAtShutdown? GetShutdownRecordIfUnchanged(LogState log, in LogCheckpointState checkpointed)
@@ -229,11 +242,7 @@ internal static class LogOpening
         // A log start offset beyond the log's end would delete all records below. If it is unconfirmed, fall back to
         // the earlier start instead.
         if (log.LocalLogStartOffset > log.LogEndOffset && log.IsStartUnconfirmed)
-        {
-            log.LowerLocalLogStartOffset(Math.Max(earlierStart, segments[0].BaseOffset));
-            if (log.Settings.IsTiered)
-                log.SetRemoteLogStartOffset(earlierStart);
-        }
+            FallBackToEarlierStart(log, earlierStart, segments[0].BaseOffset);
 
         // If the start is still beyond the end, all records were deleted, and the log continues empty at its start.
         if (log.LocalLogStartOffset > log.LogEndOffset)
@@ -250,6 +259,13 @@ internal static class LogOpening
         DeleteStraySnapshots(log);
         inventory.FinishAfterRecovery();
         return recovery;
+    }
+
+    private static void FallBackToEarlierStart(LogState log, long earlierStart, long firstBaseOffset)
+    {
+        log.LowerLocalLogStartOffset(Math.Max(earlierStart, firstBaseOffset));
+        if (log.Settings.IsTiered)
+            log.SetRemoteLogStartOffset(earlierStart);
     }
 
     /// <summary>Rebuilds deleted transaction indexes, and restores the log end offset and the producer state.</summary>

@@ -76,11 +76,9 @@ internal sealed class SegmentInventory
     {
         if (_activeSegmentAtShutdown is { } active && active.BaseOffset == found[^1].BaseOffset)
             NoteIfTransactionIndexIsShort(found[^1], active.TransactionIndexBytes);
-        var hasNothingToCompare =
-            _expectedFirstBaseOffset is null
-            || (_expectedByBaseOffset.Count == 0 && _expectedFirstBaseOffset >= found[0].BaseOffset);
-        if (hasNothingToCompare)
+        if (!HasAnythingToCompare(found))
             return found;
+
         var segments = found.ToDictionary(segment => segment.BaseOffset);
         foreach (var listed in ExpectedClosedSegments(found))
         {
@@ -103,6 +101,14 @@ internal sealed class SegmentInventory
         for (var i = 1; i < all.Length; i++)
             all[i - 1].PublishEnd(all[i - 1].End with { NextOffset = all[i].BaseOffset });
         return all;
+    }
+
+    /// <summary>Whether any closed segment is expected, or the log should begin before its first segment.</summary>
+    private bool HasAnythingToCompare(Segment[] found)
+    {
+        if (_expectedFirstBaseOffset is not { } expectedFirstBaseOffset)
+            return false;
+        return _expectedByBaseOffset.Count > 0 || expectedFirstBaseOffset < found[0].BaseOffset;
     }
 
     /// <summary>
@@ -207,10 +213,10 @@ internal sealed class SegmentInventory
         {
             // The list can be older than the clean shutdown record. If there is such a record, only entries that agree
             // with it count.
-            if (
+            var isCurrent =
                 !HasCleanShutdownRecord
-                || _expectedByBaseOffset.GetValueOrDefault(listed.BaseOffset)?.End == listed.End
-            )
+                || _expectedByBaseOffset.GetValueOrDefault(listed.BaseOffset)?.End == listed.End;
+            if (isCurrent)
                 _expectedByBaseOffset[listed.BaseOffset] = listed;
         }
     }
@@ -308,9 +314,10 @@ internal sealed class SegmentInventory
         // A segment must begin at the log's start and at the end of each listed segment. If none does, one was lost
         // before it was listed. Its size and its aborts are unknown, so it is assumed to have had a transaction index.
         const int unknownTransactionIndexBytes = int.MaxValue;
-        var requiredBaseOffsets = expected
-            .Select(listed => listed.End.NextOffset)
-            .Concat(start < knownBaseOffsets[0] ? [start] : []);
+        var requiredBaseOffsets = expected.ConvertAll(listed => listed.End.NextOffset);
+        if (start < knownBaseOffsets[0])
+            requiredBaseOffsets.Add(start);
+
         List<ListedSegment> unlisted = [];
         foreach (var baseOffset in requiredBaseOffsets)
         {
@@ -318,16 +325,14 @@ internal sealed class SegmentInventory
             if (index >= 0)
                 continue;
 
-            // No known segment begins here, so one is missing up to the next known segment.
+            // No known segment begins here, so one is missing up to the next known segment. For a value that it does
+            // not find, BinarySearch returns the complement of the next larger value's index.
             var nextIndex = ~index;
-            if (nextIndex < knownBaseOffsets.Length)
-                unlisted.Add(
-                    new ListedSegment(
-                        baseOffset,
-                        new SegmentEnd(knownBaseOffsets[nextIndex], Bytes: 0),
-                        unknownTransactionIndexBytes
-                    )
-                );
+            if (nextIndex >= knownBaseOffsets.Length)
+                continue;
+
+            var end = new SegmentEnd(knownBaseOffsets[nextIndex], Bytes: 0);
+            unlisted.Add(new ListedSegment(baseOffset, end, unknownTransactionIndexBytes));
         }
 
         return unlisted;
@@ -373,11 +378,12 @@ internal sealed class SegmentInventory
 
     private void NoteIfTransactionIndexIsShort(Segment segment, int expectedBytes)
     {
-        if (
-            expectedBytes == 0
-            || SegmentListStore.TransactionIndexBytesOf(_log.Context.Files, segment) >= expectedBytes
-        )
+        if (expectedBytes == 0)
             return;
+        var actualBytes = SegmentListStore.TransactionIndexBytesOf(_log.Context.Files, segment);
+        if (actualBytes >= expectedBytes)
+            return;
+
         _log.Integrity.Report(
             DamageEventKind.Found,
             $"{segment.PathOf(SegmentFiles.TransactionIndex)} is missing or too short"

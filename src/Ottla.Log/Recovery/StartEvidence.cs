@@ -27,13 +27,14 @@ internal static class StartEvidence
         // If Ottla's own record of the log's segments is current, lost first segments have already been detected.
         // Everything below the first segment was then deleted on purpose.
         var confirmed = checkpointed.IsSegmentListCurrent && !log.Settings.IsTiered ? firstBase : 0;
-        // There is nothing to check if the start is already confirmed, if there is no replica to compare with, or if
-        // the log is empty.
-        if (
-            start <= confirmed
-            || !log.Integrity.HasOtherReplicas
-            || Array.TrueForAll(segments, segment => segment.Bytes == 0)
-        )
+        if (start <= confirmed)
+            return null;
+
+        // Without another replica, there is nothing to compare the start with.
+        if (!log.Integrity.HasOtherReplicas)
+            return null;
+        var isLogEmpty = Array.TrueForAll(segments, segment => segment.Bytes == 0);
+        if (isLogEmpty)
             return null;
 
         // Without an epoch file, the log may start anywhere from offset 0. A file that yields no epoch does not

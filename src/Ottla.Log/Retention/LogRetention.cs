@@ -72,21 +72,8 @@ internal static class LogRetention
         var settings = log.Settings;
         var deleted = log.Segments[..count];
         var newFirstBaseOffset = log.Segments[count].BaseOffset;
-        // DeleteRecords may have moved the start offset past these segments already.
-        var mustAdvanceStart = newFirstBaseOffset > log.LocalLogStartOffset;
-        if (areInRemoteStorage)
-        {
-            if (mustAdvanceStart)
-                WriteUsingDiskReserve(log, () => AdvanceLocalStartToSegment(log, count));
-        }
-        else if (mustAdvanceStart)
-        {
-            AdvanceLogStartOffset(log, newFirstBaseOffset);
-        }
-        else
-        {
-            ConfirmDeletedBelow(log, newFirstBaseOffset);
-        }
+        AdvanceStartToSegment(log, count, newFirstBaseOffset, areInRemoteStorage);
+
         // The start file records where the first segment should begin. Update it first, so that startup does not
         // mistake the deleted segments for lost ones.
         WriteUsingDiskReserve(log, () => log.Integrity.SegmentListStore?.UpdateStartFile(newFirstBaseOffset));
@@ -103,20 +90,40 @@ internal static class LogRetention
         }
 
         log.Producers.DeleteSnapshots(log, snapshotOffset => snapshotOffset < newFirstBaseOffset);
-        var hasRemoteOnlyRecords = log.LogStartOffset < log.LocalLogStartOffset;
-        if (hasRemoteOnlyRecords)
-            LogMessages.LocalRetentionDeleted(
-                log.Context.Logger,
-                log.Folder.Path,
-                count,
-                bytes,
-                log.LocalLogStartOffset
-            );
-        else
-            LogMessages.RetentionDeleted(log.Context.Logger, log.Folder.Path, count, bytes, log.LocalLogStartOffset);
+        LogDeletedSegments(log, count, bytes);
+
         // Save the epochs last, so that the deletions happen even if the disk is too full for this write.
         WriteUsingDiskReserve(log, () => log.Epochs.Save(log.Context, log.Folder, durable: false));
         return new RetentionOutcome(count, bytes);
+    }
+
+    /// <summary>Moves the start to the segment that will be the first one after a deletion.</summary>
+    /// <param name="isLocalOnly">If true, the log start offset stays, because remote storage has the records.</param>
+    private static void AdvanceStartToSegment(LogState log, int segmentIndex, long baseOffset, bool isLocalOnly)
+    {
+        // DeleteRecords may have moved the start offset past the deleted segments already.
+        var mustAdvanceStart = baseOffset > log.LocalLogStartOffset;
+        if (isLocalOnly)
+        {
+            if (mustAdvanceStart)
+                WriteUsingDiskReserve(log, () => AdvanceLocalStartToSegment(log, segmentIndex));
+            return;
+        }
+
+        if (mustAdvanceStart)
+            AdvanceLogStartOffset(log, baseOffset);
+        else
+            ConfirmDeletedBelow(log, baseOffset);
+    }
+
+    private static void LogDeletedSegments(LogState log, int count, long bytes)
+    {
+        var logger = log.Context.Logger;
+        var hasRemoteOnlyRecords = log.LogStartOffset < log.LocalLogStartOffset;
+        if (hasRemoteOnlyRecords)
+            LogMessages.LocalRetentionDeleted(logger, log.Folder.Path, count, bytes, log.LocalLogStartOffset);
+        else
+            LogMessages.RetentionDeleted(logger, log.Folder.Path, count, bytes, log.LocalLogStartOffset);
     }
 
     /// <summary>

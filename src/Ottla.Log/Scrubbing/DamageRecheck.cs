@@ -33,7 +33,7 @@ internal static class DamageRecheck
         {
             LogStart = log.LocalLogStartOffset,
         };
-        // Scan to the end. The scanner collects the damaged ranges in scan.Damage.
+        // Scan to the end. The scanner collects the damaged ranges as it advances.
         while (scan.NextSkippingDamage()) { }
 
         if (file.HasFailed)
@@ -54,7 +54,7 @@ internal static class DamageRecheck
         segment.DamagedRanges = [.. scan.DamagedRanges];
 
         // Forget the stored checksum over the segment's batches, because a mismatch with it marks the whole segment as
-        // corrupt. Also clear the readers' cached file positions (hints).
+        // corrupt. Also clear the readers' cached file positions.
         segment.Digest = default;
         log.InvalidatePositionCache();
         if (scan.DamagedRanges.Count == 0)

@@ -37,12 +37,16 @@ internal sealed class DirectoryScrubber : IDisposable
     private readonly LogDirectories _directories;
     private readonly PeriodicScrub _periodic;
     private readonly long _bytesPerSecond;
+
+    /// <summary>The pass over the suspect segments; null if none is in progress.</summary>
     private ScrubPass? _suspectPass;
+    private int _lastScrubRequestCount;
+
+    // The operator's request. RequestPass sets the targets and the flag, and the next step starts the pass from them.
     private ScrubPass? _operatorPass;
     private List<ScrubTarget> _operatorTargets = [];
     private bool _hasNewOperatorRequest;
     private ScrubProgress _operatorProgress = ScrubProgress.None;
-    private int _lastScrubRequestCount;
 
     /// <summary>How many bytes the current step may still read.</summary>
     private long _budgetBytes;
@@ -106,14 +110,14 @@ internal sealed class DirectoryScrubber : IDisposable
         // Suspect segments are read through the page cache, because that is where the reader saw the invalid data.
         if (_suspectPass is null && HasNewSuspects)
             _suspectPass = new ScrubPass(RestoreFilesAndTakeSuspects(), Directory, fromDisk: false);
-        if (_suspectPass is not null)
-        {
-            var usedBytes = _suspectPass.VerifyWithinBudget(_budgetBytes * SuspectRateMultiplier);
-            _budgetBytes -= usedBytes / SuspectRateMultiplier;
-            var isComplete = _suspectPass.CurrentTarget is null;
-            if (isComplete)
-                _suspectPass = null;
-        }
+        if (_suspectPass is null)
+            return;
+
+        var usedBytes = _suspectPass.VerifyWithinBudget(_budgetBytes * SuspectRateMultiplier);
+        _budgetBytes -= usedBytes / SuspectRateMultiplier;
+        var isComplete = _suspectPass.CurrentTarget is null;
+        if (isComplete)
+            _suspectPass = null;
     }
 
     public void Dispose()

@@ -24,6 +24,8 @@ internal sealed record DonorRecords(ReadOnlyMemory<byte> Bytes, Offset HighWater
         if (header.PartitionLeaderEpoch == LeaderEpoch.None)
             return isCommitted;
 
-        return (isCommitted && SharesHistory) || header.PartitionLeaderEpoch == log.Epochs.EpochAt(header.LastOffset);
+        if (isCommitted && SharesHistory)
+            return true;
+        return header.PartitionLeaderEpoch == log.Epochs.EpochAt(header.LastOffset);
     }
 }

@@ -79,7 +79,8 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
                 Math.Max(producer.LastTimestamp, 0),
                 log.Epochs.EpochAt(new(markerOffset))
             );
-            BatchHeader.SetBaseOffset(marker, new(markerOffset++));
+            BatchHeader.SetBaseOffset(marker, new(markerOffset));
+            markerOffset++;
             output.Write(marker);
         }
 
@@ -119,7 +120,10 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
             where outcome != Outcome.EndsAfterGap
             orderby outcome, producer.TransactionFirstOffset
             select (producer, outcome);
-        return [.. ended.Take((int)Math.Min(gapEnd - gapStart, int.MaxValue))];
+
+        // Each marker takes one of the lost offsets.
+        var markersMax = (int)Math.Min(gapEnd - gapStart, int.MaxValue);
+        return [.. ended.Take(markersMax)];
     }
 
     private Outcome OutcomeOf(ProducerEntry producer, LaterSnapshot? snapshot)

@@ -28,10 +28,10 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
     {
         using var locked = hosted.Writer.EnterScope();
         var segmentsBelowStart = LogState.FloorSegmentIndex(log.Segments, log.LocalLogStartOffset);
-        if (
-            log.Folder.IsClosed
-            || log.Segments.Take(segmentsBelowStart).All(segment => segment.DamagedRanges.Length == 0)
-        )
+        if (log.Folder.IsClosed)
+            return;
+        var hasDamage = log.Segments.Take(segmentsBelowStart).Any(segment => segment.DamagedRanges.Length > 0);
+        if (!hasDamage)
             return;
 
         LogRetention.DeleteOldest(

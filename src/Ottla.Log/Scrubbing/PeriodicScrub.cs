@@ -67,24 +67,31 @@ internal sealed class PeriodicScrub(LogDirectory directory, Func<IEnumerable<Hos
         _pass ??= BeginOrResumePass(_position!);
         var used = _pass.VerifyWithinBudget(budgetBytes);
         if (_pass.CurrentTarget is { } current)
-        {
-            _position = _position! with
-            {
-                Partition = NameOf(current.Hosted),
-                Offset = Math.Max(current.From, _pass.NextOffset),
-            };
-            if (directory.Context.ElapsedMs - _positionSavedMs >= SaveIntervalMs)
-                SavePosition();
-            return used;
-        }
+            RecordProgress(_pass, current);
+        else
+            EndPass(_pass);
+        return used;
+    }
 
-        // The pass has ended. It counts as completed only if it skipped no segment.
+    private void RecordProgress(ScrubPass pass, ScrubTarget current)
+    {
+        _position = _position! with
+        {
+            Partition = NameOf(current.Hosted),
+            Offset = Math.Max(current.From, pass.NextOffset),
+        };
+        if (directory.Context.ElapsedMs - _positionSavedMs >= SaveIntervalMs)
+            SavePosition();
+    }
+
+    /// <summary>A pass that has ended counts as completed only if it skipped no segment.</summary>
+    private void EndPass(ScrubPass pass)
+    {
         var lastPosition = _position!;
-        var completedMs = _pass.SkippedSegmentCount == 0 ? directory.Context.NowMs : lastPosition.CompletedMs;
+        var completedMs = pass.SkippedSegmentCount == 0 ? directory.Context.NowMs : lastPosition.CompletedMs;
         _position = new ScrubPosition(lastPosition.StartedMs, completedMs);
         _pass = null;
         SavePosition();
-        return used;
     }
 
     public void Dispose()

@@ -144,12 +144,8 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
             _isCopyUncompacted = false;
         _processedEndOffset = header.NextOffset.Value;
         var localHeader = ReadLocalHeader();
-        // If the local header at this position belongs to a later batch, local compaction had removed the donor's
-        // batch, so it is not copied.
-        var wasCompactedLocally =
-            log.Integrity.MayHaveOffsetGaps
-            && localHeader?.BaseOffset > header.LastOffset
-            && localHeader?.LastOffset.Value < range.To;
+        var wasCompactedLocally = WasRemovedByLocalCompaction(header, localHeader);
+
         // A batch beyond the range shows that the donor's compaction has removed the rest of the range.
         var isBeyondRange = header.BaseOffset.Value >= range.To;
         if (wasCompactedLocally || isBeyondRange)
@@ -170,6 +166,17 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     }
 
     /// <summary>
+    /// Whether local compaction had removed the donor's batch, so that it must not be copied. That is the case if the
+    /// local header at its place belongs to a later batch of the range.
+    /// </summary>
+    private bool WasRemovedByLocalCompaction(in BatchHeader donorHeader, BatchHeader? localHeader)
+    {
+        if (!log.Integrity.MayHaveOffsetGaps || localHeader is not { } local)
+            return false;
+        return local.BaseOffset > donorHeader.LastOffset && local.LastOffset.Value < range.To;
+    }
+
+    /// <summary>
     /// Whether the donor has skipped offsets before this batch. A legacy message has only its last offset, so it cannot
     /// show that.
     /// </summary>
@@ -185,7 +192,9 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         var overlapsCopied = _processedEndOffset >= 0 && header.BaseOffset.Value < _processedEndOffset;
         if (header.LastOffset.Value < NextOffset || overlapsCopied)
             return false;
-        return log.Integrity.MayHaveOffsetGaps || (!SkipsOffsets(header) && header.LastOffset.Value < range.To);
+        if (log.Integrity.MayHaveOffsetGaps)
+            return true;
+        return !SkipsOffsets(header) && header.LastOffset.Value < range.To;
     }
 
     /// <summary>

@@ -24,18 +24,16 @@ internal sealed record ScrubPosition(long StartedMs, long CompletedMs, long Offs
         var files = directory.Context.Files;
         if (files.Status(directory.PathOf(FileName)) is not { Length: <= BytesMax })
             return null;
-        var fields = Encoding
-            .UTF8.GetString(files.ReadAll(directory.PathOf(FileName), BytesMax))
-            .TrimEnd('\n')
-            .Split(' ');
-        var numbers = fields
-            .SkipLast(1)
-            .Select(field => long.TryParse(field, CultureInfo.InvariantCulture, out var number) ? number : -1);
-        if (numbers.ToArray() is not [var started, var completed, var offset])
+        var line = Encoding.UTF8.GetString(files.ReadAll(directory.PathOf(FileName), BytesMax)).TrimEnd('\n');
+        if (line.Split(' ') is not [var startedText, var completedText, var offsetText, var partition])
             return null;
-        if (started < 0 || completed < 0 || offset < 0)
+        if (!TryParseNonNegative(startedText, out var started))
             return null;
-        return new(started, completed, offset, fields[^1]);
+        if (!TryParseNonNegative(completedText, out var completed))
+            return null;
+        if (!TryParseNonNegative(offsetText, out var offset))
+            return null;
+        return new(started, completed, offset, partition);
     }
 
     /// <summary>It is not flushed, because losing it only repeats some work.</summary>
@@ -44,4 +42,7 @@ internal sealed record ScrubPosition(long StartedMs, long CompletedMs, long Offs
         var line = string.Create(CultureInfo.InvariantCulture, $"{StartedMs} {CompletedMs} {Offset} {Partition}\n");
         directory.Context.Files.Replace(directory.PathOf(FileName), Encoding.UTF8.GetBytes(line), flush: false);
     }
+
+    private static bool TryParseNonNegative(string text, out long number) =>
+        long.TryParse(text, CultureInfo.InvariantCulture, out number) && number >= 0;
 }

@@ -127,6 +127,8 @@ internal sealed class SegmentRepair : IDisposable
         }
     }
 
+    private bool HasFillerBatches => _rangeCopies.Any(copy => copy.HasFillerBatches);
+
     private long IntactBytes => _damagedSegment.Bytes - _damagedRanges.Sum(range => (long)range.Bytes);
 
     private string SpoolPath => _log.Folder.PathOf($"ottla-repair-{_damagedSegment.BaseOffset}.tmp");
@@ -184,7 +186,9 @@ internal sealed class SegmentRepair : IDisposable
 
         // A digest that can be compared counts as proof for now. The comparison follows once the segment is assembled.
         var isProven = canCompareDigest || _rangeCopies.All(IsCopyProven);
-        if ((needsProof && !isProven) || !FitsIntoSegment())
+        if (needsProof && !isProven)
+            return RepairOutcome.Unproven;
+        if (!FitsIntoSegment())
             return RepairOutcome.Unproven;
 
         using var staged = new StagedSegment(_hosted, _log, _damagedSegment.BaseOffset);
@@ -198,10 +202,11 @@ internal sealed class SegmentRepair : IDisposable
 
         if (canCompareDigest && staged.Segment.Digest != _damagedSegment.Digest)
             return RepairOutcome.Unproven;
+
         // An unproven copy may bring back superseded records, so compaction must start over.
         if (!isProven)
             cleaner.ResetCheckpoint(_hosted);
-        return Swap(staged, donors, isExact: isProven && !_rangeCopies.Any(copy => copy.HasFillerBatches));
+        return Swap(staged, donors, isExact: isProven && !HasFillerBatches);
     }
 
     public void Dispose()
@@ -244,7 +249,7 @@ internal sealed class SegmentRepair : IDisposable
         var next = Array.Find(_log.Segments, later =>
             later.BaseOffset > _damagedSegment.BaseOffset && later is { DamagedRanges: [], Bytes: > 0 }
         );
-        if (next is null || !_rangeCopies.Any(copy => copy.HasFillerBatches))
+        if (next is null || !HasFillerBatches)
             return _damagedSegment.LastWriteMs;
 
         var nextTimestamp = next.FirstTimestamp();
@@ -298,6 +303,7 @@ internal sealed class SegmentRepair : IDisposable
         var bytesToSkip = _replayedBytes;
         foreach (var piece in Pieces())
         {
+            // Skip the part of this piece that an earlier call has replayed, which may be all of it.
             var from = Math.Min(piece.From + bytesToSkip, piece.To);
             bytesToSkip -= from - piece.From;
             using var scan = new BatchScanner(piece.File, (int)from, (int)piece.To);
@@ -351,9 +357,9 @@ internal sealed class SegmentRepair : IDisposable
             return RepairOutcome.Changed;
 
         // The old transaction index may not fit. Block read_committed fetches until it is rebuilt.
-        if (
-            !isExact && (staged.HasTransactions || _damagedSegment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex))
-        )
+        var involvesTransactions =
+            staged.HasTransactions || _damagedSegment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex);
+        if (!isExact && involvesTransactions)
         {
             _log.Integrity.MarkUnindexedAbortRange(_damagedSegment, _damagedSegment.End.NextOffset);
 

@@ -146,24 +146,34 @@ internal sealed class SegmentVerifier : IDisposable
         var hasAborts = _segment.ExistingFiles.HasFlag(SegmentParts.TransactionIndex);
         _transactionIndexValidator = ReadOrNull(() =>
             new TransactionIndexValidator(
-                hasAborts ? Read(SegmentFiles.TransactionIndex) : default,
+                hasAborts ? ReadSegmentFile(SegmentFiles.TransactionIndex) : default,
                 _log.LocalLogStartOffset
             )
         );
 
-        // Tell the validator which transactions are open at the segment's start, from the producer snapshot. A
-        // compacted log's snapshot is not used, because it can name transactions whose records and markers are gone.
-        if (_log.Integrity.MayHaveOffsetGaps || _segment.BaseOffset == 0)
-            return;
-        var producers = ReadOrNull(() => ProducerSnapshot.Parse(Read(SegmentFiles.ProducerSnapshot), out _) ?? []);
+        // A compacted log's snapshot is not used, because it can name transactions whose records and markers are gone.
+        if (!_log.Integrity.MayHaveOffsetGaps && _segment.BaseOffset != 0)
+            LoadOpenTransactions();
+    }
+
+    /// <summary>
+    /// Tells the validator which transactions are open at the segment's start, from the producer snapshot.
+    /// </summary>
+    private void LoadOpenTransactions()
+    {
+        var producers = ReadOrNull(() =>
+            ProducerSnapshot.Parse(ReadSegmentFile(SegmentFiles.ProducerSnapshot), out _) ?? []
+        );
         if (producers is null)
             return;
 
+        // A producer without an open transaction has the first offset -1, which the validator ignores.
         foreach (var producer in producers)
             _transactionIndexValidator?.BeginTransaction(producer.ProducerId, producer.TransactionFirstOffset);
-
-        byte[] Read(string suffix) => _log.Context.Files.ReadAll(_segment.PathOf(suffix), Array.MaxLength);
     }
+
+    private byte[] ReadSegmentFile(string suffix) =>
+        _log.Context.Files.ReadAll(_segment.PathOf(suffix), Array.MaxLength);
 
     /// <summary>
     /// Records the damage that the scan found. If there is none, it checks the indexes and rebuilds wrong ones.
@@ -177,11 +187,7 @@ internal sealed class SegmentVerifier : IDisposable
             var ranges = EvaluateDamage();
             if (ranges.Count > 0 || _segment.DamagedRanges.Length > 0)
             {
-                _log.Integrity.SetDamage(_segment, ranges);
-                if (ranges.Count == 0)
-                    _log.Integrity.Report(DamageEventKind.Repaired, $"{_segment.Path} is intact again");
-                // Persist the damaged ranges, so that they survive a restart.
-                DamageStorage.PersistDamage(_log);
+                RecordDamage(ranges);
                 return;
             }
 
@@ -201,6 +207,15 @@ internal sealed class SegmentVerifier : IDisposable
         _log.Integrity.Report(DamageEventKind.Repaired, $"the indexes of {_segment.Path} were rebuilt");
     }
 
+    /// <summary>Replaces the segment's damaged ranges, and persists them so that they survive a restart.</summary>
+    private void RecordDamage(List<DamagedRange> ranges)
+    {
+        _log.Integrity.SetDamage(_segment, ranges);
+        if (ranges.Count == 0)
+            _log.Integrity.Report(DamageEventKind.Repaired, $"{_segment.Path} is intact again");
+        DamageStorage.PersistDamage(_log);
+    }
+
     /// <summary>
     /// Returns the segment's damaged ranges. It also records offset gaps in the log's integrity state, and reports a
     /// loss that no replica can repair.
@@ -210,14 +225,9 @@ internal sealed class SegmentVerifier : IDisposable
         var integrity = _log.Integrity;
         var ranges = _scanner.DamagedRanges;
 
-        // The whole segment counts as corrupt if the damage cannot be located. One such case is a file that has grown:
-        // inserted bytes shift the later batches, so the ranges' sizes are not those of the lost batches.
-        var isShifted = ranges.Count > 1 && _isSegmentClosed && _file.Length > _end.Bytes;
-
-        // The other case is a wrong digest, which does not show which batch has changed.
-        var hasOnlyWrongDigest = ranges.Count == 0 && _segment.Digest.IsKnown && _segment.Digest != _digest;
-        if (isShifted || hasOnlyWrongDigest)
+        if (HasUnlocatableDamage(ranges))
             return [DamagedRange.Covering(_segment.BaseOffset, _end, DamageKind.Corrupt)];
+
         // Keep a known trailing range of unknown size. It has no bytes in the file, so the scan cannot find it.
         if (_segment.DamagedRanges is [.., var lastKnown])
         {
@@ -231,6 +241,18 @@ internal sealed class SegmentVerifier : IDisposable
         var reachesEndOffset = Math.Max(_scanner.NextOffset, _log.LocalLogStartOffset) >= _end.NextOffset;
         var mayBeCompacted = integrity.MayHaveOffsetGaps || _scanner.HasSeenGaps;
         return reachesEndOffset || mayBeCompacted ? ranges : HandleMissingTail(ranges);
+    }
+
+    /// <summary>Whether the scan cannot show which batches are damaged, so that all count as corrupt.</summary>
+    private bool HasUnlocatableDamage(List<DamagedRange> ranges)
+    {
+        // In a file that has grown, inserted bytes shift the later batches, so the ranges' sizes are not those of the
+        // lost batches.
+        var isShifted = ranges.Count > 1 && _isSegmentClosed && _file.Length > _end.Bytes;
+
+        // A wrong digest does not show which batch has changed.
+        var hasOnlyWrongDigest = ranges.Count == 0 && _segment.Digest.IsKnown && _segment.Digest != _digest;
+        return isShifted || hasOnlyWrongDigest;
     }
 
     /// <summary>

@@ -78,6 +78,14 @@ internal sealed class TransactionIndexValidator(ReadOnlyMemory<byte> indexFile, 
         var exposesAborted = hasRecords && entry.FirstOffset.Value > firstOffset;
         var hidesCommitted = entry.FirstOffset.Value <= _lastCommitMarkerByProducer.GetValueOrDefault(producer, -1);
         _hasFoundMismatch |= exposesAborted || hidesCommitted || entry.FirstOffset > entry.LastOffset;
+        CorrectLastStableOffset(entry, header);
+    }
+
+    /// <summary>
+    /// After a marker, the last stable offset is the start of the earliest open transaction, or else the next offset.
+    /// </summary>
+    private void CorrectLastStableOffset(AbortedTransaction entry, in BatchHeader header)
+    {
         var expectedLastStableOffset =
             _openTransactionStarts.Count > 0 ? _openTransactionStarts.Min : header.NextOffset.Value;
         if (entry.LastStableOffset.Value > expectedLastStableOffset)

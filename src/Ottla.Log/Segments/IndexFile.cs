@@ -95,10 +95,11 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
                 WriteBufferedEntries();
             var position = _bufferedEntries * entryBytes;
             if (position + entryBytes > _writeBuffer.Length)
-                Array.Resize(
-                    ref _writeBuffer,
-                    Math.Min(Math.Max(InitialWriteBufferBytes, _writeBuffer.Length * 2), WriteBufferBytesMax)
-                );
+            {
+                var grownBytes = Math.Max(InitialWriteBufferBytes, _writeBuffer.Length * 2);
+                Array.Resize(ref _writeBuffer, Math.Min(grownBytes, WriteBufferBytesMax));
+            }
+
             entry.CopyTo(_writeBuffer.AsSpan(position));
             _bufferedEntries++;
         }
@@ -134,8 +135,9 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
     {
         lock (_lock)
         {
-            int low = 0,
-                high = _writtenEntries + _bufferedEntries - 1;
+            var low = 0;
+            var high = _writtenEntries + _bufferedEntries - 1;
+
             // The first buffered entry decides whether to search the write buffer or the file.
             if (_bufferedEntries > 0 && _writtenEntries > 0)
             {
@@ -147,7 +149,8 @@ internal sealed class IndexFile(FileCache cache, FileSlot slot, int entryBytes)
 
             if (high < low)
                 return -1;
-            if (low >= _writtenEntries)
+            var isInWriteBuffer = low >= _writtenEntries;
+            if (isInWriteBuffer)
                 return SearchBlock(
                     _writeBuffer,
                     blockFirst: _writtenEntries,

@@ -45,7 +45,8 @@ internal sealed class OffsetIndex(IndexFile file, long baseOffset)
     public int BatchStartBefore(int position)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
-        return file.FindFloorEntry(position, PositionFieldOffset, sizeof(int), entry) < 0 ? 0 : Position(entry);
+        var entryIndex = file.FindFloorEntry(position, keyPosition: PositionFieldOffset, keyBytes: sizeof(int), entry);
+        return entryIndex < 0 ? 0 : Position(entry);
     }
 
     /// <summary>Drops entries of batches that end at <paramref name="offset"/> or after.</summary>

@@ -57,7 +57,11 @@ internal sealed class Segment
     private long _firstTimestamp = NotLoaded;
     private long _lastWriteMs = NotLoaded;
     private int _bytesSinceIndexEntry;
+
+    /// <summary>The position of the last reported corruption, or -1. Further reads do not log it again.</summary>
     private int _reportedCorruptPosition = -1;
+
+    /// <summary>1 once an invalid index entry has been logged; otherwise 0.</summary>
     private int _hasReportedBadIndex;
     private int _lengthMarkerBytes;
     private volatile bool _hasDurableIndexes;
@@ -450,10 +454,8 @@ internal sealed class Segment
     )
     {
         var firstIntactPosition = EndOfDamageBefore(offset);
-        var indexedPosition = Math.Max(
-            firstIntactPosition,
-            Math.Min(GetOrLoadIndexes().Offsets.PositionBefore(offset), bytes)
-        );
+        var positionInIndex = Math.Min(GetOrLoadIndexes().Offsets.PositionBefore(offset), bytes);
+        var indexedPosition = Math.Max(firstIntactPosition, positionInIndex);
         var scanner = new HeaderScanner(file, indexedPosition, bytes, buffer);
         hasBatch = scanner.Next();
 
@@ -461,13 +463,20 @@ internal sealed class Segment
         var isEntryPlausible = hasBatch && scanner.Header.LastOffset.Value <= offset;
         if (indexedPosition == firstIntactPosition || isEntryPlausible)
             return scanner;
-        if (!IsDeleted && Interlocked.Exchange(ref _hasReportedBadIndex, 1) == 0)
-            LogMessages.IndexIsWrong(_context.Logger, Path, offset, indexedPosition);
-        if (_damagedRanges.Length == 0)
-            RequestScrub();
+
+        ReportBadIndexEntry(offset, indexedPosition);
         scanner = new HeaderScanner(file, firstIntactPosition, bytes, buffer);
         hasBatch = scanner.Next();
         return scanner;
+    }
+
+    /// <summary>Logs the segment's first invalid entry, and requests a check unless damage is already known.</summary>
+    private void ReportBadIndexEntry(long offset, int position)
+    {
+        if (!IsDeleted && Interlocked.Exchange(ref _hasReportedBadIndex, 1) == 0)
+            LogMessages.IndexIsWrong(_context.Logger, Path, offset, position);
+        if (_damagedRanges.Length == 0)
+            RequestScrub();
     }
 
     /// <summary>The file position after the last damaged range below the offset; 0 if there is none.</summary>
@@ -562,6 +571,8 @@ internal sealed class Segment
     private SegmentEnd FindTruncationPoint(IStorageFile file, long offset)
     {
         var end = _end;
+
+        // Known damage at or before the offset is removed too, so the segment ends where that damage begins.
         if (_damagedRanges is [var damaged, ..] && damaged.From <= offset)
             return new SegmentEnd(damaged.From, damaged.Position);
         try
@@ -571,6 +582,7 @@ internal sealed class Segment
         }
         catch (CorruptBatchException corrupt)
         {
+            // Keep only the valid batches before the corrupt data. A negative offset means that there are none.
             ReportCorruption(corrupt);
             var (position, nextOffset) = ScanForBoundary(file, 0, corrupt.Position, end);
             return new SegmentEnd(nextOffset < 0 ? BaseOffset : nextOffset, position);

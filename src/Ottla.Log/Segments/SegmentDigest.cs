@@ -11,8 +11,12 @@ internal readonly record struct SegmentDigest(ulong Value)
 
     public bool IsKnown => Value != 0;
 
-    public SegmentDigest With(in BatchHeader header) =>
-        new(Mix(Mix(Value + 1, (ulong)header.BaseOffset.Value), header.Crc));
+    /// <summary>Returns the digest with one more batch. The default value, 0, stands for no batch or unknown.</summary>
+    public SegmentDigest With(in BatchHeader header)
+    {
+        var withOffset = Mix(Value + 1, (ulong)header.BaseOffset.Value);
+        return new(Mix(withOffset, header.Crc));
+    }
 
     private static ulong Mix(ulong state, ulong word) => ulong.RotateLeft((state ^ word) * Multiplier, 31);
 }

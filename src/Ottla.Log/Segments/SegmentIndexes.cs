@@ -100,7 +100,12 @@ internal sealed class SegmentIndexes
     {
         Offsets.TruncateTo(offset);
         Times.TruncateTo(offset);
-        // Recompute the largest timestamp from the last time index entry and the batches after it.
+        RecomputeMaxTimestamp();
+    }
+
+    /// <summary>Takes the largest timestamp from the last time index entry and the batches after it.</summary>
+    private void RecomputeMaxTimestamp()
+    {
         var end = _segment.End;
         var latest = MaxTimestampAndOffset.None;
         var scanFromOffset = 0L;

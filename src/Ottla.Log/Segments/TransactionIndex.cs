@@ -95,8 +95,14 @@ internal sealed class TransactionIndex(FileCache cache, FileSlot slot)
         // The search ends less than one block before the first entry to drop, so one read is enough to find that entry.
         var kept = FindScanStartIndex(lease.File, count, offset);
         var read = lease.File.ReadFully(kept * EntryBytes, block) / EntryBytes;
-        for (var i = 0; i < read && Read(block[(i * EntryBytes)..]).LastOffset.Value < offset; i++)
+        for (var i = 0; i < read; i++)
+        {
+            var markerOffset = Read(block[(i * EntryBytes)..]).LastOffset.Value;
+            if (markerOffset >= offset)
+                break;
             kept++;
+        }
+
         lease.File.SetLength(kept * EntryBytes);
     }
 

@@ -13,11 +13,13 @@ internal struct DirtyMark
 
     public void Set() => Interlocked.Increment(ref _changes);
 
+    /// <param name="change">The current counter value, to be passed to <see cref="Clear"/> after the flush.</param>
     public readonly bool IsSet(out int change)
     {
         change = Volatile.Read(in _changes);
         return change != Volatile.Read(in _durable);
     }
 
+    /// <summary>Records the changes up to this one as durable. The mark stays set if there was a later one.</summary>
     public void Clear(int change) => Volatile.Write(ref _durable, change);
 }

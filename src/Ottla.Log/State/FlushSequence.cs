@@ -6,8 +6,10 @@ namespace Ottla.Log.State;
 /// <summary>Coalesces the flush requests of one log: all callers that arrive before a flush begins share it.</summary>
 internal sealed class FlushSequence(Func<ErrorCode> flush, EventLoop loop)
 {
+    /// <summary>The result of the flush that is posted but has not begun; null if there is none.</summary>
     private TaskCompletionSource<ErrorCode>? _next;
 
+    /// <summary>Returns the result of a flush that begins after this call. Any thread.</summary>
     public Task<ErrorCode> Next()
     {
         // The barrier orders the caller's append before the read of _next. So a pending flush that this caller joins is
@@ -19,8 +21,14 @@ internal sealed class FlushSequence(Func<ErrorCode> flush, EventLoop loop)
         if (Interlocked.CompareExchange(ref _next, own, null) is { } other)
             return other.Task;
 
-        // Clear the field before flushing: later callers have records that this flush may miss.
-        loop.Post(() => Interlocked.Exchange(ref _next, null)!.SetResult(flush()));
+        loop.Post(RunPendingFlush);
         return own.Task;
+    }
+
+    private void RunPendingFlush()
+    {
+        // Clear the field before flushing: later callers have records that this flush may miss.
+        var pending = Interlocked.Exchange(ref _next, null)!;
+        pending.SetResult(flush());
     }
 }

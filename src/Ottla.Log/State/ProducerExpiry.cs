@@ -10,10 +10,13 @@ namespace Ottla.Log.State;
 /// </remarks>
 internal readonly struct ProducerExpiry(LogState log)
 {
+    /// <summary>The latest record timestamp with which a producer counts as expired.</summary>
     private readonly long _timestampMax = log.Context.NowMs - log.Settings.ProducerIdExpirationMs;
+
+    /// <summary>The latest append time, by the broker's clock, with which a producer counts as expired.</summary>
     private readonly long _appendedMsMax =
         log.Context.NowMs - Math.Min(log.Settings.ProducerIdExpirationMs, log.Context.ProducerIdleMs);
 
     public bool IsExpired(ProducerEntry entry) =>
-        entry.TransactionFirstOffset < 0 && entry.LastTimestamp <= _timestampMax && entry.AppendedMs <= _appendedMsMax;
+        !entry.HasOpenTransaction && entry.LastTimestamp <= _timestampMax && entry.AppendedMs <= _appendedMsMax;
 }

@@ -95,8 +95,12 @@ internal sealed class ProducerStateManager
 
     public void RemoveExpiredFence(LogState log)
     {
-        if (EvictionFence is not { } fence || log.Context.ElapsedMs < fence.UntilMs || log.Folder.IsClosed)
+        if (EvictionFence is not { } fence)
             return;
+        var isStillActive = log.Context.ElapsedMs < fence.UntilMs;
+        if (isStillActive || log.Folder.IsClosed)
+            return;
+
         log.Context.Files.DeleteFile(log.Folder.PathOf(ProducerFence.FileName));
         EvictionFence = null;
     }
@@ -226,15 +230,22 @@ internal sealed class ProducerStateManager
         var state = new ProducerState();
         var from = LoadLatestSnapshot(log, upTo, state);
         ReplayRange(log, from, upTo, state);
-        // If the replay skipped damaged batches, the state and all transaction indexes built from it may be incomplete.
-        // This blocks read_committed fetches from that segment on, until the log is repaired.
+        BlockCommittedReadsIfDamaged(log, from);
+        Volatile.Write(ref _state, state.Count > 0 ? state : null);
+        UpdateNodeProducerCount(log);
+    }
+
+    /// <summary>
+    /// If a replay has skipped damaged batches, the state and all transaction indexes built from it may be incomplete.
+    /// This blocks read_committed fetches from that segment on, until the log is repaired.
+    /// </summary>
+    private static void BlockCommittedReadsIfDamaged(LogState log, long replayedFrom)
+    {
         var damaged = Array.Find(log.Segments, segment =>
-            segment.End.NextOffset > from && log.Integrity.AwaitsRepair(segment)
+            segment.End.NextOffset > replayedFrom && log.Integrity.AwaitsRepair(segment)
         );
         if (damaged is not null)
             log.Integrity.MarkUnindexedAbortRange(damaged, to: long.MaxValue);
-        Volatile.Write(ref _state, state.Count > 0 ? state : null);
-        UpdateNodeProducerCount(log);
     }
 
     /// <summary>Applies a batch from the log. Returns the transaction that it completed, if any.</summary>

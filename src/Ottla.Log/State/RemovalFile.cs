@@ -33,9 +33,14 @@ internal sealed record RemovalFile(long UpTo, LeaderEpoch Epoch, DeferredRemoval
     {
         if (bytes.Length < Fields * sizeof(long))
             return null;
+        var upTo = Field(0);
+        var epoch = new LeaderEpoch((int)Field(1));
+        var firstHorizonMs = Field(2);
+        var lastHorizonMs = Field(3);
+        var deferred = firstHorizonMs == NothingDeferred ? null : new DeferredRemoval(firstHorizonMs, lastHorizonMs);
+        return new(upTo, epoch, deferred);
+
         long Field(int index) => BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(index * sizeof(long)));
-        var deferred = Field(2) == NothingDeferred ? null : new DeferredRemoval(Field(2), Field(3));
-        return new(UpTo: Field(0), Epoch: new((int)Field(1)), Deferred: deferred);
     }
 
     public byte[] Format()

@@ -214,8 +214,11 @@ internal sealed class SegmentListStore(LogState log)
         foreach (var segment in log.Segments.AsSpan(..^1))
         {
             var end = segment.End;
-            if (end.NextOffset <= start || end.NextOffset > recoveryPoint || beingReplaced.Contains(segment))
+            var isDeleted = end.NextOffset <= start;
+            var isFlushed = end.NextOffset <= recoveryPoint;
+            if (isDeleted || !isFlushed || beingReplaced.Contains(segment))
                 continue;
+
             // The size is cached in the segment, so that later saves need no disk call for it.
             var transactionIndexBytes = segment.TransactionIndexBytes ??= TransactionIndexBytesOf(Files, segment);
             listed.Add(

@@ -24,13 +24,9 @@ internal sealed class ClosedSegment : IDisposable
     public ClosedSegment(LogState log, Segment[] segments, int index)
     {
         var segment = segments[index];
-        // Do not upload a segment with corrupt or missing records, or one whose transaction index may be incomplete.
-        // UnindexedAbortRange names the first segment with such an index, and is null if there is none.
-        if (
-            log.Integrity.AwaitsRepair(segment)
-            || log.Integrity.UnindexedAbortRange?.FirstSegmentBaseOffset <= segment.BaseOffset
-        )
+        if (IsAwaitingRepair(log, segment))
             throw new IOException($"{segment.Path} is damaged, and will be copied after its repair");
+
         Segment = segment;
         MayHaveGaps = log.Integrity.MayHaveOffsetGaps || !log.Integrity.HasOtherReplicas;
         BaseOffset = segment.BaseOffset;
@@ -96,4 +92,19 @@ internal sealed class ClosedSegment : IDisposable
     public EpochStart[] Epochs { get; }
 
     public void Dispose() => _lease.Dispose();
+
+    /// <summary>
+    /// Whether the segment must not be uploaded yet, because it has corrupt or missing records, or because its
+    /// transaction index may be incomplete.
+    /// </summary>
+    private static bool IsAwaitingRepair(LogState log, Segment segment)
+    {
+        if (log.Integrity.AwaitsRepair(segment))
+            return true;
+
+        // The range names the first segment whose transaction index may lack aborted transactions.
+        if (log.Integrity.UnindexedAbortRange is not { } unindexedRange)
+            return false;
+        return unindexedRange.FirstSegmentBaseOffset <= segment.BaseOffset;
+    }
 }

@@ -84,13 +84,7 @@ internal static class EpochRepair
             .FirstOrDefault(static message => message is not null);
         if (mismatch is null)
             return false;
-        var rebuilt = new LeaderEpochCache();
-        // Epochs of remote segments cannot be rebuilt from local batches.
-        if (log.LogStartOffset < log.LocalLogStartOffset)
-            rebuilt.ReplaceEntries([
-                .. log.Epochs.Entries.TakeWhile(entry => entry.StartOffset.Value < log.LocalLogStartOffset),
-            ]);
-        rebuilt.RebuildFrom(log.Segments, log.LogStartOffset);
+        var rebuilt = RebuildFromBatches(log);
 
         // If the batches give the same epochs, the file was not the cause of the mismatch.
         if (rebuilt.Entries.AsSpan().SequenceEqual(log.Epochs.Entries))
@@ -99,6 +93,22 @@ internal static class EpochRepair
         log.Epochs.ReplaceEntries(rebuilt.Entries);
         log.Epochs.Save(log.Context, log.Folder, durable: true);
         return true;
+    }
+
+    private static LeaderEpochCache RebuildFromBatches(LogState log)
+    {
+        var rebuilt = new LeaderEpochCache();
+
+        // The epochs of remote segments cannot be rebuilt from local batches, so they are kept as they are.
+        var hasRemoteOnlyRecords = log.LogStartOffset < log.LocalLogStartOffset;
+        if (hasRemoteOnlyRecords)
+        {
+            var remoteEpochs = log.Epochs.Entries.TakeWhile(entry => entry.StartOffset.Value < log.LocalLogStartOffset);
+            rebuilt.ReplaceEntries([.. remoteEpochs]);
+        }
+
+        rebuilt.RebuildFrom(log.Segments, log.LogStartOffset);
+        return rebuilt;
     }
 
     /// <summary>

@@ -89,16 +89,7 @@ internal static class LogTruncation
         log.Durability.BeginTruncation(0);
         try
         {
-            log.InvalidatePositionCache();
-            log.Integrity.Clear();
-            // The start file names the first segment that startup expects to find. Move it past the closed segments
-            // before they are deleted, so that they do not look lost after a crash.
-            if (log.Segments.Length > 1)
-                log.Integrity.SegmentListStore?.UpdateStartFile(log.ActiveSegment.BaseOffset);
-            foreach (var segment in log.Segments)
-                segment.Delete(log.Settings.FileDeleteDelayMs);
-            log.Producers.Clear(log);
-            log.Epochs.Clear();
+            DeleteAllRecords(log);
             if (prefix is not null)
             {
                 // Take over the leader epochs and the producer state of the records in remote storage.
@@ -141,6 +132,22 @@ internal static class LogTruncation
     {
         last.Flush(isSealed: false);
         log.Context.Files.FlushDirectory(log.Folder.Path);
+    }
+
+    /// <summary>Deletes all segments, together with the producer state and the leader epochs.</summary>
+    private static void DeleteAllRecords(LogState log)
+    {
+        log.InvalidatePositionCache();
+        log.Integrity.Clear();
+
+        // The start file names the first segment that startup expects to find. Move it past the closed segments before
+        // they are deleted, so that they do not look lost after a crash.
+        if (log.Segments.Length > 1)
+            log.Integrity.SegmentListStore?.UpdateStartFile(log.ActiveSegment.BaseOffset);
+        foreach (var segment in log.Segments)
+            segment.Delete(log.Settings.FileDeleteDelayMs);
+        log.Producers.Clear(log);
+        log.Epochs.Clear();
     }
 
     private static void TruncateSegments(LogState log, long offset)
