@@ -128,10 +128,8 @@ internal sealed class ElectionManager(QuorumCore core)
         else if (!tally.IsPreVote && tally.IsLost)
         {
             // The election is lost, so retry after a backoff if that ends before the election timeout.
-            core.CampaignDeadlineMs = Math.Min(
-                core.CampaignDeadlineMs,
-                core.NowMs + CountLostElectionAndGetBackoffMs()
-            );
+            var backoffMs = CountLostElectionAndGetBackoffMs();
+            core.CampaignDeadlineMs = Math.Min(core.CampaignDeadlineMs, core.NowMs + backoffMs);
         }
     }
 
@@ -149,26 +147,10 @@ internal sealed class ElectionManager(QuorumCore core)
 
     public void HandleVoteRequest(long requestId, QuorumRequest.Vote vote)
     {
-        if (vote.Epoch < core.Epoch)
+        var error = ValidateVoteRequest(vote);
+        if (error != ErrorCode.None)
         {
-            core.Respond(requestId, new QuorumAnswer.Voted(ErrorCode.FencedLeaderEpoch, IsGranted: false));
-            return;
-        }
-
-        if (!core.IsAddressedToLocal(vote.Voter))
-        {
-            core.Respond(requestId, new QuorumAnswer.Voted(ErrorCode.InvalidVoterKey, IsGranted: false));
-            return;
-        }
-
-        var isInvalid =
-            vote.Epoch.Value < 0
-            || vote.Candidate.Id.Value < 0
-            || vote.LogEnd.End < Offset.Zero
-            || vote.Candidate.Id == core.Local.Key.Id;
-        if (isInvalid)
-        {
-            core.Respond(requestId, new QuorumAnswer.Voted(ErrorCode.InvalidRequest, IsGranted: false));
+            core.Respond(requestId, new QuorumAnswer.Voted(error, IsGranted: false));
             return;
         }
 
@@ -177,25 +159,39 @@ internal sealed class ElectionManager(QuorumCore core)
         var isGranted = vote.IsPreVote ? CanGrantPreVote(vote) : CanGrantVote(vote);
         if (isGranted && !vote.IsPreVote)
             core.VoteFor(vote.Candidate);
+
         // Delay this node's own campaign to give the other candidate time to win.
         if (isGranted && vote.IsPreVote && core.LeaderIsGone)
             core.NextCampaignMs = Math.Max(core.NextCampaignMs, core.NowMs + 2L * core.Settings.RankDelayMs);
         core.Respond(requestId, new QuorumAnswer.Voted(ErrorCode.None, isGranted));
     }
 
+    private ErrorCode ValidateVoteRequest(QuorumRequest.Vote vote)
+    {
+        if (vote.Epoch < core.Epoch)
+            return ErrorCode.FencedLeaderEpoch;
+        if (!core.IsAddressedToLocal(vote.Voter))
+            return ErrorCode.InvalidVoterKey;
+
+        var hasNegativeField = vote.Epoch.Value < 0 || vote.Candidate.Id.Value < 0 || vote.LogEnd.End < Offset.Zero;
+        var namesThisNodeAsCandidate = vote.Candidate.Id == core.Local.Key.Id;
+        return hasNegativeField || namesThisNodeAsCandidate ? ErrorCode.InvalidRequest : ErrorCode.None;
+    }
+
     /// <summary>
     /// Whether to grant a pre-vote (KIP-996). As for a vote, the candidate's log must have reached
     /// <c>MinCandidateLogEnd</c>: this node's log end, including any records that its disk has lost.
     /// </summary>
-    private bool CanGrantPreVote(QuorumRequest.Vote vote) =>
-        vote.LogEnd >= core.MinCandidateLogEnd
-        && core.Role switch
-        {
-            QuorumRole.Leader => false,
-            // A follower that has fetched from the leader rejects pre-votes, unless it knows that the leader is gone.
-            QuorumRole.Follower => !core.HasFetchedFromLeader || core.LeaderIsGone,
-            _ => true,
-        };
+    private bool CanGrantPreVote(QuorumRequest.Vote vote)
+    {
+        if (vote.LogEnd < core.MinCandidateLogEnd)
+            return false;
+
+        // A follower that has fetched from the leader rejects pre-votes, unless it knows that the leader is gone.
+        if (core.Role == QuorumRole.Follower)
+            return !core.HasFetchedFromLeader || core.LeaderIsGone;
+        return core.Role != QuorumRole.Leader;
+    }
 
     private bool CanGrantVote(QuorumRequest.Vote vote)
     {

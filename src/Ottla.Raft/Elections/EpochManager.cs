@@ -75,10 +75,10 @@ internal sealed class EpochManager(QuorumCore core)
 
         // This node may not know the resigning leader or its epoch yet.
         ApplyLeaderHint(new LeaderHint(end.Leader, end.Epoch, SelectEndpoint(end.Endpoints)));
-        if (
-            core.Leader == end.Leader
-            && core.Role is (QuorumRole.Follower or QuorumRole.Unattached or QuorumRole.Prospective)
-        )
+
+        // The leader has resigned, so this node need not wait for the fetch timeout before it campaigns.
+        var mayDependOnLeader = core.Role is QuorumRole.Follower or QuorumRole.Unattached or QuorumRole.Prospective;
+        if (core.Leader == end.Leader && mayDependOnLeader)
             core.MarkLeaderGone(ElectionDelayMs(end.Successors));
         Respond(requestId, ErrorCode.None);
     }

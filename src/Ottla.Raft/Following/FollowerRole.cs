@@ -135,11 +135,28 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
     /// </summary>
     private QuorumPeer? NextDiscoveryPeer()
     {
+        var peers = ListDiscoveryPeers();
+        if (peers.Count > 0)
+            return peers[_nextPeerIndex++ % peers.Count];
+
+        // There is no other node, so fall back to the leader.
+        var hasLiveLeader = core.Role == QuorumRole.Follower && !core.LeaderIsGone;
+        return hasLiveLeader ? new QuorumPeer(core.Leader, core.LeaderEndpoint!) : null;
+    }
+
+    /// <summary>
+    /// Lists the voters other than this node and the leader that it follows, and then the bootstrap servers that are
+    /// neither this node nor listed already.
+    /// </summary>
+    private List<QuorumPeer> ListDiscoveryPeers()
+    {
         var peers = new List<QuorumPeer>();
         foreach (var voter in core.Voters.Voters)
         {
             var isLeader = core.Role == QuorumRole.Follower && voter.Id == core.Leader;
-            if (voter.Id != core.Local.Key.Id && !isLeader && voter.EndpointOf(core.Local.Listener) is { } endpoint)
+            if (voter.Id == core.Local.Key.Id || isLeader)
+                continue;
+            if (voter.EndpointOf(core.Local.Listener) is { } endpoint)
                 peers.Add(new QuorumPeer(voter.Id, endpoint));
         }
 
@@ -154,12 +171,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
                 peers.Add(new QuorumPeer(BrokerId.None, server));
         }
 
-        if (peers.Count > 0)
-            return peers[_nextPeerIndex++ % peers.Count];
-        // There is no other node, so fall back to the leader.
-        return core.Role == QuorumRole.Follower && !core.LeaderIsGone
-            ? new QuorumPeer(core.Leader, core.LeaderEndpoint!)
-            : null;
+        return peers;
     }
 
     private bool WasSentToLeader(SentRequest sent)
@@ -206,22 +218,28 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
 
         RecordLeaderContact();
         CaughtUpEpoch = null;
-        // The leader's high watermark applies only if the local log matches the leader's.
         if (response.Diverging is { } diverging)
             TruncateDivergingTail(diverging);
         else if (response.Snapshot is { } snapshot)
             BeginSnapshotFetch(snapshot);
         else
-        {
-            if (response.Batches is { } batches)
-            {
-                var wasAppended = TryAppend(batches);
-                if (!wasAppended)
-                    return;
-            }
+            ApplyRecordsAndHighWatermark(response);
+    }
 
-            UpdateHighWatermark(response.HighWatermark);
+    /// <summary>
+    /// Handles a response that shows that the local log matches the leader's. Only then does the leader's high
+    /// watermark apply to this log.
+    /// </summary>
+    private void ApplyRecordsAndHighWatermark(QuorumAnswer.Fetched response)
+    {
+        if (response.Batches is { } batches)
+        {
+            var wasAppended = TryAppend(batches);
+            if (!wasAppended)
+                return;
         }
+
+        UpdateHighWatermark(response.HighWatermark);
     }
 
     private bool IsSuccessFromLeader(SentRequest sent, QuorumAnswer response) =>
@@ -361,7 +379,9 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
 
     private void BeginSnapshotFetch(LogPoint id)
     {
-        if (id.End <= core.HighWatermark || id.Epoch.Value < 0 || id.Epoch > core.Epoch)
+        var isAlreadyCommittedHere = id.End <= core.HighWatermark;
+        var hasInvalidEpoch = id.Epoch.Value < 0 || id.Epoch > core.Epoch;
+        if (isAlreadyCommittedHere || hasInvalidEpoch)
             RejectLeaderResponse($"offers snapshot {id}, which is older than this log");
         else
             core.SnapshotDownload = new SnapshotFetch(id, Position: 0, IsStoring: false);

@@ -37,15 +37,18 @@ internal sealed class VoterSelfRegistration(QuorumCore core)
     private QuorumRequest? BuildNextRequest()
     {
         var localVoter = core.Local.ToVoter();
-        if (core.IsVoter)
-        {
-            _hasBeenVoter = true;
+        if (!core.IsVoter)
+            return BuildAutoJoinRequest(localVoter);
 
-            var isUpToDate = LeaderHasCurrentDetails(localVoter);
-            var isIncomplete = localVoter.DirectoryId.IsZero || localVoter.Endpoints.Count == 0;
-            return isUpToDate || isIncomplete ? null : new QuorumRequest.UpdateVoter(core.Epoch, localVoter);
-        }
+        _hasBeenVoter = true;
+        var isUpToDate = LeaderHasCurrentDetails(localVoter);
+        var isIncomplete = localVoter.DirectoryId.IsZero || localVoter.Endpoints.Count == 0;
+        return isUpToDate || isIncomplete ? null : new QuorumRequest.UpdateVoter(core.Epoch, localVoter);
+    }
 
+    /// <summary>Returns the next request by which a controller joins the voter set, or null if it must not.</summary>
+    private QuorumRequest? BuildAutoJoinRequest(Voter localVoter)
+    {
         if (!core.Settings.AutoJoin || core.Voters.KRaftVersion == 0 || localVoter.Endpoints.Count == 0)
             return null;
         if (core.Voters.Find(localVoter.Id) is not { } registered)

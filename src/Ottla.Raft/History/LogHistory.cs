@@ -39,7 +39,15 @@ internal sealed class LogHistory
     public LogPoint? LatestSnapshot { get; private set; }
 
     /// <summary>The epoch of the last record, else that of the snapshot before the log, else 0.</summary>
-    public LeaderEpoch LastEpoch => _epochs.Count > 0 ? _epochs[^1].Epoch : LatestSnapshot?.Epoch ?? new LeaderEpoch(0);
+    public LeaderEpoch LastEpoch
+    {
+        get
+        {
+            if (_epochs.Count > 0)
+                return _epochs[^1].Epoch;
+            return LatestSnapshot?.Epoch ?? new LeaderEpoch(0);
+        }
+    }
 
     public LogPoint EndOffsetAndEpoch => new(EndOffset, LastEpoch);
 

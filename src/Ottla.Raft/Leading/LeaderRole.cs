@@ -59,24 +59,10 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
     public void Poll()
     {
         var leader = core.LeaderState!;
-        // A leader that was removed from the voter set keeps leading until the removal is committed.
-        var isVoterSetCommitted = core.VoterHistory.LatestChangeOffset < leader.HighWatermark;
-        var isRemoved = !core.Voters.IsVoter(core.Local.Key) && isVoterSetCommitted;
         var checkQuorumDeadline = leader.CheckQuorumDeadline();
-        if (isRemoved)
+        if (FindReasonToResign(leader, checkQuorumDeadline) is { } reason)
         {
-            core.LogNotice(
-                $"Node {core.Local.Key.Id} is no longer a voter of the metadata quorum and resigns as leader of epoch {core.Epoch}."
-            );
-            core.Resign();
-            return;
-        }
-
-        if (checkQuorumDeadline <= core.NowMs)
-        {
-            core.LogNotice(
-                $"No majority of the voters {core.Voters.Ids()} has fetched for {core.Settings.CheckQuorumMs} ms: node {core.Local.Key.Id} resigns in epoch {core.Epoch}."
-            );
+            core.LogNotice(reason);
             core.Resign();
             return;
         }
@@ -85,10 +71,30 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
         SendBeginEpochRequests(leader);
         var nextObserverExpiryMs = leader.ExpireObservers(core.NowMs);
         core.ScheduleWakeup(nextObserverExpiryMs);
+        CompleteExpiredFetches();
+        voterChanges.Poll();
+    }
+
+    /// <summary>Returns the message to log if this node must resign now, and otherwise null.</summary>
+    /// <param name="checkQuorumDeadline">The time by which a majority of the voters must have fetched again.</param>
+    private string? FindReasonToResign(LeaderState leader, long checkQuorumDeadline)
+    {
+        // A leader that was removed from the voter set keeps leading until the removal is committed.
+        var isVoterSetCommitted = core.VoterHistory.LatestChangeOffset < leader.HighWatermark;
+        var isRemoved = !core.Voters.IsVoter(core.Local.Key) && isVoterSetCommitted;
+        if (isRemoved)
+            return $"Node {core.Local.Key.Id} is no longer a voter of the metadata quorum and resigns as leader of epoch {core.Epoch}.";
+        if (checkQuorumDeadline <= core.NowMs)
+            return $"No majority of the voters {core.Voters.Ids()} has fetched for {core.Settings.CheckQuorumMs} ms: node {core.Local.Key.Id} resigns in epoch {core.Epoch}.";
+        return null;
+    }
+
+    /// <summary>Responds to the waiting fetches whose maximum wait time has passed.</summary>
+    private void CompleteExpiredFetches()
+    {
         foreach (var fetch in core.WaitingFetches.TakeDue(fetch => fetch.DeadlineMs <= core.NowMs))
             core.Respond(fetch.Id, BuildFetchResponse(fetch.Request));
         core.ScheduleWakeup(core.WaitingFetches.NextDeadline);
-        voterChanges.Poll();
     }
 
     /// <summary>
@@ -154,6 +160,7 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
 
     public void HandleFetchRequest(long requestId, QuorumRequest.Fetch fetch)
     {
+        // A fetch with a negative replica ID comes from a consumer, whose progress is not tracked.
         var isReplica = fetch.Replica.Id.Value >= 0;
         var error = ValidateFetch(fetch, isReplica);
         if (error != ErrorCode.None)
@@ -213,19 +220,17 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
 
     private ErrorCode ValidateFetch(QuorumRequest.Fetch fetch, bool isReplica)
     {
-        // A consumer does not have to know the epoch.
-        if (isReplica || fetch.Epoch.Value >= 0)
-        {
-            var error = core.ValidateLeaderEpoch(fetch.Epoch);
-            if (error != ErrorCode.None)
-                return error;
-        }
-        else if (core.Role != QuorumRole.Leader)
-            return ErrorCode.NotLeaderOrFollower;
+        // A consumer does not have to know the epoch. Without one, this checks only that the node is the leader.
+        var mustCheckEpoch = isReplica || fetch.Epoch.Value >= 0;
+        var error = core.ValidateLeaderEpoch(mustCheckEpoch ? fetch.Epoch : core.Epoch);
+        if (error != ErrorCode.None)
+            return error;
 
-        var isInvalid =
-            fetch.LogEnd.End < Offset.Zero || fetch.MaxWaitMs < 0 || (isReplica && !IsValidReplicaFetch(fetch));
-        return isInvalid ? ErrorCode.InvalidRequest : ErrorCode.None;
+        if (fetch.LogEnd.End < Offset.Zero || fetch.MaxWaitMs < 0)
+            return ErrorCode.InvalidRequest;
+        if (isReplica && !IsValidReplicaFetch(fetch))
+            return ErrorCode.InvalidRequest;
+        return ErrorCode.None;
     }
 
     private bool IsValidReplicaFetch(QuorumRequest.Fetch fetch) =>
@@ -264,16 +269,14 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
     /// </summary>
     private QuorumAnswer.Fetched BuildFetchResponse(QuorumRequest.Fetch fetch)
     {
-        if (fetch.LogEnd.End < core.Log.StartOffset || fetch.LogEnd.End > core.Log.EndOffset)
+        var fetchOffset = fetch.LogEnd.End;
+        if (fetchOffset < core.Log.StartOffset || fetchOffset > core.Log.EndOffset)
             return EmptyFetchResponse() with { Error = ErrorCode.OffsetOutOfRange };
+
         var end = ReadableEnd(fetch);
-        return fetch.LogEnd.End < end
-            ? EmptyFetchResponse() with
-            {
-                ReadFrom = fetch.LogEnd.End,
-                ReadTo = end,
-            }
-            : EmptyFetchResponse();
+        if (fetchOffset >= end)
+            return EmptyFetchResponse();
+        return EmptyFetchResponse() with { ReadFrom = fetchOffset, ReadTo = end };
     }
 
     private void CompleteReadyFetches()
@@ -287,21 +290,28 @@ internal sealed class LeaderRole(QuorumCore core, VoterChangeHandler voterChange
     /// </summary>
     public void HandleFetchSnapshotRequest(long requestId, QuorumRequest.FetchSnapshot fetch)
     {
-        var error = core.ValidateLeaderEpoch(fetch.Epoch);
-        var isReplica = fetch.Replica.Id.Value >= 0;
-        if (error == ErrorCode.None && isReplica)
-        {
-            var isDuplicateVoter = core.LeaderState!.RecordContact(fetch.Replica, core.NowMs) is null;
-            if (isDuplicateVoter)
-                error = RejectDuplicateVoter(fetch.Replica);
-        }
-
-        if (error == ErrorCode.None && (fetch.Position < 0 || fetch.MaxBytes <= 0))
-            error = ErrorCode.PositionOutOfRange;
+        var error = ValidateFetchSnapshotAndRecordContact(fetch);
         core.Respond(
             requestId,
             new QuorumAnswer.SnapshotPart(error) { Snapshot = fetch.Snapshot, Position = fetch.Position }
         );
+    }
+
+    private ErrorCode ValidateFetchSnapshotAndRecordContact(QuorumRequest.FetchSnapshot fetch)
+    {
+        var error = core.ValidateLeaderEpoch(fetch.Epoch);
+        if (error != ErrorCode.None)
+            return error;
+
+        var isReplica = fetch.Replica.Id.Value >= 0;
+        if (isReplica)
+        {
+            var isDuplicateVoter = core.LeaderState!.RecordContact(fetch.Replica, core.NowMs) is null;
+            if (isDuplicateVoter)
+                return RejectDuplicateVoter(fetch.Replica);
+        }
+
+        return fetch.Position < 0 || fetch.MaxBytes <= 0 ? ErrorCode.PositionOutOfRange : ErrorCode.None;
     }
 
     public void OnAppended(QuorumInput.Appended appended)

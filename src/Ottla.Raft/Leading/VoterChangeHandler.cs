@@ -139,27 +139,37 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         if (add is null || sent.To.Id != add.Voter.Id)
             return;
 
+        if (CheckNewVoter(add.Voter, versions) is { } rejection)
+        {
+            core.CompletePendingVoterChange(rejection.Error, rejection.Message);
+            return;
+        }
+
+        var newVoter = add.Voter with { KRaftVersions = versions.KRaft };
+        AppendVoters(core.PendingVoterChange!, core.Voters.With(newVoter));
+    }
+
+    /// <summary>Returns an error response if the voter with this ApiVersions response cannot be added.</summary>
+    private QuorumAnswer.Done? CheckNewVoter(Voter voter, QuorumAnswer.Versions versions)
+    {
         if (versions.Error != ErrorCode.None)
-            core.CompletePendingVoterChange(
+            return ErrorResponse(
                 ErrorCode.RequestTimedOut,
-                $"Aborted add voter operation for {add.Voter.Key} since API_VERSIONS "
+                $"Aborted add voter operation for {voter.Key} since API_VERSIONS "
                     + $"returned an error {versions.Error.ProtocolName()}"
             );
-        else if (!versions.KRaft.Contains(core.Voters.KRaftVersion))
-        {
-            core.CompletePendingVoterChange(
+        if (!versions.KRaft.Contains(core.Voters.KRaftVersion))
+            return ErrorResponse(
                 ErrorCode.InvalidRequest,
-                $"Aborted add voter operation for {add.Voter.Key} since the kraft.version range (min: {versions.KRaft.Min}, max: {versions.KRaft.Max}) "
+                $"Aborted add voter operation for {voter.Key} since the kraft.version range (min: {versions.KRaft.Min}, max: {versions.KRaft.Max}) "
                     + $"doesn't support the finalized version {core.Voters.KRaftVersion}"
             );
-        }
-        else if (IsLagging(add.Voter))
-            core.CompletePendingVoterChange(
+        if (IsLagging(voter))
+            return ErrorResponse(
                 ErrorCode.RequestTimedOut,
-                $"Aborted add voter operation for {add.Voter.Key} since it is lagging behind"
+                $"Aborted add voter operation for {voter.Key} since it is lagging behind"
             );
-        else
-            AppendVoters(core.PendingVoterChange!, core.Voters.With(add.Voter with { KRaftVersions = versions.KRaft }));
+        return null;
     }
 
     /// <summary>
@@ -232,10 +242,12 @@ internal sealed class VoterChangeHandler(QuorumCore core)
         {
             Voters = [.. remaining.Voters.Where(voter => !core.LeaderState!.IsActive(voter, core.NowMs))],
         };
-        return remaining.Count - inactive.Count >= remaining.Majority
-            ? null
-            : $"Cannot remove voter {leaving}: the voters {remaining.Ids()} would have no majority, because the leader cannot reach {inactive.Keys()}. "
-                + "Start the stopped voters, or first remove the voter whose disk is lost";
+        var activeCount = remaining.Count - inactive.Count;
+        if (activeCount >= remaining.Majority)
+            return null;
+
+        return $"Cannot remove voter {leaving}: the voters {remaining.Ids()} would have no majority, because the leader cannot reach {inactive.Keys()}. "
+            + "Start the stopped voters, or first remove the voter whose disk is lost";
     }
 
     private void HandleUpdateVoter(long requestId, QuorumRequest.UpdateVoter update)
@@ -371,7 +383,11 @@ internal sealed class VoterChangeHandler(QuorumCore core)
 
     public void OnCommitted(Offset highWatermark)
     {
-        if (core.PendingVoterChange is { RecordOffset.Value: >= 0 } pending && highWatermark > pending.RecordOffset)
+        if (core.PendingVoterChange is not { } pending)
+            return;
+
+        var isAppended = pending.RecordOffset >= Offset.Zero;
+        if (isAppended && highWatermark > pending.RecordOffset)
             core.CompletePendingVoterChange(ErrorCode.None, message: null);
     }
 

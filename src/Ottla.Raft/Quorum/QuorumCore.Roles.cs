@@ -12,6 +12,14 @@ namespace Ottla.Raft.Quorum;
 /// "gone" once this node knows that it is dead or has resigned. The voters then campaign without waiting for the fetch
 /// timeout, one after another in the order of their IDs (their "rank").
 /// </para>
+/// <para>The usual life cycle of a voter is:</para>
+/// <list type="number">
+/// <item>Unattached: it has no leader to follow. It becomes a follower as soon as it learns of one.</item>
+/// <item>Prospective: its timer has expired, and it requests pre-votes without raising the epoch.</item>
+/// <item>Candidate: it has won the pre-vote, raised the epoch, and requests votes.</item>
+/// <item>Leader: it has won the election.</item>
+/// <item>Resigned: it has given up the epoch, and notifies the other voters.</item>
+/// </list>
 /// <para>
 /// A transition does no I/O. It queues actions in <see cref="Outbox"/>, and sets <see cref="NeedsRepoll"/> so that the
 /// new role runs at once. All times are milliseconds on a monotonic clock.

@@ -26,7 +26,11 @@ internal sealed partial class QuorumCore
     /// were lost, or once the log has reached that position again.
     /// </summary>
     private LogPoint? _logEndBeforeLoss;
+
+    /// <summary>The quorum state that was loaded or last queued for saving, to detect a change.</summary>
     private string _savedStateJson;
+
+    // The values in the last LeaderChanged output.
     private BrokerId _publishedLeader = BrokerId.None;
     private LeaderEpoch _publishedEpoch = LeaderEpoch.None;
 
@@ -51,6 +55,8 @@ internal sealed partial class QuorumCore
         var keepsVote = !isStale && Leader == BrokerId.None;
         VotedFor = keepsVote ? new ReplicaKey(state.Voted, state.VotedDirectory) : ReplicaKey.None;
         _savedStateJson = state.ToString();
+
+        // The high watermark is not stored, but a snapshot contains only committed records.
         HighWatermark = start.Log.LatestSnapshot?.End ?? Offset.None;
     }
 
