@@ -25,7 +25,7 @@ namespace Ottla.Raft.Following;
 /// </remarks>
 internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRegistration)
 {
-    private int _nextPeerIndex;
+    private long _nextPeerIndex;
 
     /// <summary>The epoch of the last fetch, if it brought everything that the leader had committed.</summary>
     public LeaderEpoch? CaughtUpEpoch { get; private set; }
@@ -137,7 +137,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
     {
         var peers = ListDiscoveryPeers();
         if (peers.Count > 0)
-            return peers[_nextPeerIndex++ % peers.Count];
+            return peers[(int)(_nextPeerIndex++ % peers.Count)];
 
         // There is no other node, so fall back to the leader.
         var hasLiveLeader = core.Role == QuorumRole.Follower && !core.LeaderIsGone;
