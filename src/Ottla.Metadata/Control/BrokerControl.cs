@@ -46,7 +46,8 @@ public sealed class BrokerControl
         var records = new List<VersionedRecord>();
         var validation = ValidateRegistration(request);
         if (!validation.IsOk)
-            return MetadataDecision.WithoutRecords(new BrokerRegistrationResponse { ErrorCode = validation.Code });
+            return RegistrationError(validation.Code);
+
         var epoch = AddRegistrationRecord(request, registrationToAmend: null, records);
         var previous = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId));
         // A broker sends its previous epoch only after a clean shutdown (KIP-966).
@@ -81,27 +82,42 @@ public sealed class BrokerControl
     {
         var previous = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId));
         var isSameIncarnation = previous is not null && previous.IncarnationId == request.IncarnationId;
-        var records = new List<VersionedRecord>();
-        var mayBeAlive = previous is not null && MayBeAlive(previous);
-        var validation =
-            mayBeAlive && !isSameIncarnation
-                ? new Verdict(ErrorCode.DuplicateBrokerRegistration)
-                : ValidateRegistration(request);
+        var previousMayBeAlive = previous is not null && MayBeAlive(previous);
+        if (previousMayBeAlive && !isSameIncarnation)
+            return RegistrationError(ErrorCode.DuplicateBrokerRegistration);
+
+        var validation = ValidateRegistration(request);
         if (!validation.IsOk)
-            return MetadataDecision.WithoutRecords(new BrokerRegistrationResponse { ErrorCode = validation.Code });
-        // An unclean shutdown matters only for the eligible leader replicas (ELR), so it is ignored without that
-        // feature.
-        var isUnclean = _state.IsElrEnabled && request.PreviousBrokerEpoch != previous?.Epoch.Value;
-        // Remove a new incarnation from the ISRs, and after an unclean shutdown also from the ELRs. The latter applies
-        // even without a previous registration: a broker that was unregistered may now be a different machine with an
-        // empty disk.
-        if (!isSameIncarnation && (previous is not null || isUnclean))
-            _elections.AddChangesForLeavingBroker(request.BrokerId, directories: null, records, isUnclean);
+            return RegistrationError(validation.Code);
+
+        var records = new List<VersionedRecord>();
+        if (!isSameIncarnation)
+            AddPartitionChangesForNewIncarnation(request, previous, records);
+
         // The registration comes last. If only some batches are committed, the next controller must still treat this
         // incarnation as new.
-        var epoch = AddRegistrationRecord(request, isSameIncarnation ? previous : null, records);
+        var registrationToAmend = isSameIncarnation ? previous : null;
+        var epoch = AddRegistrationRecord(request, registrationToAmend, records);
         return MetadataDecision.NonAtomic(records, new BrokerRegistrationResponse { BrokerEpoch = epoch });
     }
+
+    /// <summary>Removes a new incarnation from the ISRs, and after an unclean shutdown also from the ELRs.</summary>
+    private void AddPartitionChangesForNewIncarnation(
+        BrokerRegistrationRequest request,
+        BrokerRegistration? previous,
+        List<VersionedRecord> records
+    )
+    {
+        // An unclean shutdown matters only for the eligible leader replicas (ELR), so it is ignored without that
+        // feature. A broker without a previous registration counts as unclean too: it may have been unregistered, and
+        // now be a different machine with an empty disk.
+        var isUnclean = _state.IsElrEnabled && request.PreviousBrokerEpoch != previous?.Epoch.Value;
+        if (previous is not null || isUnclean)
+            _elections.AddChangesForLeavingBroker(request.BrokerId, directories: null, records, isUnclean);
+    }
+
+    private static MetadataDecision<BrokerRegistrationResponse> RegistrationError(ErrorCode error) =>
+        MetadataDecision.WithoutRecords(new BrokerRegistrationResponse { ErrorCode = error });
 
     /// <summary>
     /// Whether the registered incarnation may still be running. A registration with this node's own ID normally belongs

@@ -136,15 +136,9 @@ public sealed class ConfigControl
     /// <summary>Validates the changes of one resource and adds their records.</summary>
     private Verdict AlterResource(ConfigResource resource, List<ConfigChange> changes, List<VersionedRecord> records)
     {
-        if (ResourceNames.RefuseAlter(resource.Type, resource.Name) is { } nameError)
-            return new Verdict(nameError.Error, nameError.Message);
-        if (resource.Type == ConfigResourceType.Topic)
-        {
-            if (TopicName.WhyInvalid(resource.Name) is { } reason)
-                return new Verdict(ErrorCode.InvalidTopicException, reason);
-            if (_state.Image.Topics.Find(resource.Name) is null)
-                return new Verdict(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.");
-        }
+        var resourceCheck = ValidateResource(resource);
+        if (!resourceCheck.IsOk)
+            return resourceCheck;
 
         var current = _state.Image.Configs.Of(resource);
 
@@ -166,16 +160,36 @@ public sealed class ConfigControl
         };
         if (outcome.IsRefused)
             return new Verdict(outcome.Error, outcome.Message);
-        if (CheckInternalTopicSafety(resource, current, outcome.Configs) is { } safetyError)
-            return new Verdict(ErrorCode.InvalidConfig, safetyError);
-        var policyVerdict =
-            resource.Type == ConfigResourceType.Topic
-                ? _state.TopicPolicy.CheckConfigChange(resource.Name, outcome.Configs)
-                : Verdict.Ok;
-        if (!policyVerdict.IsOk)
-            return policyVerdict;
+
+        if (resource.Type == ConfigResourceType.Topic)
+        {
+            var safetyCheck = CheckInternalTopicSafety(resource.Name, current, outcome.Configs);
+            if (!safetyCheck.IsOk)
+                return safetyCheck;
+
+            var policyCheck = _state.TopicPolicy.CheckConfigChange(resource.Name, outcome.Configs);
+            if (!policyCheck.IsOk)
+                return policyCheck;
+        }
+
         foreach (var (name, value) in outcome.Delta.Union(TlsStoreLocationChanges(resource, changes)))
             AddConfigRecords(resource, name, value, records);
+
+        return Verdict.Ok;
+    }
+
+    /// <summary>Checks that the resource's type and name are valid and, for a topic, that it exists.</summary>
+    private Verdict ValidateResource(ConfigResource resource)
+    {
+        if (ResourceNames.RefuseAlter(resource.Type, resource.Name) is { } nameError)
+            return new Verdict(nameError.Error, nameError.Message);
+        if (resource.Type != ConfigResourceType.Topic)
+            return Verdict.Ok;
+
+        if (TopicName.WhyInvalid(resource.Name) is { } reason)
+            return new Verdict(ErrorCode.InvalidTopicException, reason);
+        if (_state.Image.Topics.Find(resource.Name) is null)
+            return new Verdict(ErrorCode.UnknownTopicOrPartition, $"The topic '{resource.Name}' does not exist.");
 
         return Verdict.Ok;
     }
@@ -200,24 +214,25 @@ public sealed class ConfigControl
     /// Returns an error if the change gives an internal topic a config that could lose its data. Unsafe values that it
     /// already has are no reason to refuse another change, such as a replication throttle.
     /// </summary>
-    private string? CheckInternalTopicSafety(
-        ConfigResource resource,
+    private Verdict CheckInternalTopicSafety(
+        string topic,
         IReadOnlyDictionary<string, string> before,
         IReadOnlyDictionary<string, string> after
     )
     {
-        if (resource.Type != ConfigResourceType.Topic)
-            return null;
         var config = _state.GetEffectiveConfig();
+
         // Overridden lists the configs that are unsafe for an internal topic, which the broker therefore overrides.
-        var alreadyUnsafe = InternalTopicConfigs.Overridden(resource.Name, config, before);
-        var addedUnsafeConfig = InternalTopicConfigs
-            .Overridden(resource.Name, config, after)
-            .Except(alreadyUnsafe)
-            .FirstOrDefault();
-        return addedUnsafeConfig is { } added
-            ? $"The internal topic {resource.Name} cannot have {added}, because it could lose its contents. Nothing was changed."
-            : null;
+        var unsafeBefore = InternalTopicConfigs.Overridden(topic, config, before);
+        var unsafeAfter = InternalTopicConfigs.Overridden(topic, config, after);
+        var added = unsafeAfter.Except(unsafeBefore).FirstOrDefault();
+        if (added is null)
+            return Verdict.Ok;
+
+        return new Verdict(
+            ErrorCode.InvalidConfig,
+            $"The internal topic {topic} cannot have {added}, because it could lose its contents. Nothing was changed."
+        );
     }
 
     /// <summary>
@@ -245,32 +260,31 @@ public sealed class ConfigControl
     /// <param name="records">Receives the records.</param>
     private void AddClearElrRecords(string topic, List<VersionedRecord> records)
     {
+        // A ClearElrRecord applies to all partitions of a topic, so further records restore the leaderless ones.
         records.Add(new VersionedRecord(new ClearElrRecord { TopicName = topic }));
         var isForOneTopic = topic.Length > 0;
         var affectedTopics = isForOneTopic ? [_state.Image.Topics.Find(topic)!] : _state.Image.Topics.ById.Values;
         foreach (var affectedTopic in affectedTopics)
-        {
-            for (var partitionIndex = 0; partitionIndex < affectedTopic.PartitionCount; partitionIndex++)
-            {
-                if (affectedTopic.Partition(partitionIndex) is not { HasLeader: false } partition)
-                    continue;
-                if (partition.EligibleLeaderReplicas.Length == 0 && partition.LastKnownElr.Length == 0)
-                    continue;
+            RestoreElrOfLeaderlessPartitions(affectedTopic, records);
+    }
 
-                // Restore what the ClearElrRecord has just removed.
-                records.Add(
-                    _state.ToPartitionChangeRecord(
-                        affectedTopic.Id,
-                        partitionIndex,
-                        new PartitionChangeRecord
-                        {
-                            Leader = PartitionRegistration.NoLeaderChange,
-                            EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
-                            LastKnownElr = [.. partition.LastKnownElr],
-                        }
-                    )
-                );
-            }
+    private void RestoreElrOfLeaderlessPartitions(TopicImage topic, List<VersionedRecord> records)
+    {
+        for (var partitionIndex = 0; partitionIndex < topic.PartitionCount; partitionIndex++)
+        {
+            var partition = topic.Partition(partitionIndex);
+            if (partition is null || partition.HasLeader)
+                continue;
+            if (partition.EligibleLeaderReplicas.Length == 0 && partition.LastKnownElr.Length == 0)
+                continue;
+
+            var change = new PartitionChangeRecord
+            {
+                Leader = PartitionRegistration.NoLeaderChange,
+                EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
+                LastKnownElr = [.. partition.LastKnownElr],
+            };
+            records.Add(_state.ToPartitionChangeRecord(topic.Id, partitionIndex, change));
         }
     }
 }

@@ -73,12 +73,11 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         var configs = state.GetEffectiveConfig();
         foreach (var (topic, partitionIndex, partition) in elections.AllPartitions())
         {
+            if (!partition.HasLeader || !partition.Isr.Contains(id))
+                continue;
+
             // A demotion may cover only some of the broker's log directories.
-            if (
-                !partition.HasLeader
-                || !partition.Isr.Contains(id)
-                || !demotion.AppliesToDirectory(partition.DirectoryOf(id))
-            )
+            if (!demotion.AppliesToDirectory(partition.DirectoryOf(id)))
                 continue;
 
             // Remove the broker as a follower only when the demotion is new. A leader on an older version, which
@@ -108,17 +107,22 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
     public bool IsNeededForAvailability(int broker)
     {
         var configs = state.GetEffectiveConfig();
-        return elections
-            .AllPartitions()
-            .Where(found => found.Partition.Replicas.Contains(broker))
-            .Any(found =>
-                CountHealthyIsrMembers(found.Partition, except: broker)
-                < Demotions.IsrFloor(MinIsrOf(found.Topic, configs))
-            );
+        foreach (var (topic, _, partition) in elections.AllPartitions())
+        {
+            if (!partition.Replicas.Contains(broker))
+                continue;
+
+            var otherHealthyCount = CountHealthyIsrMembers(partition, except: broker);
+            if (otherHealthyCount < Demotions.IsrFloor(MinIsrOf(topic, configs)))
+                return true;
+        }
+
+        return false;
     }
 
+    /// <summary>Deletes the broker's stored demotion.</summary>
     public static MetadataDecision<Done> Delete(BrokerId broker) =>
-        MetadataDecision.Of([RecordOf(broker, null)], Done.Instance);
+        MetadataDecision.Of([RecordOf(broker, text: null)], Done.Instance);
 
     public static VersionedRecord RecordOf(Demotion demotion) => RecordOf(demotion.Broker, demotion.ConfigValue);
 

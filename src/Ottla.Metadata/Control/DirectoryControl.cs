@@ -64,13 +64,13 @@ public sealed class DirectoryControl
             version = LogDirsRecordVersion;
         }
 
-        if (
+        var hasCordonChanged =
             cordoned is not null
             && _state.Version.HasCordonedDirectories
-            && !HaveSameIds(cordoned, broker.CordonedDirectories ?? [])
-        )
+            && !HaveSameIds(cordoned, broker.CordonedDirectories ?? []);
+        if (hasCordonChanged)
         {
-            change.CordonedLogDirs = [.. cordoned];
+            change.CordonedLogDirs = [.. cordoned!];
             version = CordonedDirsRecordVersion;
         }
 

@@ -184,26 +184,26 @@ public sealed class ElectionControl
     )
     {
         var mayLead = MayLeadAssumingBrokerOnline(partition, broker, onlineDirectories);
-        var leavesElr = !wasCleanShutdown && partition.EligibleLeaderReplicas.Contains(broker);
-        // After a crash, the broker's log may lack committed records. The broker therefore leaves the ISR if another
-        // replica in the ISR or ELR is known to have those records.
-        var hasOtherCandidates =
-            partition.Isr.Length > 1 || (_state.IsElrEnabled && partition.EligibleLeaderReplicas.Length > 0);
-        var yieldsToOtherReplica = !wasCleanShutdown && hasOtherCandidates && partition.Isr.Contains(broker);
         var isReplicaOnline = mayLead(broker);
-        var keepsIsrUnchanged = isReplicaOnline && !yieldsToOtherReplica;
+        var isLeader = partition.Leader == broker;
+        var leavesElr = !wasCleanShutdown && partition.EligibleLeaderReplicas.Contains(broker);
+        var yieldsAfterCrash = !wasCleanShutdown && IsReplaceableIsrMember(partition, broker);
+        var keepsIsrUnchanged = isReplicaOnline && !yieldsAfterCrash;
+
         // The broker remains the leader. After a crash, setting the same leader again bumps the leader epoch.
-        if (keepsIsrUnchanged && partition.Leader == broker)
+        if (keepsIsrUnchanged && isLeader)
             return wasCleanShutdown ? null : new PartitionChangeRecord { Leader = broker };
+
         // Another broker leads, and this one keeps its status.
         if (keepsIsrUnchanged && partition.HasLeader && !leavesElr)
             return null;
-        // Without ELR, the last ISR member stays in the ISR, because no replica could take over.
-        var canLeaveIsr = partition.Isr.Contains(broker) && (_state.IsElrEnabled || partition.Isr.Length > 1);
-        var hasRoleToLose = leavesElr || partition.Leader == broker || canLeaveIsr;
+
         // The replica's directory is offline, but the broker has nothing to be removed from.
+        var hasRoleToLose = leavesElr || isLeader || CanLeaveIsr(partition, broker);
         if (!isReplicaOnline && !hasRoleToLose)
             return null;
+
+        // In all other cases, the broker loses a role or the partition needs a leader.
         var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
         {
             MayLead = mayLead,
@@ -221,6 +221,21 @@ public sealed class ElectionControl
             record.LeaderRecoveryState = InSyncControl.NoRecoveryStateChange;
         return record;
     }
+
+    /// <summary>
+    /// Whether the broker is in the ISR, and another replica in the ISR or ELR also has all committed records. After a
+    /// crash, the broker's own log may lack some of them, so it then leaves the ISR in favor of that replica.
+    /// </summary>
+    private bool IsReplaceableIsrMember(PartitionRegistration partition, int broker)
+    {
+        var hasOtherCandidates =
+            partition.Isr.Length > 1 || (_state.IsElrEnabled && partition.EligibleLeaderReplicas.Length > 0);
+        return hasOtherCandidates && partition.Isr.Contains(broker);
+    }
+
+    /// <summary>Without ELR, the last ISR member stays in the ISR, because no replica could take over.</summary>
+    private bool CanLeaveIsr(PartitionRegistration partition, int broker) =>
+        partition.Isr.Contains(broker) && (_state.IsElrEnabled || partition.Isr.Length > 1);
 
     /// <summary>Removes a broker from leadership and from the ISRs.</summary>
     /// <param name="broker">The broker's ID.</param>

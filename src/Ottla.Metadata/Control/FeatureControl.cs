@@ -80,12 +80,7 @@ public sealed class FeatureControl
     {
         var response = new UpdateFeaturesResponse();
         var records = new List<VersionedRecord>();
-        // If a feature is listed twice, the last update wins, as in Kafka.
-        var lastToFirst = request.FeatureUpdates.AsEnumerable().Reverse();
-        List<UpdateFeaturesRequest.FeatureUpdateKey> updates =
-        [
-            .. lastToFirst.DistinctBy(update => update.Feature, StringComparer.Ordinal).Reverse(),
-        ];
+        var updates = LastUpdateOfEachFeature(request);
         var requestedLevels = updates.ToDictionary(
             update => update.Feature,
             update => update.MaxVersionLevel,
@@ -119,6 +114,14 @@ public sealed class FeatureControl
         return request.ValidateOnly
             ? MetadataDecision.WithoutRecords(response)
             : MetadataDecision.Of(records, response);
+    }
+
+    /// <summary>If a feature is listed twice, the last update wins, as in Kafka.</summary>
+    private static List<UpdateFeaturesRequest.FeatureUpdateKey> LastUpdateOfEachFeature(UpdateFeaturesRequest request)
+    {
+        // DistinctBy keeps the first occurrence, so the list is reversed for it and then put back in order.
+        var lastToFirst = request.FeatureUpdates.AsEnumerable().Reverse();
+        return [.. lastToFirst.DistinctBy(update => update.Feature, StringComparer.Ordinal).Reverse()];
     }
 
     /// <summary>Checks that the level exists, that the upgrade type allows it, and that all nodes support it.</summary>

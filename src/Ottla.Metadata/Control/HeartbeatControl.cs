@@ -66,18 +66,29 @@ public sealed class HeartbeatControl
         if (!epochCheck.IsOk)
             return MetadataDecision.WithoutRecords(new BrokerHeartbeatResponse { ErrorCode = epochCheck.Code });
         var broker = _state.Image.Cluster.Broker(new BrokerId(request.BrokerId))!;
+
         // The broker epoch is the offset of its registration record.
         var isCaughtUp = request.CurrentMetadataOffset >= broker.Epoch.Value;
         var current = StateOf(broker);
-        var next = NextState(broker, current, request, isCaughtUp);
+        var next = current switch
+        {
+            BrokerControlState.Fenced => NextStateWhenFenced(broker, request, isCaughtUp),
+            BrokerControlState.Unfenced => NextStateWhenUnfenced(broker, request),
+            _ => NextStateInControlledShutdown(broker),
+        };
+
         var records = new List<VersionedRecord>();
         Uuid[] lostDirectories = [.. broker.Directories.Intersect(request.OfflineLogDirs)];
         if (next != current)
             AddTransitionRecords(broker, next, lostDirectories, records);
+
         _state.Sessions.RecordHeartbeat(broker, request.CurrentMetadataOffset);
+
         // An Ottla broker reports its topic defaults in a tagged field, for the topic policy.
         _state.TopicPolicy.RecordBrokerDefaults(broker.Id, request.UnknownTags);
-        if (next == BrokerControlState.ControlledShutdown && current != next)
+
+        var beginsControlledShutdown = next == BrokerControlState.ControlledShutdown && current != next;
+        if (beginsControlledShutdown)
         {
             var lastRecordOffset = _state.NextOffset + (records.Count - 1);
             _state.Sessions.RecordControlledShutdownOffset(broker, lastRecordOffset);
@@ -86,6 +97,7 @@ public sealed class HeartbeatControl
         // End the session now, so that the broker's next incarnation need not wait for it to expire.
         if (next == BrokerControlState.ShutdownNow)
             EndSession(broker, records);
+
         // Replicas in lost directories must leave leadership and the ISR. If this heartbeat has fenced the broker or
         // begun its controlled shutdown, the records above already do that for all of its replicas.
         var removesLostReplicas = next == current || next == BrokerControlState.Unfenced;
@@ -151,41 +163,42 @@ public sealed class HeartbeatControl
     internal long NextSessionExpiryMs =>
         _state.Sessions.NextExpiryMs(_state.Image.Cluster.Brokers.Values.Where(broker => !broker.Fenced));
 
-    private BrokerControlState NextState(
+    private BrokerControlState NextStateWhenFenced(
         BrokerRegistration broker,
-        BrokerControlState current,
         BrokerHeartbeatRequest request,
         bool isCaughtUp
     )
     {
-        switch (current)
-        {
-            case BrokerControlState.Fenced:
-                if (request.WantShutDown)
-                    return BrokerControlState.ShutdownNow;
-                // A broker that the failure detector found unreachable stays fenced despite its heartbeats, unless a
-                // partition needs it.
-                if (
-                    _state.Demotions.IsUnreachable(broker.Id)
-                    && !_demotionControl.IsNeededForAvailability(broker.Id.Value)
-                )
-                    return BrokerControlState.Fenced;
-                return !request.WantFence && isCaughtUp ? BrokerControlState.Unfenced : BrokerControlState.Fenced;
-            case BrokerControlState.Unfenced:
-                if (request.WantFence)
-                    return request.WantShutDown ? BrokerControlState.ShutdownNow : BrokerControlState.Fenced;
-                if (!request.WantShutDown)
-                    return BrokerControlState.Unfenced;
-                return _elections.LeadsAnyPartition(broker.Id.Value)
-                    ? BrokerControlState.ControlledShutdown
-                    : BrokerControlState.ShutdownNow;
-            default:
-                // The broker is in controlled shutdown. Only the other brokers' metadata offsets matter here, not the
-                // offset in this heartbeat.
-                var mustKeepRunning =
-                    _elections.LeadsAnyPartition(broker.Id.Value) || !_state.Sessions.IsShutdownPropagated(broker);
-                return mustKeepRunning ? BrokerControlState.ControlledShutdown : BrokerControlState.ShutdownNow;
-        }
+        if (request.WantShutDown)
+            return BrokerControlState.ShutdownNow;
+
+        // A broker that the failure detector found unreachable stays fenced despite its heartbeats, unless a partition
+        // needs it.
+        var isUnreachable = _state.Demotions.IsUnreachable(broker.Id);
+        if (isUnreachable && !_demotionControl.IsNeededForAvailability(broker.Id.Value))
+            return BrokerControlState.Fenced;
+
+        return !request.WantFence && isCaughtUp ? BrokerControlState.Unfenced : BrokerControlState.Fenced;
+    }
+
+    private BrokerControlState NextStateWhenUnfenced(BrokerRegistration broker, BrokerHeartbeatRequest request)
+    {
+        if (request.WantFence)
+            return request.WantShutDown ? BrokerControlState.ShutdownNow : BrokerControlState.Fenced;
+        if (!request.WantShutDown)
+            return BrokerControlState.Unfenced;
+
+        return _elections.LeadsAnyPartition(broker.Id.Value)
+            ? BrokerControlState.ControlledShutdown
+            : BrokerControlState.ShutdownNow;
+    }
+
+    /// <summary>The broker may stop once it leads nothing, and all active brokers have replayed that change.</summary>
+    private BrokerControlState NextStateInControlledShutdown(BrokerRegistration broker)
+    {
+        var mustKeepRunning =
+            _elections.LeadsAnyPartition(broker.Id.Value) || !_state.Sessions.IsShutdownPropagated(broker);
+        return mustKeepRunning ? BrokerControlState.ControlledShutdown : BrokerControlState.ShutdownNow;
     }
 
     private void AddTransitionRecords(

@@ -80,47 +80,52 @@ public sealed class InSyncControl
         List<VersionedRecord> records
     )
     {
-        var result = new AlterPartitionResponse.PartitionData { PartitionIndex = request.PartitionIndex };
         var partition = topic.Partition(request.PartitionIndex);
-        result.ErrorCode = partition is null
-            ? ErrorCode.UnknownTopicOrPartition
-            : ValidateIsrChange(broker, partition, request, proposedIsr);
-        if (result.ErrorCode != ErrorCode.None)
-            return result;
+        if (partition is null)
+            return ErrorResult(request, ErrorCode.UnknownTopicOrPartition);
+
+        var error = ValidateIsrChange(broker, partition, request, proposedIsr);
+        if (error != ErrorCode.None)
+            return ErrorResult(request, error);
+
         // A withdrawal is an Ottla extension in a tagged field: the leader gives up the partition because its log is
         // damaged, or because it may lack records that an offline replica has.
         if (LeaderWithdrawal.Read(request.UnknownTags) is { } withdrawal)
         {
-            var election = ElectionAfterWithdrawal(withdrawal, topic, request.PartitionIndex, partition!);
-            election?.BuildAndAddTo(records, out _);
-
             // The response has no field for a withdrawal, so the error code is its result: INELIGIBLE_REPLICA if the
             // leader stays, and NEW_LEADER_ELECTED if it no longer leads.
-            return ErrorResult(request, election is null ? ErrorCode.IneligibleReplica : ErrorCode.NewLeaderElected);
+            var election = ElectionAfterWithdrawal(withdrawal, topic, request.PartitionIndex, partition);
+            if (election is null)
+                return ErrorResult(request, ErrorCode.IneligibleReplica);
+
+            election.BuildAndAddTo(records, out _);
+            return ErrorResult(request, ErrorCode.NewLeaderElected);
         }
 
-        var builder = new PartitionChangeBuilder(_state, topic, request.PartitionIndex, partition!)
+        var builder = new PartitionChangeBuilder(_state, topic, request.PartitionIndex, partition)
         {
             Election = _state.DefaultElectionKind(topic),
             TargetIsr = [.. proposedIsr.Select(member => member.Id)],
             RecoveryState = request.LeaderRecoveryState,
         };
         var updatedPartition = builder.BuildAndAddTo(records, out var change);
+
+        // The leader changes if this ISR completes a reassignment that removes the requesting leader.
         var electedAnotherLeader =
             change is not null && change.Leader != PartitionRegistration.NoLeaderChange && change.Leader != broker;
         if (electedAnotherLeader)
-        {
-            // The change completed a reassignment that removes the requesting leader.
-            result.ErrorCode = ErrorCode.NewLeaderElected;
-            return result;
-        }
+            return ErrorResult(request, ErrorCode.NewLeaderElected);
 
-        result.LeaderId = updatedPartition.Leader;
-        result.LeaderEpoch = updatedPartition.LeaderEpoch.Value;
-        result.Isr = [.. updatedPartition.Isr];
-        result.LeaderRecoveryState = updatedPartition.LeaderRecoveryState;
-        result.PartitionEpoch = updatedPartition.PartitionEpoch;
-        return result;
+        return new AlterPartitionResponse.PartitionData
+        {
+            PartitionIndex = request.PartitionIndex,
+            ErrorCode = ErrorCode.None,
+            LeaderId = updatedPartition.Leader,
+            LeaderEpoch = updatedPartition.LeaderEpoch.Value,
+            Isr = [.. updatedPartition.Isr],
+            LeaderRecoveryState = updatedPartition.LeaderRecoveryState,
+            PartitionEpoch = updatedPartition.PartitionEpoch,
+        };
     }
 
     /// <summary>
@@ -203,12 +208,12 @@ public sealed class InSyncControl
             return ErrorCode.InvalidRequest;
         if (request.LeaderRecoveryState is not (Recovered or Recovering))
             return ErrorCode.InvalidRequest;
+
         // A recovering leader must be the only ISR member, and a recovered partition cannot return to recovering.
-        if (
-            request.LeaderRecoveryState == Recovering
-            && (proposedIsr.Length > 1 || partition.LeaderRecoveryState == Recovered)
-        )
+        var mayBeRecovering = proposedIsr.Length <= 1 && partition.LeaderRecoveryState != Recovered;
+        if (request.LeaderRecoveryState == Recovering && !mayBeRecovering)
             return ErrorCode.InvalidRequest;
+
         return Array.TrueForAll(proposedIsr, member => IsEligible(partition, member))
             ? ErrorCode.None
             : ErrorCode.IneligibleReplica;

@@ -124,27 +124,32 @@ internal sealed class MetadataLimitControl(ControlState state)
     /// Returns the limit that a record counts against and the bytes that it adds, or null if it adds nothing that is
     /// limited.
     /// </summary>
-    private (StateKind Kind, long Bytes)? LimitedGrowthOf(object record) =>
-        record switch
+    private (StateKind Kind, long Bytes)? LimitedGrowthOf(object record)
+    {
+        switch (record)
         {
-            AccessControlEntryRecord acl => (StateKind.Acls, MetadataSizes.Of(AclRecords.RuleOf(acl))),
-            ConfigRecord { ResourceType: (sbyte)ConfigResourceType.Topic } config => (
-                StateKind.Partitions,
-                GrowthOf(config)
-            ),
-            ConfigRecord config => (StateKind.Configs, GrowthOf(config)),
-            ClientQuotaRecord { Remove: false } quota => (StateKind.Configs, GrowthOf(quota)),
-            UserScramCredentialRecord user
-                when !state.Image.Security.Scram.ContainsKey(new(user.Mechanism, user.Name)) => (
-                StateKind.Credentials,
-                MetadataSizes.Of(user)
-            ),
-            DelegationTokenRecord token when !state.Image.Security.Tokens.ContainsKey(token.TokenId) => (
-                StateKind.Credentials,
-                MetadataSizes.Of(token)
-            ),
-            _ => null,
-        };
+            case AccessControlEntryRecord acl:
+                return (StateKind.Acls, MetadataSizes.Of(AclRecords.RuleOf(acl)));
+
+            case ConfigRecord config:
+                var isTopicConfig = config.ResourceType == (sbyte)ConfigResourceType.Topic;
+                return (isTopicConfig ? StateKind.Partitions : StateKind.Configs, GrowthOf(config));
+
+            case ClientQuotaRecord { Remove: false } quota:
+                return (StateKind.Configs, GrowthOf(quota));
+
+            case UserScramCredentialRecord user:
+                var replacesCredential = state.Image.Security.Scram.ContainsKey(new(user.Mechanism, user.Name));
+                return replacesCredential ? null : (StateKind.Credentials, MetadataSizes.Of(user));
+
+            case DelegationTokenRecord token:
+                var replacesToken = state.Image.Security.Tokens.ContainsKey(token.TokenId);
+                return replacesToken ? null : (StateKind.Credentials, MetadataSizes.Of(token));
+
+            default:
+                return null;
+        }
+    }
 
     /// <summary>
     /// Returns the bytes that a config change adds, which are negative if it shortens or deletes a value. Short topic

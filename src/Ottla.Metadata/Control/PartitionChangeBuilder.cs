@@ -147,14 +147,20 @@ internal sealed class PartitionChangeBuilder
     {
         if (AddingReplicas.Length == 0 && RemovingReplicas.Length == 0)
             return;
+
         int[] isr = [.. TargetIsr.Except(RemovingReplicas)];
         int[] replicas = [.. TargetReplicas.Except(RemovingReplicas)];
-        if (!isr.Any(MayLead) || !AddingReplicas.All(isr.Contains))
+        var hasLeaderCandidate = isr.Any(MayLead);
+        var areAddedReplicasInSync = AddingReplicas.All(isr.Contains);
+        if (!hasLeaderCandidate || !areAddedReplicasInSync)
             return;
+
         // A replica being removed may have all committed records even after it has left the ISR. If nothing replaces
         // it, all remaining replicas must be in sync first.
-        if (AddingReplicas.Length < RemovingReplicas.Length && isr.Length < replicas.Length)
+        var lowersReplicationFactor = AddingReplicas.Length < RemovingReplicas.Length;
+        if (lowersReplicationFactor && isr.Length < replicas.Length)
             return;
+
         TargetIsr = isr;
         TargetReplicas = replicas;
         AddingReplicas = [];
@@ -219,21 +225,13 @@ internal sealed class PartitionChangeBuilder
     /// </remarks>
     private (int Leader, bool IsUnclean) ChooseLeader()
     {
-        // ELR members have all committed records. ISR members also have the uncommitted records, so the ELR is used
-        // only if the ISR is empty.
-        bool IsCleanCandidate(int id) => MayLead(id) && (TargetIsr.Length > 0 ? TargetIsr : _targetElr).Contains(id);
-        bool IsUndemotedCleanCandidate(int id) =>
-            IsCleanCandidate(id) && !_state.Demotions.IsReplicaDemoted(_partition, id);
-        if (
-            Election == ElectionKind.Preferred
-            && TargetReplicas is [var preferred, ..]
-            && IsUndemotedCleanCandidate(preferred)
-        )
-            return (preferred, IsUnclean: false);
+        var wantsPreferred = Election == ElectionKind.Preferred && TargetReplicas.Length > 0;
+        if (wantsPreferred && IsUndemotedCleanCandidate(TargetReplicas[0]))
+            return (TargetReplicas[0], IsUnclean: false);
         if (_partition.HasLeader && IsCleanCandidate(_partition.Leader))
             return (_partition.Leader, IsUnclean: false);
-        // Prefer a replica that is not demoted, then a demoted replica whose
-        // fault is gone, then any clean candidate.
+
+        // Prefer a replica that is not demoted, then a demoted replica whose fault is gone, then any clean candidate.
         foreach (var id in TargetReplicas)
         {
             if (IsUndemotedCleanCandidate(id))
@@ -254,6 +252,19 @@ internal sealed class PartitionChangeBuilder
 
         return ChooseUncleanLeader();
     }
+
+    /// <summary>
+    /// Whether the replica may lead and has all committed records. Both ISR and ELR members have them. ISR members also
+    /// have the uncommitted records, so the ELR is used only if the ISR is empty.
+    /// </summary>
+    private bool IsCleanCandidate(int id)
+    {
+        var completeReplicas = TargetIsr.Length > 0 ? TargetIsr : _targetElr;
+        return MayLead(id) && completeReplicas.Contains(id);
+    }
+
+    private bool IsUndemotedCleanCandidate(int id) =>
+        IsCleanCandidate(id) && !_state.Demotions.IsReplicaDemoted(_partition, id);
 
     /// <summary>Chooses among the replicas that may lack committed records, or returns no leader.</summary>
     private (int Leader, bool IsUnclean) ChooseUncleanLeader()

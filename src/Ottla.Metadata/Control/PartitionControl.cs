@@ -1,3 +1,4 @@
+using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.MetadataRecords;
@@ -68,6 +69,46 @@ public sealed class PartitionControl
     {
         if (_state.Image.Topics.Find(request.Name) is not { } topic)
             return new Verdict(ErrorCode.UnknownTopicOrPartition);
+
+        var validation = ValidateIncrease(request, topic);
+        if (!validation.IsOk)
+            return validation;
+
+        var currentCount = topic.PartitionCount;
+        var additionalCount = request.Count - currentCount;
+        if (partitionsAddedByRequest + additionalCount > ControlLimits.PartitionsPerRequestMax)
+            return new Verdict(
+                ErrorCode.PolicyViolation,
+                "Excessively large number of additional partitions per request."
+            );
+
+        // New partitions get the replication factor of the topic's first partition.
+        var replicationFactor = topic.Partition(0)?.Replicas.Length ?? 1;
+        var result = PlaceNewPartitions(
+            request,
+            currentCount,
+            additionalCount,
+            replicationFactor,
+            out var replicasByPartition
+        );
+        // Check the operator's topic policy, the brokers' memory limit for partitions, and the client's mutation quota.
+        if (result.IsOk)
+            result = _state.TopicPolicy.CheckPartitionCount(topic.Name, request.Count);
+        if (result.IsOk)
+            result = _state.Limits.AdmitPartitions(topic.Name, replicasByPartition, admittedBytesByBroker);
+        if (result.IsOk)
+            result = quotaCharge.ChargePartitions(additionalCount);
+        if (!result.IsOk)
+            return result;
+        partitionsAddedByRequest += additionalCount;
+        for (var i = 0; i < additionalCount; i++)
+            records.Add(NewPartitionRecord(topic.Id, currentCount + i, replicasByPartition[i]));
+        return Verdict.Ok;
+    }
+
+    /// <summary>Checks that the topic may grow to the requested count, and that the assignments fit it.</summary>
+    private static Verdict ValidateIncrease(CreatePartitionsRequest.CreatePartitionsTopic request, TopicImage topic)
+    {
         var currentCount = topic.PartitionCount;
         if (request.Count == currentCount)
             return new Verdict(ErrorCode.InvalidPartitions, $"Topic already has {currentCount} partition(s).");
@@ -94,32 +135,6 @@ public sealed class PartitionControl
             );
         }
 
-        if (partitionsAddedByRequest + additionalCount > ControlLimits.PartitionsPerRequestMax)
-            return new Verdict(
-                ErrorCode.PolicyViolation,
-                "Excessively large number of additional partitions per request."
-            );
-        // New partitions get the replication factor of the topic's first partition.
-        var replicationFactor = topic.Partition(0)?.Replicas.Length ?? 1;
-        var result = PlaceNewPartitions(
-            request,
-            currentCount,
-            additionalCount,
-            replicationFactor,
-            out var replicasByPartition
-        );
-        // Check the operator's topic policy, the brokers' memory limit for partitions, and the client's mutation quota.
-        if (result.IsOk)
-            result = _state.TopicPolicy.CheckPartitionCount(topic.Name, request.Count);
-        if (result.IsOk)
-            result = _state.Limits.AdmitPartitions(topic.Name, replicasByPartition, admittedBytesByBroker);
-        if (result.IsOk)
-            result = quotaCharge.ChargePartitions(additionalCount);
-        if (!result.IsOk)
-            return result;
-        partitionsAddedByRequest += additionalCount;
-        for (var i = 0; i < additionalCount; i++)
-            records.Add(NewPartitionRecord(topic.Id, currentCount + i, replicasByPartition[i]));
         return Verdict.Ok;
     }
 
@@ -134,27 +149,10 @@ public sealed class PartitionControl
         out IReadOnlyList<int[]> replicasByPartition
     )
     {
-        replicasByPartition = [];
         if (request.Assignments is not { } assignments)
-        {
-            // The demotions name the brokers that Ottla's failure detector has found unhealthy. The result is an error
-            // message or null.
-            var reason = ReplicaPlacement.Place(
-                _state.Image.Cluster,
-                _state.Demotions,
-                additionalCount,
-                replicationFactor,
-                _state.Random,
-                out replicasByPartition
-            );
-            return reason is null
-                ? Verdict.Ok
-                : new Verdict(
-                    ErrorCode.InvalidReplicationFactor,
-                    $"Unable to replicate the partition {replicationFactor} time(s): {reason}"
-                );
-        }
+            return PlaceAutomatically(additionalCount, replicationFactor, out replicasByPartition);
 
+        replicasByPartition = [];
         var replicaLists = new List<int[]>(additionalCount);
         foreach (var assignment in assignments)
         {
@@ -169,6 +167,33 @@ public sealed class PartitionControl
 
         replicasByPartition = replicaLists;
         return Verdict.Ok;
+    }
+
+    /// <summary>
+    /// Chooses the replicas of new partitions. It avoids the brokers that Ottla's failure detector has found unhealthy
+    /// (the demoted brokers).
+    /// </summary>
+    internal Verdict PlaceAutomatically(
+        int partitionCount,
+        int replicationFactor,
+        out IReadOnlyList<int[]> replicasByPartition
+    )
+    {
+        var errorMessage = ReplicaPlacement.Place(
+            _state.Image.Cluster,
+            _state.Demotions,
+            partitionCount,
+            replicationFactor,
+            _state.Random,
+            out replicasByPartition
+        );
+        if (errorMessage is null)
+            return Verdict.Ok;
+
+        return new Verdict(
+            ErrorCode.InvalidReplicationFactor,
+            $"Unable to replicate the partition {replicationFactor} time(s): {errorMessage}"
+        );
     }
 
     /// <summary>

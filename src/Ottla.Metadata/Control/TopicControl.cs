@@ -191,23 +191,7 @@ public sealed class TopicControl
             );
         var count = topic.NumPartitions == -1 ? context.DefaultPartitions : topic.NumPartitions;
         var factor = topic.ReplicationFactor == -1 ? context.DefaultReplicationFactor : topic.ReplicationFactor;
-
-        // The demotions name the brokers that Ottla's failure detector has found unhealthy. The result is an error
-        // message or null.
-        var reason = ReplicaPlacement.Place(
-            _state.Image.Cluster,
-            _state.Demotions,
-            count,
-            factor,
-            _state.Random,
-            out partitions
-        );
-        return reason is null
-            ? Verdict.Ok
-            : new Verdict(
-                ErrorCode.InvalidReplicationFactor,
-                $"Unable to replicate the partition {factor} time(s): {reason}"
-            );
+        return _partitions.PlaceAutomatically(count, factor, out partitions);
     }
 
     private Verdict UseManualAssignment(CreateTopicsRequest.CreatableTopic topic, out IReadOnlyList<int[]> partitions)

@@ -50,11 +50,10 @@ public static class StorageFormatter
         if (ValidateFormattedDirectories(request, ensemble) is { } mismatch)
             return FormatOutcome.Refused(mismatch);
 
-        if (
-            ensemble.Empty.Contains(ensemble.MetadataLogDir)
-            && CheckForOrphanedData(files, request, ensemble, plan) is { } orphaned
-        )
+        var formatsMetadataDirectory = ensemble.Empty.Contains(ensemble.MetadataLogDir);
+        if (formatsMetadataDirectory && CheckForOrphanedData(files, request, ensemble, plan) is { } orphaned)
             return FormatOutcome.Refused(orphaned);
+
         if (ensemble.Empty.Count == 0)
             return new FormatOutcome(Error: null, ["All of the log directories are already formatted."]);
         return Write(files, time, request, ensemble, plan);

@@ -34,15 +34,15 @@ internal sealed class CollidingNames
 
     public CollidingNames Without(string name)
     {
-        if (
-            !TopicName.CanCollide(name) || _byNormalizedName.GetValueOrDefault(TopicName.Unified(name)) is not { } names
-        )
+        if (!TopicName.CanCollide(name))
             return this;
-        string[] remaining = Array.FindAll(names, other => other != name);
-        return new CollidingNames(
-            remaining.Length == 0
-                ? _byNormalizedName.Remove(TopicName.Unified(name))
-                : _byNormalizedName.SetItem(TopicName.Unified(name), remaining)
-        );
+        var normalized = TopicName.Unified(name);
+        if (!_byNormalizedName.TryGetValue(normalized, out var names))
+            return this;
+
+        var remaining = Array.FindAll(names, other => other != name);
+        return remaining.Length == 0
+            ? new CollidingNames(_byNormalizedName.Remove(normalized))
+            : new CollidingNames(_byNormalizedName.SetItem(normalized, remaining));
     }
 }

@@ -61,10 +61,8 @@ internal sealed record Demotion(
     /// </summary>
     public static Demotion? Parse(BrokerId broker, string text)
     {
-        if (
-            text.Split(';', ConfigValueFieldCount)
-            is not [var stateText, var epochText, var countText, var ids, var evidence]
-        )
+        var fields = text.Split(';', ConfigValueFieldCount);
+        if (fields is not [var stateText, var epochText, var countText, var ids, var evidence])
             return null;
         if (!Enum.TryParse<DemotionState>(stateText, out var state) || !Enum.IsDefined(state))
             return null;

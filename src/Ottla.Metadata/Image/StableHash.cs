@@ -9,11 +9,14 @@ namespace Ottla.Metadata.Image;
 /// </remarks>
 internal static class StableHash
 {
-    public static int Of(string text) => Fold(Mix(0x9E3779B97F4A7C15, MemoryMarshal.AsBytes(text.AsSpan())));
+    /// <summary>2^64 divided by the golden ratio, a common start value with well-mixed bits.</summary>
+    private const ulong Seed = 0x9E3779B97F4A7C15;
+
+    public static int Of(string text) => Fold(Mix(Seed, MemoryMarshal.AsBytes(text.AsSpan())));
 
     public static int Of(ReadOnlySpan<int> list) => Fold(Mix((ulong)list.Length, MemoryMarshal.AsBytes(list)));
 
-    public static int Of(ulong a, ulong b) => Fold(Step(Step(0x9E3779B97F4A7C15, a), b));
+    public static int Of(ulong a, ulong b) => Fold(Step(Step(Seed, a), b));
 
     private static ulong Mix(ulong hash, ReadOnlySpan<byte> bytes)
     {

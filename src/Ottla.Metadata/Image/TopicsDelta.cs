@@ -151,21 +151,26 @@ public sealed class TopicsDelta
 
     internal void Replay(ClearElrRecord record)
     {
-        var isForOneTopic = record.TopicName.Length > 0;
-        if (isForOneTopic)
-        {
-            var id = _createdByName.TryGetValue(record.TopicName, out var created)
-                ? created.Id
-                : _oldTopics.Find(record.TopicName)?.Id;
-            if (id is null)
-                throw new MalformedMessageException(
-                    $"The metadata log clears the ELR of the topic {record.TopicName}, which does not exist"
-                );
-            ClearElr(GetOrCreateDelta(id.Value));
-            return;
-        }
+        // An empty name means all topics.
+        if (record.TopicName.Length > 0)
+            ClearElrOfTopic(record.TopicName);
+        else
+            ClearElrOfAllTopics();
+    }
 
-        // An empty name means all topics. Create a delta for each one that has an ELR, then clear all deltas.
+    private void ClearElrOfTopic(string name)
+    {
+        var id = _createdByName.TryGetValue(name, out var created) ? created.Id : _oldTopics.Find(name)?.Id;
+        if (id is null)
+            throw new MalformedMessageException(
+                $"The metadata log clears the ELR of the topic {name}, which does not exist"
+            );
+        ClearElr(GetOrCreateDelta(id.Value));
+    }
+
+    private void ClearElrOfAllTopics()
+    {
+        // Only a topic with a delta can be changed, so first create one for each old topic that has an ELR.
         foreach (var topic in _oldTopics.ById.Values)
         {
             if (!_deletedById.ContainsKey(topic.Id) && AnyPartitionHasElr(topic.Partitions))

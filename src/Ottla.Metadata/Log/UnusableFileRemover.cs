@@ -74,6 +74,8 @@ internal sealed class UnusableFileRemover(IFileSystem files, string directory, b
     {
         var firstSegment = range.Start.Offset.Value;
 
+        // If the range lies in one segment, that segment may just have been copied under a new name. Its end position
+        // still has the old name.
         var isSingleSegment = range.Start.SegmentBaseOffset == range.End.SegmentBaseOffset;
         var lastSegment = isSingleSegment ? firstSegment : range.End.SegmentBaseOffset;
         return segmentBaseOffset >= firstSegment && segmentBaseOffset <= lastSegment;

@@ -38,11 +38,7 @@ internal static class FetchedBatchReader
             while (batches.Next())
             {
                 var header = batches.Header;
-                if (
-                    header.Magic != BatchHeader.MagicLatest
-                    || header.LastOffsetDelta < 0
-                    || header.SizeInBytes > BatchBytesMax
-                )
+                if (!IsAcceptable(header))
                     return null;
 
                 // Each batch after the first must begin where the previous one ended.
@@ -68,6 +64,9 @@ internal static class FetchedBatchReader
             return null;
         return new FetchedBatches(baseOffset, nextOffset, epochs, voterChanges, records[..batches.Position].ToArray());
     }
+
+    private static bool IsAcceptable(in BatchHeader header) =>
+        header.Magic == BatchHeader.MagicLatest && header.LastOffsetDelta >= 0 && header.SizeInBytes <= BatchBytesMax;
 
     /// <summary>Adds a voter change if the control batch has a voter set or a <c>kraft.version</c> level.</summary>
     private static void AddVoterChange(List<VoterChange> voterChanges, ReadOnlySpan<byte> batch, Offset lastOffset)

@@ -66,19 +66,9 @@ public sealed class ClientQuotaTable
         var connectionRates = new Dictionary<string, double>(StringComparer.Ordinal);
         foreach (var (entity, values) in image.ByEntity)
         {
-            string? user = null,
-                client = null,
-                ip = null;
-            foreach (var (type, name) in entity.Parts)
-            {
-                if (type == "user")
-                    user = name ?? DefaultEntity;
-                else if (type == "client-id")
-                    client = name ?? DefaultEntity;
-                else if (type == "ip")
-                    ip = name ?? DefaultEntity;
-            }
-
+            var user = NameIn(entity, "user");
+            var client = NameIn(entity, "client-id");
+            var ip = NameIn(entity, "ip");
             if (ip is not null)
             {
                 if (values.TryGetValue("connection_creation_rate", out var rate))
@@ -99,6 +89,22 @@ public sealed class ClientQuotaTable
         return new(limitsByKind, connectionRates);
     }
 
+    /// <summary>
+    /// Returns the entity's name of this type, which may be <see cref="DefaultEntity"/>, or null if the entity has no
+    /// part of this type.
+    /// </summary>
+    private static string? NameIn(QuotaEntity entity, string entityType)
+    {
+        string? found = null;
+        foreach (var (type, name) in entity.Parts)
+        {
+            if (type == entityType)
+                found = name ?? DefaultEntity;
+        }
+
+        return found;
+    }
+
     /// <summary>Whether any quota of this kind is set.</summary>
     public bool Has(QuotaKind kind) => _limitsByKind[(int)kind] is not null;
 
@@ -110,33 +116,24 @@ public sealed class ClientQuotaTable
 
         // A default quota applies to each user or client separately, so the result always has the actual names.
         var userAndClient = new QuotaSubject(user, clientId);
-        var userOnly = new QuotaSubject(user, null);
-        var clientOnly = new QuotaSubject(null, clientId);
-        double limit;
+        var userOnly = new QuotaSubject(user, ClientId: null);
+        var clientOnly = new QuotaSubject(User: null, clientId);
+
         // In order of precedence: this user, the default user, then no user. Within each: this client ID, the default
         // client ID, then no client ID.
-        if (
-            limits.TryGetValue(userAndClient, out limit)
-            || limits.TryGetValue(new QuotaSubject(user, DefaultEntity), out limit)
-        )
-            return new QuotaLimit(userAndClient, limit);
-        if (limits.TryGetValue(userOnly, out limit))
-            return new QuotaLimit(userOnly, limit);
+        return Lookup(user, clientId, sharedBy: userAndClient)
+            ?? Lookup(user, DefaultEntity, sharedBy: userAndClient)
+            ?? Lookup(user, configuredClientId: null, sharedBy: userOnly)
+            ?? Lookup(DefaultEntity, clientId, sharedBy: userAndClient)
+            ?? Lookup(DefaultEntity, DefaultEntity, sharedBy: userAndClient)
+            ?? Lookup(DefaultEntity, configuredClientId: null, sharedBy: userOnly)
+            ?? Lookup(configuredUser: null, clientId, sharedBy: clientOnly)
+            ?? Lookup(configuredUser: null, DefaultEntity, sharedBy: clientOnly);
 
-        if (
-            limits.TryGetValue(new QuotaSubject(DefaultEntity, clientId), out limit)
-            || limits.TryGetValue(new QuotaSubject(DefaultEntity, DefaultEntity), out limit)
-        )
-            return new QuotaLimit(userAndClient, limit);
-        if (limits.TryGetValue(new QuotaSubject(DefaultEntity, ClientId: null), out limit))
-            return new QuotaLimit(userOnly, limit);
-
-        if (
-            limits.TryGetValue(clientOnly, out limit)
-            || limits.TryGetValue(new QuotaSubject(User: null, DefaultEntity), out limit)
-        )
-            return new QuotaLimit(clientOnly, limit);
-        return null;
+        QuotaLimit? Lookup(string? configuredUser, string? configuredClientId, QuotaSubject sharedBy) =>
+            limits.TryGetValue(new QuotaSubject(configuredUser, configuredClientId), out var perSecond)
+                ? new QuotaLimit(sharedBy, perSecond)
+                : null;
     }
 
     /// <summary>

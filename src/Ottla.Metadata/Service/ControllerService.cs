@@ -29,6 +29,10 @@ namespace Ottla.Metadata.Service;
 /// response, even one without records, is sent once all metadata that it is based on is committed and published.
 /// </para>
 /// <para>
+/// Its life cycle is: <see cref="Open"/> reads the log, <see cref="Start()"/> joins the quorum, <see cref="Run"/> and
+/// <see cref="Ask"/> serve controller and Raft requests, and <see cref="Stop"/> closes the log.
+/// </para>
+/// <para>
 /// The metadata loop owns all state, but any thread may read <see cref="Image"/> and <see cref="Leader"/>. Flushes and
 /// snapshots block on the disk, so each has its own loop, and requests are handled meanwhile.
 /// </para>
@@ -516,16 +520,13 @@ public sealed class ControllerService
             return;
         _nextTickMs = dueMs;
         _tickTimer?.Dispose();
-        var waitMs = dueMs - _metadata.ElapsedMs;
-        _tickTimer =
-            dueMs == long.MaxValue
-                ? null
-                : _options.Context.Time.CreateTimer(
-                    _ => _loop.Post(Tick),
-                    null,
-                    TimeSpan.FromMilliseconds(Math.Max(1, waitMs)),
-                    Timeout.InfiniteTimeSpan
-                );
+        _tickTimer = dueMs == long.MaxValue ? null : CreateTickTimer(dueMs);
+    }
+
+    private ITimer CreateTickTimer(long dueMs)
+    {
+        var wait = TimeSpan.FromMilliseconds(Math.Max(1, dueMs - _metadata.ElapsedMs));
+        return _options.Context.Time.CreateTimer(_ => _loop.Post(Tick), state: null, wait, Timeout.InfiniteTimeSpan);
     }
 
     private void Tick()

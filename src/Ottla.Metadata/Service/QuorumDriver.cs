@@ -37,33 +37,41 @@ internal sealed class QuorumDriver : IDisposable
     private readonly EventLoop _flushLoop;
     private readonly Action<Offset> _onCommitted;
     private readonly Action _onShutdownComplete;
+    private readonly long _startTimestamp;
+
+    // Inputs and requests.
     private readonly Queue<QuorumInput> _inputs = new();
     private readonly Dictionary<long, InboundRequest> _pendingRequests = [];
-    private readonly long _startTimestamp;
+    private long _lastRequestId;
+    private bool _isStepping;
+    private bool _isClosed;
+    private volatile bool _isCaughtUp;
+
+    // The timer for the node's next deadline.
     private ITimer? _timer;
 
     /// <summary>When the timer fires; <see cref="long.MaxValue"/> if it is not set.</summary>
     private long _timerDeadlineMs = long.MaxValue;
-    private long _lastRequestId;
+
+    // Appends and flushes.
+    private bool _isFlushing;
+
+    /// <summary>Set while <see cref="RunWithSingleFlush"/> collects appends.</summary>
+    private bool _isFlushDeferred;
 
     /// <summary>The log end offset that was last reported to the quorum node as appended.</summary>
     private Offset _reportedLogEnd;
 
     /// <summary>Counts truncations and snapshot installs, so that a flush that overlapped one is not trusted.</summary>
     private int _truncationCount;
-    private bool _isFlushing;
-    private bool _isStepping;
-    private volatile bool _isCaughtUp;
 
-    /// <summary>Set while <see cref="RunWithSingleFlush"/> collects appends.</summary>
-    private bool _isFlushDeferred;
-    private bool _isClosed;
+    /// <summary>The snapshot that is being fetched from the leader, if any.</summary>
+    private SnapshotDownload? _download;
 
     /// <summary>
-    /// Whether damage that was found while serving a fetch still awaits the snapshot that replaces it.
+    /// Whether the leader found corrupt files while serving a fetch, and has not yet replaced them with a snapshot.
     /// </summary>
     private bool _isAwaitingRepairSnapshot;
-    private SnapshotDownload? _download;
 
     public QuorumDriver(
         ControllerServiceOptions options,
@@ -367,14 +375,14 @@ internal sealed class QuorumDriver : IDisposable
 
     private void RespondToFetch(InboundRequest inbound, QuorumAnswer.Fetched fetched)
     {
-        if (
-            LeaderFetchReader.ReadRecords(_log, fetched, ((QuorumRequest.Fetch)inbound.Request).MaxBytes) is { } records
-        )
+        var maxBytes = ((QuorumRequest.Fetch)inbound.Request).MaxBytes;
+        if (LeaderFetchReader.ReadRecords(_log, fetched, maxBytes) is { } records)
         {
             inbound.Respond(fetched, records);
             return;
         }
 
+        // The first requested batch is corrupt.
         ReplaceDamagedFiles(fetched.ReadFrom, $"the batch at offset {fetched.ReadFrom} is invalid");
         inbound.Respond(
             new QuorumAnswer.Fetched(ErrorCode.KafkaStorageError) { Leader = fetched.Leader },
@@ -384,20 +392,16 @@ internal sealed class QuorumDriver : IDisposable
 
     private void RespondToFetchSnapshot(InboundRequest inbound, QuorumAnswer.SnapshotPart part)
     {
-        var partWithBytes = LeaderFetchReader.ReadSnapshotPart(
-            _log,
-            part,
-            ((QuorumRequest.FetchSnapshot)inbound.Request).MaxBytes
-        );
+        var maxBytes = ((QuorumRequest.FetchSnapshot)inbound.Request).MaxBytes;
+        if (LeaderFetchReader.ReadSnapshotPart(_log, part, maxBytes) is { } partWithBytes)
+        {
+            inbound.Respond(partWithBytes, WireRecords.Empty);
+            return;
+        }
 
-        // A snapshot's end offset is exclusive, so the last offset that it contains is reported as damaged.
-        if (partWithBytes is null)
-            ReplaceDamagedFiles(
-                part.Snapshot.End - 1,
-                $"the snapshot at offset {part.Snapshot.End} is corrupt or missing"
-            );
-
-        inbound.Respond(partWithBytes ?? part with { Error = ErrorCode.SnapshotNotFound }, WireRecords.Empty);
+        // The snapshot is corrupt. Its end offset is exclusive, so its last offset is reported as damaged.
+        ReplaceDamagedFiles(part.Snapshot.End - 1, $"the snapshot at offset {part.Snapshot.End} is corrupt or missing");
+        inbound.Respond(part with { Error = ErrorCode.SnapshotNotFound }, WireRecords.Empty);
     }
 
     /// <summary>
@@ -457,7 +461,9 @@ internal sealed class QuorumDriver : IDisposable
                 && open.Bytes == part.Position
                 && open.Id == LogSummaries.ToOffsetAndEpoch(part.Snapshot)
         );
-        if (!_download!.Append(part.Bytes.Span))
+
+        var isWithinSizeLimit = _download!.Append(part.Bytes.Span);
+        if (!isWithinSizeLimit)
             RejectSnapshot(part.Snapshot);
         else if (!part.IsLast)
             _inputs.Enqueue(new QuorumInput.SnapshotPartStored(part.Snapshot, _download.Bytes));

@@ -125,20 +125,31 @@ internal sealed class ReplicatedMetadata
         {
             Committed = _committedReplay.End.EndOffset,
         };
+
         // The records of earlier epochs that are not published yet await their commit like this leader's own.
         if (image.Provenance.EndOffset > Image.Provenance.EndOffset)
             _pendingCommits.Add(new PendingCommits.Entry(image.Provenance.EndOffset, delta, image, Waiter: null));
+
         AppendLeaderChange(opening);
-        _previousLeadersOpenTransaction = fullReplay.OpenTransactionRecords;
-        if (_previousLeadersOpenTransaction is not null)
-            AppendWithoutRequest(FeatureControl.AbortOpenTransaction());
-        _abortEndOffset = ActiveController.NextOffset;
+        AbortOpenTransaction(ActiveController, fullReplay.OpenTransactionRecords);
         if (ActiveController.Image.IsEmpty)
-        {
-            IReadOnlyList<VersionedRecord> bootstrap =
-                _log.Bootstrap.Records.Count > 0 ? _log.Bootstrap.Records : BootstrapRecords.Latest();
-            AppendWithoutRequest(ActiveController.Features.Bootstrap(bootstrap));
-        }
+            BootstrapCluster(ActiveController);
+    }
+
+    /// <summary>Aborts the metadata transaction (KIP-868) that the previous leader left open, if any.</summary>
+    private void AbortOpenTransaction(Controller controller, IReadOnlyList<object>? openTransactionRecords)
+    {
+        _previousLeadersOpenTransaction = openTransactionRecords;
+        if (openTransactionRecords is not null)
+            AppendWithoutRequest(FeatureControl.AbortOpenTransaction());
+        _abortEndOffset = controller.NextOffset;
+    }
+
+    /// <summary>Appends a new cluster's first records: those from formatting, or else the latest defaults.</summary>
+    private void BootstrapCluster(Controller controller)
+    {
+        var records = _log.Bootstrap.Records.Count > 0 ? _log.Bootstrap.Records : BootstrapRecords.Latest();
+        AppendWithoutRequest(controller.Features.Bootstrap(records));
     }
 
     /// <summary>Fails the pending requests and discards the controller with its uncommitted state.</summary>
@@ -315,11 +326,24 @@ internal sealed class ReplicatedMetadata
         }
 
         if (encoded.Error is { } encodingError)
-        {
             CompleteWithError(completion, encodingError.Code, encodingError.Message);
-            return;
-        }
+        else
+            AppendAndQueueResponse(controller, decision, encoded, now, completion);
+    }
 
+    /// <summary>
+    /// Appends and replays a request's records, and holds its response until they are committed. If the disk is full,
+    /// the request fails and nothing changes.
+    /// </summary>
+    private void AppendAndQueueResponse<TResponse>(
+        Controller controller,
+        MetadataDecision<TResponse> decision,
+        EncodedRecords encoded,
+        long now,
+        TaskCompletionSource<ControllerAnswer<TResponse>> completion
+    )
+        where TResponse : class
+    {
         MetadataDelta? delta = null;
         if (decision.Records.Count > 0)
         {

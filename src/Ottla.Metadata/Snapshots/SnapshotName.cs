@@ -34,12 +34,11 @@ internal static class SnapshotName
     public static bool TryParse(string name, out OffsetAndEpoch id)
     {
         id = default;
-        if (
-            name.Length != OffsetDigits + 1 + EpochDigits + Suffix.Length
-            || name[OffsetDigits] != '-'
-            || !name.EndsWith(Suffix, StringComparison.Ordinal)
-        )
+        if (name.Length != OffsetDigits + 1 + EpochDigits + Suffix.Length)
             return false;
+        if (name[OffsetDigits] != '-' || !name.EndsWith(Suffix, StringComparison.Ordinal))
+            return false;
+
         var culture = CultureInfo.InvariantCulture;
         if (!long.TryParse(name.AsSpan(0, OffsetDigits), NumberStyles.None, culture, out var offset))
             return false;

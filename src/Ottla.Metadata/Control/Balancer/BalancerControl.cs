@@ -26,6 +26,15 @@ namespace Ottla.Metadata.Control.Balancer;
 /// Replicas move to the target brokers. These are the eligible brokers, except those that `ottla rebalance --drain` has
 /// marked with a config (the drain marker).
 /// </para>
+/// <para>A rebalance has these steps, which take many ticks:</para>
+/// <list type="number">
+/// <item>Wait until the target brokers are healthy and have been unchanged for the configured delay.</item>
+/// <item>Plan all moves.</item>
+/// <item>Throttle the next batch of moves and start it. Later ticks wait for the batch, and then elect its preferred
+/// leaders.</item>
+/// <item>When no move is left, remove the throttles. Plan again if a move has failed, otherwise store that the
+/// rebalance is complete.</item>
+/// </list>
 /// <para>
 /// Owned by the metadata loop and driven by <see cref="PeriodicControl"/>. The plan is kept only in memory: after a
 /// failover, the next controller finds <see cref="BalancerState.IsRebalancing"/>, waits for the running batch, and
@@ -139,7 +148,11 @@ internal sealed class BalancerControl(
             .. view
                 .DrainedBrokers.Where(id => state.Image.Cluster.Broker(new BrokerId(id)) is null)
                 .Select(id =>
-                    BalancerState.ConfigRecordOf(ConfigResource.DefaultBroker, StateConfigs.Drain.NameOf(id), null)
+                    BalancerState.ConfigRecordOf(
+                        ConfigResource.DefaultBroker,
+                        StateConfigs.Drain.NameOf(id),
+                        value: null
+                    )
                 ),
         ];
 
@@ -227,12 +240,8 @@ internal sealed class BalancerControl(
         var batch = AreTargetBrokersReady(view, log) ? TakeNextBatch(view, log) : [];
         if (batch.Count > 0)
         {
-            // The order matters. The state comes first, so that the next controller knows of the throttles after a
-            // failover. The throttles precede the moves, so that no move runs unthrottled.
-            yield return BalancerStateRecords(view, isRebalancing: true);
-            yield return UpdateThrottles(view, batch, log);
-            _lastBatch = batch;
-            yield return Reassign(batch.Select(move => (move.Partition, (IReadOnlyList<int>?)move.To)));
+            foreach (var records in StartBatch(view, batch, log))
+                yield return records;
             yield break;
         }
 
@@ -254,6 +263,22 @@ internal sealed class BalancerControl(
             yield return records;
     }
 
+    /// <summary>
+    /// Starts a batch of moves in three steps, whose order matters. The state comes first, so that the next controller
+    /// knows of the throttles after a failover. The throttles precede the moves, so that no move runs unthrottled.
+    /// </summary>
+    private IEnumerable<IReadOnlyList<VersionedRecord>> StartBatch(
+        BalancerView view,
+        List<PartitionMove> batch,
+        Action<string> log
+    )
+    {
+        yield return BalancerStateRecords(view, isRebalancing: true);
+        yield return UpdateThrottles(view, batch, log);
+        _lastBatch = batch;
+        yield return Reassign(batch.Select(move => (move.Partition, (IReadOnlyList<int>?)move.To)));
+    }
+
     private IEnumerable<IReadOnlyList<VersionedRecord>> CompleteRebalance(BalancerView view, Action<string> log)
     {
         yield return ElectPreferred(moves: null);
@@ -272,10 +297,8 @@ internal sealed class BalancerControl(
     {
         if (state.NowMs - _targetBrokersSinceMs < _settings.DelayMs)
             return false;
-        var offlineBroker = view
-            .TargetBrokers.Where(id => !state.Image.Cluster.IsActive(id))
-            .Select(id => (int?)id)
-            .FirstOrDefault();
+
+        var offlineBroker = FirstOfflineBroker(view.TargetBrokers);
         if (offlineBroker is not null && offlineBroker != _lastLoggedOfflineBroker)
             log(
                 $"The rebalance waits for broker {offlineBroker}, which is offline. "
@@ -284,12 +307,26 @@ internal sealed class BalancerControl(
         _lastLoggedOfflineBroker = offlineBroker;
         if (offlineBroker is not null)
             return false;
+
         var demoted = state.Demotions.InEffect.FirstOrDefault(demotion =>
             view.TargetBrokers.Contains(demotion.Broker.Value)
         );
-        if (demoted is not null)
-            WarnOnce($"The rebalance waits for broker {demoted.Broker}, which is demoted. Repair or cordon it.", log);
-        return demoted is null;
+        if (demoted is null)
+            return true;
+
+        WarnOnce($"The rebalance waits for broker {demoted.Broker}, which is demoted. Repair or cordon it.", log);
+        return false;
+    }
+
+    private int? FirstOfflineBroker(int[] brokers)
+    {
+        foreach (var id in brokers)
+        {
+            if (!state.Image.Cluster.IsActive(id))
+                return id;
+        }
+
+        return null;
     }
 
     /// <summary>Plans the moves from the current assignment to a balanced one, and logs a summary.</summary>

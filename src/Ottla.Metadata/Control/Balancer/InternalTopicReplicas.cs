@@ -16,13 +16,18 @@ internal static class InternalTopicReplicas
     /// <summary>The number of replicas that a rebalance would add or is still copying.</summary>
     public static int CountMissing(MetadataImage image, StaticConfig config)
     {
-        var brokers = new BalancerView(image).TargetBrokers.Length;
-        return ExistingTopics(image, config)
-            .Sum(topic =>
-                topic.Partitions.Sum(partition =>
-                    topic.Target.MissingReplicas(partition.Replicas.Length - partition.AddingReplicas.Length, brokers)
-                )
-            );
+        var brokerCount = new BalancerView(image).TargetBrokers.Length;
+        var missing = 0;
+        foreach (var (target, partitions) in ExistingTopics(image, config))
+        {
+            foreach (var partition in partitions)
+            {
+                var completeReplicas = partition.Replicas.Length - partition.AddingReplicas.Length;
+                missing += target.MissingReplicas(completeReplicas, brokerCount);
+            }
+        }
+
+        return missing;
     }
 
     /// <summary>
@@ -35,12 +40,11 @@ internal static class InternalTopicReplicas
         where topic.Partitions.All(partition => topic.Target.ShouldRaiseMinIsr(minIsr, partition.Isr.Length))
         select topic.Target;
 
-    private static IEnumerable<(
-        InternalTopicTarget Target,
-        IEnumerable<PartitionRegistration> Partitions
-    )> ExistingTopics(MetadataImage image, StaticConfig config) =>
+    private static IEnumerable<InternalTopic> ExistingTopics(MetadataImage image, StaticConfig config) =>
         from target in InternalTopicTarget.Of(config)
         let topic = image.Topics.Find(target.Topic)
         where topic is not null
-        select (target, topic.Partitions.ToArray().OfType<PartitionRegistration>());
+        select new InternalTopic(target, topic.Partitions.ToArray().OfType<PartitionRegistration>());
+
+    private sealed record InternalTopic(InternalTopicTarget Target, IEnumerable<PartitionRegistration> Partitions);
 }
