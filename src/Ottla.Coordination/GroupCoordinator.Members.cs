@@ -106,10 +106,9 @@ public sealed partial class GroupCoordinator
             .ConfigureAwait(false);
         if (!isSingleMember)
             return response;
-        var error =
-            response.ErrorCode == ErrorCode.None && response.Members.Count > 0
-                ? response.Members[0].ErrorCode
-                : response.ErrorCode;
+
+        var hasMemberResult = response.ErrorCode == ErrorCode.None && response.Members.Count > 0;
+        var error = hasMemberResult ? response.Members[0].ErrorCode : response.ErrorCode;
         return new LeaveGroupResponse { ErrorCode = error };
     }
 }

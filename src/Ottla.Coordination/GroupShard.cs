@@ -242,13 +242,18 @@ internal sealed class GroupShard : IShard
         _memoryUsage.Release(decision);
         _memoryUsage.Add(StateKind.Offsets, Offsets.Store.Bytes - _reportedOffsetBytes);
         _reportedOffsetBytes = Offsets.Store.Bytes;
-        // An offset commit alone does not change a group's size.
-        var writesGroup = decision.Records is [var firstWrite, ..] && firstWrite.Record.Key is not OffsetCommitKey;
 
         // The key is the ID of the group that the operation was for, or null if it was for the whole shard.
         if (key is not null)
-            GroupSizeEstimator.Update(_table, key, hasChanged: hasGrown || writesGroup);
+            GroupSizeEstimator.Update(_table, key, hasChanged: hasGrown || WritesGroupRecords(decision));
     }
+
+    /// <summary>
+    /// Whether the operation writes more than offsets, which do not count toward a group's size. Only its first record
+    /// is examined.
+    /// </summary>
+    private static bool WritesGroupRecords(Decision decision) =>
+        decision.Records is [var firstWrite, ..] && firstWrite.Record.Key is not OffsetCommitKey;
 
     /// <summary>
     /// Releases the shard's accounted memory and fails the waiting requests, because this node no longer coordinates

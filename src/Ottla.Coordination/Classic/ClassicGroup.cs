@@ -257,8 +257,13 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
             var vote = member.VoteAmong(candidates);
             votes[vote] = votes.GetValueOrDefault(vote) + 1;
         }
+
         var leaderPreferences = FindMember(LeaderId ?? "")?.Protocols.Select(static p => p.Name).ToList() ?? [];
-        return votes.OrderByDescending(static v => v.Value).ThenBy(v => leaderPreferences.IndexOf(v.Key)).First().Key;
+        var winner = votes
+            .OrderByDescending(static tally => tally.Value)
+            .ThenBy(tally => leaderPreferences.IndexOf(tally.Key))
+            .First();
+        return winner.Key;
     }
 
     /// <summary>
@@ -299,18 +304,15 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
             return CommitValidation.Accepted;
 
         var claimsMembership = generationOrEpoch >= 0 || memberId.Length > 0 || instanceId is not null;
-        if (claimsMembership)
-        {
-            var error = ValidateMember(memberId, instanceId);
-            if (error != ErrorCode.None)
-                return error;
-            if (generationOrEpoch != Generation)
-                return ErrorCode.IllegalGeneration;
-        }
-        else if (State != ClassicState.Empty)
-        {
+        if (!claimsMembership)
             return ErrorCode.UnknownMemberId;
-        }
+
+        var error = ValidateMember(memberId, instanceId);
+        if (error != ErrorCode.None)
+            return error;
+        if (generationOrEpoch != Generation)
+            return ErrorCode.IllegalGeneration;
+
         // In CompletingRebalance, the member has the new generation but not its assignment yet.
         return State == ClassicState.CompletingRebalance ? ErrorCode.RebalanceInProgress : CommitValidation.Accepted;
     }
@@ -408,24 +410,9 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
             group.Remove(member.MemberId);
             if (member.GroupInstanceId is { } instance && group.StaticMemberId(instance) is { } previous)
                 group.Remove(previous);
-            group.Add(
-                new ClassicMember(
-                    member.MemberId,
-                    member.GroupInstanceId,
-                    member.ClientId,
-                    member.ClientHost,
-                    value.ProtocolType
-                )
-                {
-                    // Version 0 of the record has no rebalance timeout.
-                    RebalanceTimeoutMs = member.RebalanceTimeout < 0 ? member.SessionTimeout : member.RebalanceTimeout,
-                    SessionTimeoutMs = member.SessionTimeout,
-                    Protocols = [new ClassicProtocol(value.Protocol ?? "", member.Subscription.ToArray())],
-                    Assignment = member.Assignment.ToArray(),
-                },
-                pendingJoin: null
-            );
+            group.Add(MemberFromRecord(member, value), pendingJoin: null);
         }
+
         var hasValidLeader = value.Leader is not null && group.Members.ContainsKey(value.Leader);
         group.LeaderId = hasValidLeader ? value.Leader : group.Members.Keys.FirstOrDefault();
         group.State = group._membership.Members.Count == 0 ? ClassicState.Empty : ClassicState.Stable;
@@ -433,6 +420,16 @@ internal sealed class ClassicGroup(string id, long nowMs) : Group(id)
         group._subscribedTopics = ConsumerProtocolCodec.SubscribedTopicsOf(group);
         return group;
     }
+
+    private static ClassicMember MemberFromRecord(GroupMetadataValue.MemberMetadata member, GroupMetadataValue group) =>
+        new(member.MemberId, member.GroupInstanceId, member.ClientId, member.ClientHost, group.ProtocolType)
+        {
+            // Version 0 of the record has no rebalance timeout.
+            RebalanceTimeoutMs = member.RebalanceTimeout < 0 ? member.SessionTimeout : member.RebalanceTimeout,
+            SessionTimeoutMs = member.SessionTimeout,
+            Protocols = [new ClassicProtocol(group.Protocol ?? "", member.Subscription.ToArray())],
+            Assignment = member.Assignment.ToArray(),
+        };
 
     /// <summary>
     /// Returns an empty copy of a group. The copy keeps the generation, so that earlier members stay fenced.

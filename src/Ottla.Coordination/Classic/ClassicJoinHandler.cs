@@ -254,48 +254,72 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
             MembershipChange.Joined,
             new GroupMemberIdentity(newId, join.Context.ClientId, join.Context.ClientHost)
         );
+
         var member = group.ReplaceStaticMember(instanceId, oldId, newId);
-        var oldProtocols = member.Protocols;
-        var oldRebalanceMs = member.RebalanceTimeoutMs;
-        var oldSessionMs = member.SessionTimeoutMs;
+        var before = new StaticMemberState(
+            instanceId,
+            oldId,
+            member.Protocols,
+            member.RebalanceTimeoutMs,
+            member.SessionTimeoutMs
+        );
         group.Update(member, join.Protocols, join.RebalanceTimeoutMs, join.Request.SessionTimeoutMs, join.Reply);
         timers.RenewSession(group, member, decision);
-        switch (group.State)
+
+        var keepsGeneration = group.State == ClassicState.Stable && group.ElectProtocol() == group.ProtocolName;
+        if (keepsGeneration)
         {
-            case ClassicState.Stable when group.ElectProtocol() == group.ProtocolName:
-                // No rebalance will store the new member ID, so write it now. Otherwise the next coordinator would load
-                // the old ID and fence the member.
-                decision.AppendWithoutReplay(group.ToRecord(group.Assignments()));
-                decision.WhenAppended(OnReplacementAppended);
-                break;
-            case ClassicState.PreparingRebalance:
-                rebalances.CompleteJoinPhaseIfAllJoined(group, decision);
-                break;
-            default:
-                // A stable group rebalances because its protocol changes. A group in CompletingRebalance does so
-                // because the leader would assign to the old ID, and the new one would get nothing.
-                rebalances.RebalanceOrCompleteJoinPhase(group, decision);
-                break;
+            PersistStaticRejoin(group, member, before, formerLeader, join, decision);
+            return;
         }
+
+        // A stable group rebalances because its protocol changes. A group in CompletingRebalance does so because the
+        // leader would assign to the old ID, and the new one would get nothing. In PreparingRebalance, the member
+        // takes part in the running rebalance.
+        rebalances.RebalanceOrCompleteJoinPhase(group, decision);
+    }
+
+    /// <summary>
+    /// Writes a static member's new ID, and responds to its JoinGroup after the write. No rebalance will store that ID,
+    /// so the next coordinator would otherwise load the old one and fence the member.
+    /// </summary>
+    private void PersistStaticRejoin(
+        ClassicGroup group,
+        ClassicMember member,
+        StaticMemberState before,
+        string? formerLeader,
+        JoinAttempt join,
+        Decision decision
+    )
+    {
+        decision.AppendWithoutReplay(group.ToRecord(group.Assignments()));
+        decision.WhenAppended(OnReplacementAppended);
 
         void OnReplacementAppended(ErrorCode error, Decision nextDecision)
         {
             // The member may have been removed or replaced again during the write.
-            if (!ReferenceEquals(group.FindMember(newId), member))
+            if (!ReferenceEquals(group.FindMember(member.Id), member))
                 return;
+
             if (error == ErrorCode.None)
             {
-                var joined = StaticRejoinResponse(group, newId, formerLeader, join);
+                var joined = StaticRejoinResponse(group, member.Id, formerLeader, join);
                 ClassicRebalancer.CompletePendingJoin(group, member, joined, nextDecision);
                 return;
             }
-            // The write failed, so restore the member's old ID and settings.
+
             ClassicRebalancer.CompletePendingJoin(group, member, ClassicResponses.JoinError(error, ""), nextDecision);
-            group.Update(member, oldProtocols, oldRebalanceMs, oldSessionMs, pendingJoin: null);
-            timers.CancelSessionTimer(group, newId);
-            var restored = group.ReplaceStaticMember(instanceId, oldId: newId, newId: oldId);
-            timers.RenewSession(group, restored, nextDecision);
+            UndoStaticRejoin(group, member, before, nextDecision);
         }
+    }
+
+    /// <summary>Restores a static member's old ID and settings after the write of the new ones has failed.</summary>
+    private void UndoStaticRejoin(ClassicGroup group, ClassicMember member, StaticMemberState before, Decision decision)
+    {
+        group.Update(member, before.Protocols, before.RebalanceTimeoutMs, before.SessionTimeoutMs, pendingJoin: null);
+        timers.CancelSessionTimer(group, member.Id);
+        var restored = group.ReplaceStaticMember(before.InstanceId, oldId: member.Id, newId: before.MemberId);
+        timers.RenewSession(group, restored, decision);
     }
 
     /// <summary>Fails the waiting requests of a static member's old ID, and stops its session timer.</summary>
@@ -332,4 +356,13 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
             response.Leader = formerLeader ?? "";
         return response;
     }
+
+    /// <summary>A static member's ID and settings before it rejoined, kept in case that must be undone.</summary>
+    private readonly record struct StaticMemberState(
+        string InstanceId,
+        string MemberId,
+        IReadOnlyList<ClassicProtocol> Protocols,
+        int RebalanceTimeoutMs,
+        int SessionTimeoutMs
+    );
 }

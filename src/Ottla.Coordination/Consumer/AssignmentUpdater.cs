@@ -47,18 +47,11 @@ internal sealed class AssignmentUpdater(GroupTable table)
         Decision decision
     )
     {
-        var (group, memberBefore, replacedId) = sender;
-        if (replacedId is not null)
-            ReplaceStaticMember(group, replacedId, memberBefore, decision);
-        if (group.FindMember(member.Id) is null)
-            table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Identity);
-        // A new member always needs a metadata record, unless ReplaceStaticMember has just added that record.
-        var hasMemberRecord = replacedId is not null || group.FindMember(memberBefore.Id) is not null;
-        var isUnchanged = member.HasSameMetadata(memberBefore) && hasMemberRecord;
-        if (!isUnchanged)
-            decision.Append(ConsumerRecords.MemberMetadata(group.Id, member));
+        var group = sender.Group;
+        var hasMemberChanged = AppendMemberChanges(sender, member, decision);
+
         // The fast path of nearly every heartbeat: nothing changed, so the other members need not be examined.
-        var isSteadyState = isUnchanged && replacedId is null && IsUpToDate(group, decision.NowMs);
+        var isSteadyState = !hasMemberChanged && IsUpToDate(group, decision.NowMs);
         var target = isSteadyState ? UnchangedTarget(group, member) : UpdateGroupTarget(sender, member, decision);
 
         var reconciled = member;
@@ -77,6 +70,25 @@ internal sealed class AssignmentUpdater(GroupTable table)
             _timers.CancelClassicTimers(group.Id, member.Id);
         _timers.RenewSession(group.Id, reconciled, decision);
         return reconciled;
+    }
+
+    /// <summary>Adds the records for a member that is new, replaces a static member or has new metadata.</summary>
+    /// <returns>Whether any record was added.</returns>
+    private bool AppendMemberChanges(RequestSender sender, ConsumerMember member, Decision decision)
+    {
+        var (group, memberBefore, replacedId) = sender;
+        if (replacedId is not null)
+            ReplaceStaticMember(group, replacedId, memberBefore, decision);
+        if (group.FindMember(member.Id) is null)
+            table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Identity);
+
+        // A new member always needs a metadata record, unless ReplaceStaticMember has just added that record.
+        var hasMemberRecord = replacedId is not null || group.FindMember(memberBefore.Id) is not null;
+        var needsMetadataRecord = !member.HasSameMetadata(memberBefore) || !hasMemberRecord;
+        if (needsMetadataRecord)
+            decision.Append(ConsumerRecords.MemberMetadata(group.Id, member));
+
+        return needsMetadataRecord || replacedId is not null;
     }
 
     private static ReconciliationTarget UnchangedTarget(ConsumerGroup group, ConsumerMember member) =>
@@ -257,12 +269,7 @@ internal sealed class AssignmentUpdater(GroupTable table)
         if (group.AssignmentEpoch >= epoch || IsTooEarlyToAssign(group, decision.NowMs))
             return (group.AssignmentEpoch, CurrentTarget(member.Id));
 
-        Dictionary<string, TopicInfo> topics = [];
-        foreach (var name in SubscribedTopicsOf(members, regexes))
-        {
-            if (table.Topics.TryGet(name, out var topic))
-                topics[name] = topic;
-        }
+        var topics = ExistingTopicsOf(members, regexes);
         var memberSpecs = members.ConvertAll(groupMember => new MemberSpec(
             groupMember.Id,
             groupMember.InstanceId,
@@ -272,21 +279,50 @@ internal sealed class AssignmentUpdater(GroupTable table)
         var assignor = AssignorCatalog.Find(SelectAssignor(members));
         Invariant.That(assignor is not null);
         var target = assignor.Assign(new AssignmentSpec(memberSpecs, topics));
-        foreach (var groupMember in members)
-        {
-            var isTargetUnchanged =
-                group.TargetAssignment.TryGetValue(groupMember.Id, out var previousTarget)
-                && previousTarget.IsSameAs(target[groupMember.Id]);
-            if (!isTargetUnchanged)
-                decision.Append(ConsumerRecords.TargetAssignment(group.Id, groupMember.Id, target[groupMember.Id]));
-        }
-        decision.Append(ConsumerRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
-        table.History?.RecordTargetAssignment(group.Id, epoch);
+        AppendTargetAssignment(group, members, target, epoch, decision);
         return (epoch, target[member.Id]);
 
         // The target of a replaced static member is still stored under its old ID.
         PartitionSet CurrentTarget(string id) =>
             group.TargetOf(id == member.Id && replacedId is not null ? replacedId : id);
+    }
+
+    /// <summary>Returns the subscribed topics that exist, by name.</summary>
+    private Dictionary<string, TopicInfo> ExistingTopicsOf(
+        List<ConsumerMember> members,
+        Dictionary<string, ResolvedRegex> regexes
+    )
+    {
+        Dictionary<string, TopicInfo> topics = [];
+        foreach (var name in SubscribedTopicsOf(members, regexes))
+        {
+            if (table.Topics.TryGet(name, out var topic))
+                topics[name] = topic;
+        }
+
+        return topics;
+    }
+
+    /// <summary>Adds a record for each changed member target, and then one for the assignment epoch.</summary>
+    private void AppendTargetAssignment(
+        ConsumerGroup group,
+        List<ConsumerMember> members,
+        Dictionary<string, PartitionSet> target,
+        int epoch,
+        Decision decision
+    )
+    {
+        foreach (var member in members)
+        {
+            var isTargetUnchanged =
+                group.TargetAssignment.TryGetValue(member.Id, out var previousTarget)
+                && previousTarget.IsSameAs(target[member.Id]);
+            if (!isTargetUnchanged)
+                decision.Append(ConsumerRecords.TargetAssignment(group.Id, member.Id, target[member.Id]));
+        }
+
+        decision.Append(ConsumerRecords.TargetEpoch(group.Id, epoch, decision.NowMs));
+        table.History?.RecordTargetAssignment(group.Id, epoch);
     }
 
     private bool IsTooEarlyToAssign(ConsumerGroup group, long nowMs)

@@ -141,20 +141,26 @@ internal sealed class ClassicMemberHandler(
         Decision decision
     )
     {
-        var error = FindClassicMember(group, request.MemberId, request.GroupInstanceId, out var member);
-        if (error == ErrorCode.None && request.GenerationId != member!.Epoch)
-            error = ErrorCode.IllegalGeneration;
-        if (error == ErrorCode.None)
-        {
-            timers.RenewSession(group.Id, member!, decision);
-            var isBehind = member!.Epoch < group.GroupEpoch;
-            var mustRevokePartitions = member.State == MemberState.UnrevokedPartitions;
-            var canTakeReleasedPartitions =
-                member.State == MemberState.UnreleasedPartitions && !group.WaitsForUnreleasedPartition(member);
-            if (isBehind || mustRevokePartitions || canTakeReleasedPartitions)
-                error = RequireRejoin(group, member, decision);
-        }
+        var error = ValidateAndRenewSession(group, request, decision);
         decision.Respond(reply, new HeartbeatResponse { ErrorCode = error });
+    }
+
+    private ErrorCode ValidateAndRenewSession(ConsumerGroup group, HeartbeatRequest request, Decision decision)
+    {
+        var error = FindClassicMember(group, request.MemberId, request.GroupInstanceId, out var member);
+        if (error != ErrorCode.None)
+            return error;
+        if (request.GenerationId != member!.Epoch)
+            return ErrorCode.IllegalGeneration;
+
+        timers.RenewSession(group.Id, member, decision);
+
+        var isBehind = member.Epoch < group.GroupEpoch;
+        var mustRevokePartitions = member.State == MemberState.UnrevokedPartitions;
+        var canTakeReleasedPartitions =
+            member.State == MemberState.UnreleasedPartitions && !group.WaitsForUnreleasedPartition(member);
+        var mustRejoin = isBehind || mustRevokePartitions || canTakeReleasedPartitions;
+        return mustRejoin ? RequireRejoin(group, member, decision) : ErrorCode.None;
     }
 
     /// <summary>

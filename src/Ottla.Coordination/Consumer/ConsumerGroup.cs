@@ -185,16 +185,23 @@ internal sealed class ConsumerGroup(string id) : Group(id)
             return CommitValidation.Accepted;
         if (generationOrEpoch > member.Epoch)
             return ErrorCode.StaleMemberEpoch;
-        // The member's epoch advanced while the commit was in flight. Accept the partitions that it owned in that epoch
-        // and still owns (KIP-1251).
+
+        // The member's epoch advanced while the commit was in flight, so each partition is checked separately.
         return new CommitValidation(ErrorCode.None, (topic, partition) =>
-        {
-            var topicPartition = new TopicIdPartition(topic, partition);
-            var assignedEpoch = member.Assigned.AssignmentEpochOf(topicPartition)
-                ?? member.PendingRevocation.AssignmentEpochOf(topicPartition);
-            // The comparison is false for null, which means that the member does not own the partition.
-            return generationOrEpoch >= assignedEpoch ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
-        });
+            ValidateCommitFromOlderEpoch(member, new TopicIdPartition(topic, partition), generationOrEpoch)
+        );
+    }
+
+    /// <summary>
+    /// Accepts a partition that the member already owned in the commit's epoch, and still owns (KIP-1251). A commit
+    /// from epoch 5 is valid for a partition that was assigned in epoch 4, but not for one assigned in epoch 6.
+    /// </summary>
+    private static ErrorCode ValidateCommitFromOlderEpoch(ConsumerMember member, TopicIdPartition partition, int epoch)
+    {
+        var assignedEpoch = member.Assigned.AssignmentEpochOf(partition)
+            ?? member.PendingRevocation.AssignmentEpochOf(partition);
+        var isOwnedSinceEpoch = assignedEpoch is not null && assignedEpoch <= epoch;
+        return isOwnedSinceEpoch ? ErrorCode.None : ErrorCode.StaleMemberEpoch;
     }
 
     /// <summary>A request without a member ID and epoch comes from an admin client and is always accepted.</summary>

@@ -57,13 +57,18 @@ internal sealed class ConsumerGroupManager
     )
     {
         var status = ConsumerHeartbeatValidator.Check(request, caller.ApiVersion, _table.Settings.ConsumerAssignors);
-        var isLeaving = request.MemberEpoch is ConsumerMember.LeaveEpoch or ConsumerMember.LeaveStaticEpoch;
-        if (status.Error == ErrorCode.None && isLeaving)
-            status = Departures.HandleLeaveHeartbeat(request, reply, decision);
-        else if (status.Error == ErrorCode.None)
-            status = HandleMemberHeartbeat(request, caller, reply, decision);
+        if (status.Error == ErrorCode.None)
+        {
+            var isLeaving = request.MemberEpoch is ConsumerMember.LeaveEpoch or ConsumerMember.LeaveStaticEpoch;
+            status = isLeaving
+                ? Departures.HandleLeaveHeartbeat(request, reply, decision)
+                : HandleMemberHeartbeat(request, caller, reply, decision);
+        }
+
+        // On success, the handlers above have already added the response.
         if (status.Error == ErrorCode.None)
             return;
+
         decision.Respond(
             reply,
             new ConsumerGroupHeartbeatResponse { ErrorCode = status.Error, ErrorMessage = status.Reason }

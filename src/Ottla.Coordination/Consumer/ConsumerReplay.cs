@@ -97,21 +97,7 @@ internal sealed class ConsumerReplay(GroupTable table)
     {
         if (value is null)
         {
-            if (!table.TryGet<ConsumerGroup>(key.GroupId, out var existing))
-                return;
-            if (existing.FindMember(key.MemberId) is not { } departed)
-                return;
-            // Release the member's partitions. The tombstone of its metadata record removes the member itself.
-            existing.Put(
-                departed with
-                {
-                    Epoch = ConsumerMember.LeaveEpoch,
-                    PreviousEpoch = ConsumerMember.LeaveEpoch,
-                    State = MemberState.Stable,
-                    Assigned = MemberAssignment.Empty,
-                    PendingRevocation = MemberAssignment.Empty,
-                }
-            );
+            ReleasePartitions(key.GroupId, key.MemberId);
             return;
         }
         if (!TryGetOrCreate(key.GroupId, out var group))
@@ -132,6 +118,29 @@ internal sealed class ConsumerReplay(GroupTable table)
                     value.MemberEpoch,
                     member.PendingRevocation
                 ),
+            }
+        );
+    }
+
+    /// <summary>
+    /// Applies the tombstone of a member's current assignment. The member itself stays until the tombstone of its
+    /// metadata record.
+    /// </summary>
+    private void ReleasePartitions(string groupId, string memberId)
+    {
+        if (!table.TryGet<ConsumerGroup>(groupId, out var group))
+            return;
+        if (group.FindMember(memberId) is not { } departed)
+            return;
+
+        group.Put(
+            departed with
+            {
+                Epoch = ConsumerMember.LeaveEpoch,
+                PreviousEpoch = ConsumerMember.LeaveEpoch,
+                State = MemberState.Stable,
+                Assigned = MemberAssignment.Empty,
+                PendingRevocation = MemberAssignment.Empty,
             }
         );
     }

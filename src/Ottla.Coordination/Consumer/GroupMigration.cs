@@ -61,12 +61,7 @@ internal sealed class GroupMigration(
                 // A server-side assignor cannot maintain the user data of a client's assignor.
                 if (assignment.UserData is { Length: > 0 })
                     return CannotUpgrade(CustomAssignorReason);
-                assigned =
-                [
-                    .. assignment.AssignedPartitions.SelectMany(t =>
-                        ClassicAssignments.PartitionsOf(table.Topics, t.Topic, t.Partitions)
-                    ),
-                ];
+                assigned = PartitionsOf(assignment);
             }
             upgraded.TargetAssignment[member.Id] = assigned;
             upgraded.Put(ToConsumerMember(member, subscription, assigned, classicGroup.Generation));
@@ -84,6 +79,13 @@ internal sealed class GroupMigration(
                 $"Cannot upgrade classic group {Quote.Of(classicGroup.Id)} to consumer group because {reason}"
             );
     }
+
+    private PartitionSet PartitionsOf(ConsumerProtocolAssignment assignment) =>
+        [
+            .. assignment.AssignedPartitions.SelectMany(topic =>
+                ClassicAssignments.PartitionsOf(table.Topics, topic.Topic, topic.Partitions)
+            ),
+        ];
 
     /// <summary>
     /// Appends the records that replace the classic group with the consumer group. Members with pending requests must
@@ -103,7 +105,7 @@ internal sealed class GroupMigration(
         foreach (var (member, target) in group.TargetAssignment)
             decision.Append(ConsumerRecords.TargetAssignment(group.Id, member, target));
         // The timestamp 0 lets the next assignment run without waiting for the interval.
-        decision.Append(ConsumerRecords.TargetEpoch(group.Id, group.AssignmentEpoch, 0));
+        decision.Append(ConsumerRecords.TargetEpoch(group.Id, group.AssignmentEpoch, timestampMs: 0));
         foreach (var member in group.Members.Values)
         {
             decision.Append(ConsumerRecords.CurrentAssignment(group.Id, member));

@@ -52,27 +52,36 @@ internal sealed class MemberLookup(GroupTable table)
     {
         var existing = group.FindStaticMember(instanceId);
         sender = default;
-        if (isJoining && existing is null)
+        if (isJoining)
         {
-            var member = group.FindMember(request.MemberId);
-            if (member is null && IsFull(group, out var capacityError))
-                return capacityError;
+            if (existing is null)
+                return JoinWithNewInstance(group, request.MemberId, out sender);
 
-            member ??= new ConsumerMember(GetOrGenerateMemberId(request.MemberId));
-            sender = new RequestSender(group, member, ReplacedMemberId: null);
-            return HeartbeatStatus.Ok;
+            // A static member joins again under its current ID if it missed the response to its join or was fenced. It
+            // is then treated like a dynamic member that rejoins.
+            var isRejoining = !CanBeReplaced(existing) && existing.Id == request.MemberId;
+            if (!isRejoining)
+                return TakeOverInstance(group, existing, request.MemberId, instanceId, out sender);
         }
 
-        // A static member joins again under its current ID if it missed the response to its join or was fenced. It is
-        // then treated like a dynamic member that rejoins.
-        var isRejoining = existing is not null && !CanBeReplaced(existing) && existing.Id == request.MemberId;
-        if (isJoining && !isRejoining)
-            return TakeOverInstance(group, existing!, request.MemberId, instanceId, out sender);
         var status = CheckInstance(existing, request.MemberId, instanceId);
         if (status.Error != ErrorCode.None)
             return status;
         sender = new RequestSender(group, existing!, ReplacedMemberId: null);
         return CheckEpoch(existing!, request);
+    }
+
+    /// <summary>Handles a join with an instance ID that no member has.</summary>
+    private HeartbeatStatus JoinWithNewInstance(ConsumerGroup group, string requestedId, out RequestSender sender)
+    {
+        sender = default;
+        var member = group.FindMember(requestedId);
+        if (member is null && IsFull(group, out var capacityError))
+            return capacityError;
+
+        member ??= new ConsumerMember(GetOrGenerateMemberId(requestedId));
+        sender = new RequestSender(group, member, ReplacedMemberId: null);
+        return HeartbeatStatus.Ok;
     }
 
     private HeartbeatStatus TakeOverInstance(

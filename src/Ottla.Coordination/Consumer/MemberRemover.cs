@@ -116,30 +116,48 @@ internal sealed class MemberRemover(
                     : $"Group {Quote.Of(request.GroupId)} not found."
             );
         }
-        if (request.InstanceId is null)
-        {
-            if (group.FindMember(request.MemberId) is not { } dynamicMember)
-                return new HeartbeatStatus(
-                    ErrorCode.UnknownMemberId,
-                    $"Member {Quote.Of(request.MemberId)} is not a member of group {Quote.Of(group.Id)}."
-                );
-            RemoveMember(group, dynamicMember, MembershipChange.Left, decision);
-        }
-        else
-        {
-            var staticMember = group.FindStaticMember(request.InstanceId);
-            var instanceCheck = MemberLookup.CheckInstance(staticMember, request.MemberId, request.InstanceId);
-            if (instanceCheck.Error != ErrorCode.None)
-                return instanceCheck;
-            if (request.MemberEpoch == ConsumerMember.LeaveStaticEpoch)
-                LeaveTemporarily(group, staticMember!, decision);
-            else
-                RemoveMember(group, staticMember!, MembershipChange.Left, decision);
-        }
+
+        var status = request.InstanceId is null
+            ? LeaveAsDynamicMember(group, request.MemberId, decision)
+            : LeaveAsStaticMember(group, request, request.InstanceId, decision);
+        if (status.Error != ErrorCode.None)
+            return status;
+
         decision.Respond(
             reply,
             new ConsumerGroupHeartbeatResponse { MemberId = request.MemberId, MemberEpoch = request.MemberEpoch }
         );
+        return HeartbeatStatus.Ok;
+    }
+
+    private HeartbeatStatus LeaveAsDynamicMember(ConsumerGroup group, string memberId, Decision decision)
+    {
+        if (group.FindMember(memberId) is not { } member)
+            return new HeartbeatStatus(
+                ErrorCode.UnknownMemberId,
+                $"Member {Quote.Of(memberId)} is not a member of group {Quote.Of(group.Id)}."
+            );
+
+        RemoveMember(group, member, MembershipChange.Left, decision);
+        return HeartbeatStatus.Ok;
+    }
+
+    private HeartbeatStatus LeaveAsStaticMember(
+        ConsumerGroup group,
+        ConsumerGroupHeartbeatRequest request,
+        string instanceId,
+        Decision decision
+    )
+    {
+        var member = group.FindStaticMember(instanceId);
+        var instanceCheck = MemberLookup.CheckInstance(member, request.MemberId, instanceId);
+        if (instanceCheck.Error != ErrorCode.None)
+            return instanceCheck;
+
+        if (request.MemberEpoch == ConsumerMember.LeaveStaticEpoch)
+            LeaveTemporarily(group, member!, decision);
+        else
+            RemoveMember(group, member!, MembershipChange.Left, decision);
         return HeartbeatStatus.Ok;
     }
 
@@ -185,24 +203,32 @@ internal sealed class MemberRemover(
             timers.CancelAllAfterAppend(group.Id, member.Id, decision);
             ConsumerRecords.AppendMemberTombstones(decision, group.Id, member.Id);
         }
-        var remaining = group.Members.Values.Where(m => !leaving.Contains(m)).ToList();
 
-        // Write a tombstone for each resolved regular expression that no remaining member subscribes to.
-        var regexesInUse = remaining.Select(static m => m.SubscribedTopicRegex).ToHashSet();
-        foreach (var unused in group.ResolvedRegexes.Keys.Where(r => !regexesInUse.Contains(r)))
-            decision.Append(ConsumerRecords.Regex(group.Id, unused, null));
-        var remainingRegexes = group.ResolvedRegexes.Where(r => regexesInUse.Contains(r.Key)).ToDictionary();
-        decision.Append(
-            ConsumerRecords.GroupEpoch(
-                group.Id,
-                group.GroupEpoch + 1,
-                assignmentUpdater.MetadataHashOf(remaining, remainingRegexes)
-            )
-        );
+        var remaining = group.Members.Values.Where(m => !leaving.Contains(m)).ToList();
+        var remainingRegexes = DeleteUnusedRegexes(group, remaining, decision);
+        var newEpoch = group.GroupEpoch + 1;
+        var metadataHash = assignmentUpdater.MetadataHashOf(remaining, remainingRegexes);
+        decision.Append(ConsumerRecords.GroupEpoch(group.Id, newEpoch, metadataHash));
         table.Metrics.RecordConsumerRebalance();
+
         // An empty group needs no assignment, so its target is up to date. The timestamp 0 lets the next assignment run
         // without waiting for the interval.
         if (remaining.Count == 0)
-            decision.Append(ConsumerRecords.TargetEpoch(group.Id, group.GroupEpoch + 1, 0));
+            decision.Append(ConsumerRecords.TargetEpoch(group.Id, newEpoch, timestampMs: 0));
+    }
+
+    /// <summary>Adds a tombstone for each resolved regex that no remaining member subscribes to.</summary>
+    /// <returns>The regexes that stay.</returns>
+    private static Dictionary<string, ResolvedRegex> DeleteUnusedRegexes(
+        ConsumerGroup group,
+        List<ConsumerMember> remaining,
+        Decision decision
+    )
+    {
+        var regexesInUse = remaining.Select(static m => m.SubscribedTopicRegex).ToHashSet();
+        foreach (var unused in group.ResolvedRegexes.Keys.Where(r => !regexesInUse.Contains(r)))
+            decision.Append(ConsumerRecords.Regex(group.Id, unused, resolved: null));
+
+        return group.ResolvedRegexes.Where(r => regexesInUse.Contains(r.Key)).ToDictionary();
     }
 }

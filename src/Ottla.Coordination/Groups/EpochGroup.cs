@@ -23,6 +23,13 @@ internal abstract class EpochGroup(string id) : Group(id)
 
     public override ErrorCode ValidateDelete() => IsEmpty ? ErrorCode.None : ErrorCode.NonEmptyGroup;
 
-    public bool IsWithinAssignmentInterval(long nowMs, int intervalMs) =>
-        AssignmentTimestampMs > 0 && nowMs >= AssignmentTimestampMs && nowMs < AssignmentTimestampMs + intervalMs;
+    /// <summary>
+    /// Whether the last target assignment is too recent for a new one. It is not if the clock has moved back since.
+    /// </summary>
+    public bool IsWithinAssignmentInterval(long nowMs, int intervalMs)
+    {
+        var hasAssignedBefore = AssignmentTimestampMs > 0;
+        var hasClockMovedBack = nowMs < AssignmentTimestampMs;
+        return hasAssignedBefore && !hasClockMovedBack && nowMs < AssignmentTimestampMs + intervalMs;
+    }
 }

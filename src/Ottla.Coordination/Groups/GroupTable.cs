@@ -49,6 +49,9 @@ internal sealed class GroupTable(GroupSettings settings, Deadlines deadlines, IT
     {
         Span<byte> bytes = stackalloc byte[16];
         random.NextBytes(bytes);
+
+        // RFC 4122 fixes two fields: the high four bits of byte 6 are the version (4), and the high two bits of byte 8
+        // are the variant (binary 10).
         bytes[6] = (byte)(bytes[6] & 0x0f | 0x40);
         bytes[8] = (byte)(bytes[8] & 0x3f | 0x80);
         return new Guid(bytes, bigEndian: true).ToString("D");

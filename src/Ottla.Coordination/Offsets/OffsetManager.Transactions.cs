@@ -29,7 +29,11 @@ internal sealed partial class OffsetManager
         var response = new TxnOffsetCommitResponse { Topics = new(request.Topics.Count) };
         foreach (var topic in request.Topics)
         {
-            var (topicError, topicInfo) = ResolveTopic(topic.Name, topic.TopicId, version >= TopicIdTxnCommitVersion);
+            var (topicError, topicInfo) = ResolveTopic(
+                topic.Name,
+                topic.TopicId,
+                byId: version >= TopicIdTxnCommitVersion
+            );
             var topicResponse = new TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic
             {
                 Name = topic.Name,

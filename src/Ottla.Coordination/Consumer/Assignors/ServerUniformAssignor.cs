@@ -104,30 +104,40 @@ internal sealed class ServerUniformAssignor : IServerAssignor
         var assignment = spec.Members.ToDictionary(static m => m.Id, static _ => new HashSet<TopicIdPartition>());
         var topicNamesById = spec.Topics.Values.ToDictionary(static t => t.Id, static t => t.Name);
         var subscribersByTopic = topicNamesById.ToDictionary(
-            static t => t.Key,
-            t => spec.Members.Where(m => m.IsSubscribedTo(t.Value)).Select(static m => m.Id).ToList()
+            static topic => topic.Key,
+            topic => SubscriberIdsOf(spec, topicName: topic.Value)
         );
-        // Each member keeps its partitions of the topics that it still subscribes to.
+
+        // First, each member keeps its partitions of the topics that it still subscribes to.
         foreach (var member in spec.Members)
         {
             foreach (var partition in member.PreviousTarget)
             {
                 var isStillSubscribed =
                     topicNamesById.TryGetValue(partition.Topic, out var name) && member.IsSubscribedTo(name);
-                if (isStillSubscribed && unassigned.Remove(partition))
+                if (!isStillSubscribed)
+                    continue;
+
+                var wasUnassigned = unassigned.Remove(partition);
+                if (wasUnassigned)
                     assignment[member.Id].Add(partition);
             }
         }
-        // Assign the partitions with the fewest subscribers first.
+
+        // Then assign the other partitions, beginning with those that have the fewest subscribers.
         foreach (var partition in unassigned.OrderBy(p => subscribersByTopic[p.Topic].Count).ThenBy(static p => p))
         {
             var leastLoaded = subscribersByTopic[partition.Topic].MinBy(id => assignment[id].Count)!;
             assignment[leastLoaded].Add(partition);
         }
-        // Even out the load until no move helps.
+
+        // Finally, even out the load until no move helps.
         while (TryMoveOnePartition(assignment, subscribersByTopic)) { }
         return assignment.ToDictionary(static a => a.Key, static a => PartitionSet.Of([.. a.Value]));
     }
+
+    private static List<string> SubscriberIdsOf(AssignmentSpec spec, string topicName) =>
+        spec.Members.Where(member => member.IsSubscribedTo(topicName)).Select(static member => member.Id).ToList();
 
     private static bool TryMoveOnePartition(
         Dictionary<string, HashSet<TopicIdPartition>> assignment,
