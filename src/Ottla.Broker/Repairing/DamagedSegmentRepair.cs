@@ -30,7 +30,7 @@ internal sealed class DamagedSegmentRepair(
     /// </summary>
     private const int HandOverAfterMs = 1_500;
 
-    private readonly Dictionary<Partition, (LogRepair Repair, long NextHandOverMs)> _repairs = [];
+    private readonly Dictionary<Partition, OngoingRepair> _repairs = [];
 
     public bool IsNeeded(Partition partition) => partition.Log?.Integrity.IsDamaged == true;
 
@@ -116,7 +116,7 @@ internal sealed class DamagedSegmentRepair(
             return null;
 
         var repair = new LogRepair(context);
-        _repairs[partition] = (repair, time.MonotonicMs() + HandOverAfterMs);
+        _repairs[partition] = new OngoingRepair(repair, NextHandOverMs: time.MonotonicMs() + HandOverAfterMs);
         return repair;
     }
 
@@ -130,10 +130,13 @@ internal sealed class DamagedSegmentRepair(
         if (!partition.IsLeader || time.MonotonicMs() < _repairs[partition].NextHandOverMs)
             return;
 
-        _repairs[partition] = (repair, time.MonotonicMs() + HandOverAfterMs);
+        _repairs[partition] = new OngoingRepair(repair, NextHandOverMs: time.MonotonicMs() + HandOverAfterMs);
         var successors = await repair.FindSuccessors().ConfigureAwait(false);
         // Request that the controller moves the leadership to one of these replicas.
         if (successors.Length > 0)
             withdrawals.Request(partition, epoch, WithdrawalReason.Damaged, successors);
     }
+
+    /// <param name="NextHandOverMs">When to request another leader, if this broker then leads the partition.</param>
+    private readonly record struct OngoingRepair(LogRepair Repair, long NextHandOverMs);
 }

@@ -10,10 +10,16 @@ namespace Ottla.Broker.Repairing;
 /// the records, and <see cref="SegmentRefetch"/> writes the new segments.
 /// </summary>
 /// <remarks>
-/// The copy must begin again if the donor's compaction removes a tombstone or transaction marker meanwhile. Otherwise
-/// the copy could hold a key's old value without its tombstone, which would bring the deleted key back. To detect that,
-/// each reply has a removal notice: the offset up to which the donor has removed such records, and a version that
-/// changes with each removal.
+/// <para>
+/// <see cref="LogRepair"/> calls <see cref="Run"/> once per repair attempt. An attempt has a time limit, so a large
+/// copy takes several attempts. A blocked attempt returns an obstacle, which is the reason to show to the operator.
+/// </para>
+/// <para>
+/// The copy must begin again if the donor's compaction removes a tombstone or transaction marker meanwhile. For
+/// example, the copy already holds a key's value at offset 10, and the donor removes the key's tombstone at offset 90
+/// before it is fetched. The finished copy would bring the deleted key back. To detect that, each reply has a removal
+/// notice: the offset up to which the donor has removed such records, and a version that changes with each removal.
+/// </para>
 /// </remarks>
 internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch copy, int donor)
 {
@@ -21,6 +27,22 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
     /// What the donor reported about its compaction with the first records. Later replies are compared with it.
     /// </summary>
     private TombstoneRemovalNotice? _firstRemovalNotice;
+
+    /// <summary>What became of one reply from the donor.</summary>
+    private enum ReplyOutcome
+    {
+        /// <summary>Its records were appended to the copy.</summary>
+        Appended,
+
+        /// <summary>The local log has changed, or the donor has removed tombstones, since the copy began.</summary>
+        CopyOutdated,
+
+        /// <summary>The disk has no space for its records.</summary>
+        NoSpace,
+
+        /// <summary>It has no records, or invalid ones.</summary>
+        Unusable,
+    }
 
     /// <summary>The copy is complete or must begin again. The caller must then call <see cref="Release"/>.</summary>
     public bool IsFinished { get; private set; }
@@ -33,8 +55,11 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
     {
         while (!copy.IsComplete)
         {
-            if (await FetchNext().ConfigureAwait(false) is { } result)
-                return result;
+            var offset = copy.NextOffset;
+            var reply = await FetchFromDonor(offset, RepairFetchMode.BelowHighWatermark).ConfigureAwait(false);
+            var outcome = await AppendToCopy(reply, offset).ConfigureAwait(false);
+            if (outcome != ReplyOutcome.Appended)
+                return EndAttemptEarly(outcome, reply, offset);
             if (context.IsTimeSliceOver && !copy.IsComplete)
                 return RepairResult.ContinueAtOnce;
         }
@@ -49,42 +74,48 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
 
     public Task Release() => context.DiskLoop.Call(copy.Dispose);
 
-    /// <summary>
-    /// Fetches and appends the next records. Returns null if the copy has advanced, and otherwise the result with which
-    /// this attempt ends.
-    /// </summary>
-    private async Task<RepairResult?> FetchNext()
+    private Task<DonorReply> FetchFromDonor(long offset, RepairFetchMode mode) =>
+        context.Donors.Fetch(context.Partition, donor, new Offset(offset), mode);
+
+    /// <summary>Appends the records that the donor has returned for the offset, if the copy can take them.</summary>
+    private async Task<ReplyOutcome> AppendToCopy(DonorReply reply, long offset)
     {
-        var offset = copy.NextOffset;
-        var reply = await context
-            .Donors.Fetch(context.Partition, donor, new Offset(offset), RepairFetchMode.BelowHighWatermark)
-            .ConfigureAwait(false);
-        // A change of the local log invalidates the copy.
         if (copy.IsStale)
+            return ReplyOutcome.CopyOutdated;
+        if (reply.Records.IsEmpty)
+            return ReplyOutcome.Unusable;
+
+        _firstRemovalNotice ??= reply.RemovalNotice;
+        if (HasDonorRemovedTombstonesSinceFirstFetch(reply.RemovalNotice, offset))
+            return ReplyOutcome.CopyOutdated;
+
+        var hasSpace = await context.DiskLoop.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false);
+        if (!hasSpace)
+            return ReplyOutcome.NoSpace;
+
+        // Two replicas share their history if both are in sync and the copied offsets are committed. Their records are
+        // then known to match.
+        var records = reply.AsRecords(context.SharesHistory(donor, copy.EndOffset));
+        var isAppended = await context.DiskLoop.Call(() => copy.AppendFromDonor(records)).ConfigureAwait(false);
+        if (isAppended)
+            return ReplyOutcome.Appended;
+
+        // The records were invalid. This fetch only asks the donor to check its own segment, so its reply is ignored.
+        await FetchFromDonor(offset, RepairFetchMode.AfterInvalidRecords).ConfigureAwait(false);
+        return ReplyOutcome.Unusable;
+    }
+
+    /// <summary>
+    /// Returns the attempt's result after a reply that was not appended. It abandons the partial copy, unless a later
+    /// attempt can resume it.
+    /// </summary>
+    private RepairResult EndAttemptEarly(ReplyOutcome outcome, DonorReply reply, long offset)
+    {
+        if (outcome == ReplyOutcome.CopyOutdated)
             return AbandonCopy(RepairResult.AttemptFinished);
+        if (outcome == ReplyOutcome.NoSpace)
+            return AbandonCopy(new RepairResult(Obstacle: RepairContext.NoSpaceMessage));
 
-        if (!reply.Records.IsEmpty)
-        {
-            _firstRemovalNotice ??= reply.RemovalNotice;
-            if (HasDonorRemovedTombstonesSinceFirstFetch(reply.RemovalNotice, offset))
-                return AbandonCopy(RepairResult.AttemptFinished);
-            var hasSpace = await context.DiskLoop.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false);
-            if (!hasSpace)
-                return AbandonCopy(new RepairResult(Obstacle: RepairContext.NoSpaceMessage));
-
-            // Two replicas share their history if both are in sync and the copied offsets are committed. Their records
-            // are then known to match.
-            var records = reply.AsRecords(context.SharesHistory(donor, copy.EndOffset));
-            var hasAdvanced = await context.DiskLoop.Call(() => copy.AppendFromDonor(records)).ConfigureAwait(false);
-            if (hasAdvanced)
-                return null;
-            // The records were invalid. This fetch asks the donor to check its segment.
-            await context
-                .Donors.Fetch(context.Partition, donor, new Offset(offset), RepairFetchMode.AfterInvalidRecords)
-                .ConfigureAwait(false);
-        }
-
-        // The obstacle explains to the operator why the repair is blocked.
         var blocked = new RepairResult(
             Obstacle: $"it copies the log again, but at offset {offset}, {reply.UnusableReason}"
         );

@@ -5,6 +5,7 @@ using Ottla.Broker.Replication.Following;
 using Ottla.Log;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Control;
+using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Runtime.Loops;
@@ -27,9 +28,17 @@ namespace Ottla.Broker.Repairing;
 /// requests the controller to take its leadership away, so that the partition has no leader.
 /// </para>
 /// <para>
-/// An attempt that must wait returns an obstacle, which is the reason to show to the operator. The caller retries
-/// later.
+/// The <see cref="RepairScheduler"/> calls <see cref="Run"/> for each attempt, which has these steps:
 /// </para>
+/// <list type="number">
+/// <item>Compare the local log with each donor's log.</item>
+/// <item>Truncate or extend the local log, and compare again, until no donor supplies more.</item>
+/// <item>
+/// If a donor must be waited for, end the attempt with an obstacle, which is the reason to show to the operator. The
+/// scheduler retries later.
+/// </item>
+/// <item>Otherwise let the replica lead.</item>
+/// </list>
 /// </remarks>
 internal sealed class LogEndRepair(
     DonorClient donors,
@@ -86,30 +95,28 @@ internal sealed class LogEndRepair(
         while (await replica.GetPosition().ConfigureAwait(false) is { } position)
         {
             var lostEnd = hosted.LostEnd;
-            var donorLogs = await Task.WhenAll(
-                    donors.DonorIdsFor(partition).Select(id => CompareWithDonor(partition, id, position, lostEnd))
-                )
-                .ConfigureAwait(false);
+            var comparisons = donors
+                .DonorIdsFor(partition)
+                .Select(broker => CompareWithDonor(partition, broker, position, lostEnd));
+            var donorLogs = await Task.WhenAll(comparisons).ConfigureAwait(false);
+
             var hasAllFormerRecords = lostEnd is null || position.LogEnd >= lostEnd.To;
             var mayLeadWithoutDonors = hasAllFormerRecords || IsLossAccepted(partition);
-            if (await TryCatchUp(replica, position, donorLogs, mayLeadWithoutDonors).ConfigureAwait(false))
+            var hasLogChanged = await TryCatchUp(replica, position, donorLogs, mayLeadWithoutDonors)
+                .ConfigureAwait(false);
+            if (hasLogChanged)
                 continue;
 
             // Nothing more can be copied now. A replica that still lacks records waits for the remaining donors without
             // a time limit.
-            var awaitedDonors = donorLogs.Where(donorLog => donorLog.MayHaveMore).ToList();
-            if (awaitedDonors.Count > 0 && !mayLeadWithoutDonors)
-                return ReportAwaitedDonorsAndMaybeWithdraw(
-                    replica,
-                    awaitedDonors.ConvertAll(donorLog => donorLog.Reply)
-                );
+            var awaitedReplies = RepliesOfDonorsThatMayHaveMore(donorLogs);
+            if (awaitedReplies.Count > 0 && !mayLeadWithoutDonors)
+                return ReportAwaitedDonorsAndMaybeWithdraw(replica, awaitedReplies);
 
             // The replica could lead now, but online donors get a limited time to supply their records.
-            awaitedDonors.RemoveAll(donorLog => !IsWorthRetrying(partition, donorLog, position));
-            if (awaitedDonors.Count > 0 && HasRetryTimeLeft(replica))
-                return new RepairResult(
-                    Obstacle: DonorReply.JoinUnusableReasons(awaitedDonors.Select(donorLog => donorLog.Reply))
-                );
+            var retriedReplies = RepliesOfDonorsWorthRetrying(partition, donorLogs, position);
+            if (retriedReplies.Count > 0 && HasRetryTimeLeft(replica))
+                return new RepairResult(Obstacle: DonorReply.JoinUnusableReasons(retriedReplies));
 
             // `flush.messages` applies to the copied records too.
             if (partition.Follower.FlushIfDue() is { } flushed)
@@ -123,6 +130,20 @@ internal sealed class LogEndRepair(
         // This replica is not the elected leader now, possibly because it has withdrawn.
         return ReportOfflineDonorsIfWithdrawn(partition);
     }
+
+    private static List<DonorReply> RepliesOfDonorsThatMayHaveMore(DonorLog[] donorLogs) =>
+        [.. donorLogs.Where(donorLog => donorLog.MayHaveMore).Select(donorLog => donorLog.Reply)];
+
+    private List<DonorReply> RepliesOfDonorsWorthRetrying(
+        Partition partition,
+        DonorLog[] donorLogs,
+        FollowerPosition localPosition
+    ) =>
+        [
+            .. donorLogs
+                .Where(donorLog => donorLog.MayHaveMore && IsWorthRetrying(partition, donorLog, localPosition))
+                .Select(donorLog => donorLog.Reply),
+        ];
 
     private RepairResult ReportOfflineDonorsIfWithdrawn(Partition partition)
     {
@@ -168,10 +189,13 @@ internal sealed class LogEndRepair(
     /// </summary>
     private bool IsWorthRetrying(Partition partition, DonorLog donorLog, FollowerPosition localPosition)
     {
-        var mayRespondLater =
-            !donors.IsOffline(partition, donorLog.Reply.Broker)
-            && donorLog.Reply.Error != ErrorCode.TopicAuthorizationFailed;
-        return mayRespondLater && (donorLog.Bounds.End > localPosition.LogEnd || localPosition.LogEnd == Offset.Zero);
+        var isOffline = donors.IsOffline(partition, donorLog.Reply.Broker);
+        if (isOffline || donorLog.Reply.Error == ErrorCode.TopicAuthorizationFailed)
+            return false;
+
+        var isDonorLogLonger = donorLog.Bounds.End > localPosition.LogEnd;
+        var isLocalLogEmpty = localPosition.LogEnd == Offset.Zero;
+        return isDonorLogLonger || isLocalLogEmpty;
     }
 
     /// <summary>
@@ -181,8 +205,13 @@ internal sealed class LogEndRepair(
     {
         lock (_retryDeadlines)
         {
-            if (!_retryDeadlines.TryGetValue(replica.Partition, out var deadline) || deadline.Epoch != replica.Epoch)
-                _retryDeadlines[replica.Partition] = deadline = (replica.Epoch, time.MonotonicMs() + RetryTimeoutMs);
+            var hasDeadline = _retryDeadlines.TryGetValue(replica.Partition, out var deadline);
+            if (!hasDeadline || deadline.Epoch != replica.Epoch)
+            {
+                deadline = (replica.Epoch, UntilMs: time.MonotonicMs() + RetryTimeoutMs);
+                _retryDeadlines[replica.Partition] = deadline;
+            }
+
             return time.MonotonicMs() < deadline.UntilMs;
         }
     }
@@ -248,13 +277,26 @@ internal sealed class LogEndRepair(
         var reply = await donors
             .Fetch(partition, broker, localPosition.LogEnd, RepairFetchMode.BelowHighWatermark, localPosition.LastEpoch)
             .ConfigureAwait(false);
-        var extendsLocalLog = reply.Divergence is null && reply.Error != ErrorCode.OffsetOutOfRange;
+        return InterpretFetch(reply, bounds, localPosition, isLocalLogOutdated);
+    }
+
+    /// <summary>Derives the comparison from the donor's reply to a fetch at the local log end.</summary>
+    private static DonorLog InterpretFetch(
+        DonorReply reply,
+        DonorBounds bounds,
+        FollowerPosition localPosition,
+        bool isLocalLogOutdated
+    )
+    {
+        var isLonger = bounds.End > localPosition.LogEnd;
+        var diverges = reply.Divergence is not null;
+        var continuesLocalLog = !diverges && reply.Error != ErrorCode.OffsetOutOfRange;
+
         // An Apache Kafka donor does not report its last epoch, so the longer log counts as the newer one.
         var isNewer = reply.LogStatus is { } status ? status.LastEpoch > localPosition.LastEpoch : isLonger;
-        var isNewerAndDivergent = isLocalLogOutdated && isNewer && reply.Divergence is not null;
-        return new DonorLog(reply, bounds, MayHaveMore: isLonger && extendsLocalLog)
+        return new DonorLog(reply, bounds, MayHaveMore: isLonger && continuesLocalLog)
         {
-            IsNewerAndDivergent = isNewerAndDivergent,
+            IsNewerAndDivergent = isLocalLogOutdated && isNewer && diverges,
         };
     }
 
@@ -278,27 +320,22 @@ internal sealed class LogEndRepair(
             .ToList();
         if (longerLogs.Count == 0)
             return false;
-        // If all longer logs start after the local log's end, restart the local log at the earliest of their
-        // starts.
-        var start = longerLogs.Min(donorLog => donorLog.Bounds.Start);
-        if (start > localPosition.LogEnd)
+
+        // If all longer logs start after the local log's end, restart the local log at the earliest of their starts.
+        var earliestStart = longerLogs.Min(donorLog => donorLog.Bounds.Start);
+        if (earliestStart > localPosition.LogEnd)
         {
-            var restart = new FollowerCommand(
-                Key: default,
-                replica.Epoch,
-                FollowerAction.TruncateFullyAndStartAt,
-                start
-            );
+            var restart = replica.RestartCommand(earliestStart);
             return await replica.Apply(restart, localPosition).ConfigureAwait(false) is not null;
         }
 
         // Copy committed records from any donor that has some.
         foreach (var donorLog in longerLogs.Where(donorLog => !donorLog.Reply.Records.IsEmpty))
         {
-            if (
-                await CopyFromDonor(replica, localPosition, donorLog.Reply.Broker, RepairFetchMode.BelowHighWatermark)
-                    .ConfigureAwait(false)
-            )
+            var donor = donorLog.Reply.Broker;
+            var hasGrown = await CopyFromDonor(replica, localPosition, donor, RepairFetchMode.BelowHighWatermark)
+                .ConfigureAwait(false);
+            if (hasGrown)
                 return true;
         }
 
@@ -309,12 +346,21 @@ internal sealed class LogEndRepair(
         if (isAnyLastEpochUnknown && !mayLeadWithoutDonors)
             return false;
 
-        // The most recent log has the highest last epoch, and then the highest end offset.
-        var mostRecentLog = longerLogs.MaxBy(donorLog =>
-            (donorLog.Reply.LogStatus?.LastEpoch.Value ?? -1, donorLog.Bounds.End.Value)
-        )!;
-        return await CopyFromDonor(replica, localPosition, mostRecentLog.Reply.Broker, RepairFetchMode.ToLogEnd)
+        var mostRecentDonor = MostRecentOf(longerLogs).Reply.Broker;
+        return await CopyFromDonor(replica, localPosition, mostRecentDonor, RepairFetchMode.ToLogEnd)
             .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Returns the log with the highest last epoch, and among those the one with the highest end offset. An unknown
+    /// epoch ranks lowest.
+    /// </summary>
+    private static DonorLog MostRecentOf(List<DonorLog> donorLogs)
+    {
+        const int unknownEpoch = -1;
+        return donorLogs.MaxBy(donorLog =>
+            (donorLog.Reply.LogStatus?.LastEpoch.Value ?? unknownEpoch, donorLog.Bounds.End.Value)
+        )!;
     }
 
     /// <summary>
@@ -330,13 +376,7 @@ internal sealed class LogEndRepair(
         if (newerLog?.Reply.Divergence is not { } divergence)
             return false;
 
-        var command = new FollowerCommand(
-            Key: default,
-            replica.Epoch,
-            FollowerAction.TruncateToEpoch,
-            TargetOffset: new Offset(Math.Max(0, divergence.EndOffset)),
-            DivergingEpoch: new LeaderEpoch(divergence.Epoch)
-        );
+        var command = replica.TruncateCommand(divergence);
         return await replica.Apply(command, localPosition).ConfigureAwait(false) is not null;
     }
 
@@ -359,21 +399,7 @@ internal sealed class LogEndRepair(
             if (reply.Records.IsEmpty)
                 return hasGrown;
 
-            // A reply reports where compaction has removed tombstones and transaction markers from the donor's log,
-            // with a version that changes at each removal. Two donors can have the same version by chance, so the
-            // broker ID is mixed in.
-            var removals = reply.RemovalNotice with
-            {
-                Version = unchecked((reply.RemovalNotice.Version << 16) + broker),
-            };
-            var command = new FollowerCommand(
-                Key: default,
-                replica.Epoch,
-                FollowerAction.Append,
-                Records: reply.Records,
-                HighWatermark: reply.HighWatermark,
-                RemovalNotice: removals
-            );
+            var command = replica.AppendCommand(reply);
             var newPosition = await replica.Apply(command, localPosition).ConfigureAwait(false);
             if (newPosition is not { } advanced || advanced.LogEnd < localPosition.LogEnd)
                 return hasGrown;
@@ -408,6 +434,38 @@ internal sealed class LogEndRepair(
                     ? position
                     : null
             );
+
+        /// <summary>The command that empties the log and restarts it at the offset.</summary>
+        public FollowerCommand RestartCommand(Offset start) =>
+            new(Key: default, Epoch, FollowerAction.TruncateFullyAndStartAt, start);
+
+        /// <summary>The command that truncates the log to where a donor's log diverges from it.</summary>
+        public FollowerCommand TruncateCommand(FetchResponse.EpochEndOffset divergence) =>
+            new(
+                Key: default,
+                Epoch,
+                FollowerAction.TruncateToEpoch,
+                TargetOffset: new Offset(Math.Max(0, divergence.EndOffset)),
+                DivergingEpoch: new LeaderEpoch(divergence.Epoch)
+            );
+
+        /// <summary>The command that appends a donor's records.</summary>
+        public FollowerCommand AppendCommand(DonorReply reply)
+        {
+            // A reply reports where compaction has removed tombstones and transaction markers from the donor's log,
+            // with a version that changes at each removal. Two donors can have the same version by chance, so the
+            // broker ID is mixed in.
+            var versionOfThisDonor = unchecked((reply.RemovalNotice.Version << 16) + reply.Broker);
+            var removals = reply.RemovalNotice with { Version = versionOfThisDonor };
+            return new FollowerCommand(
+                Key: default,
+                Epoch,
+                FollowerAction.Append,
+                Records: reply.Records,
+                HighWatermark: reply.HighWatermark,
+                RemovalNotice: removals
+            );
+        }
 
         /// <summary>
         /// Appends or truncates on the disk thread. Returns the new position, or null if the command failed or changed

@@ -11,17 +11,19 @@ namespace Ottla.Broker.Repairing;
 /// donors. It keeps its progress between attempts, and one attempt runs at a time.
 /// </summary>
 /// <remarks>
-/// <para>
-/// For each damaged segment, it first tries a patch, which fetches only the damaged ranges. Replicas of a compacted log
-/// can differ, so the fetched batches must provably equal the lost batches. Surviving batch headers or the segment's
-/// stored digest give that proof.
-/// </para>
-/// <para>
-/// If that fails, it tries a refetch, which replaces whole closed segments with those of one healthy donor.
-/// </para>
-/// <para>
-/// If no donor is healthy or may become healthy, it accepts a patch without proof, from whatever has survived.
-/// </para>
+/// <para>For each damaged segment, it tries three methods in this order:</para>
+/// <list type="number">
+/// <item>
+/// A proven patch (<see cref="SegmentPatch"/>) fetches only the damaged ranges. Replicas of a compacted log can differ,
+/// so the fetched batches must provably equal the lost batches. Surviving batch headers or the segment's stored digest
+/// give that proof.
+/// </item>
+/// <item>
+/// A refetch (<see cref="DonorSegmentFetcher"/>) replaces whole closed segments with those of one healthy donor.
+/// </item>
+/// <item>If no donor is healthy or may become healthy, a patch without proof takes whatever has survived.</item>
+/// </list>
+/// <para>An attempt that must wait returns an obstacle, which is the reason to show to the operator.</para>
 /// </remarks>
 internal sealed class LogRepair(RepairContext context)
 {
@@ -46,9 +48,9 @@ internal sealed class LogRepair(RepairContext context)
         // An attempt has a time limit, after which it pauses so that other partitions get their turn.
         context.BeginTimeSlice();
         // Damage below the log start offset needs no repair.
-        await context
-            .DiskLoop.Call(new LogStartOffsetRepair(context.Hosted, context.Log.State).DropBelowStart)
-            .ConfigureAwait(false);
+        var logStartRepair = new LogStartOffsetRepair(context.Hosted, context.Log.State);
+        await context.DiskLoop.Call(logStartRepair.DropBelowStart).ConfigureAwait(false);
+
         var result = _refetch is null
             ? await RepairSegments().ConfigureAwait(false)
             : await ContinueRefetch().ConfigureAwait(false);
@@ -96,7 +98,7 @@ internal sealed class LogRepair(RepairContext context)
 
     /// <summary>
     /// Works on each damaged segment in turn. Returns at once if a repair pauses, and otherwise returns the first
-    /// obstacle, if any. An obstacle is the reason why a repair must wait, worded for the operator.
+    /// obstacle, if any.
     /// </summary>
     private async Task<RepairResult> RepairSegments()
     {
@@ -133,30 +135,46 @@ internal sealed class LogRepair(RepairContext context)
             .DiskLoop.Call(() => new SegmentRefetch(context.Hosted, log, segment))
             .ConfigureAwait(false);
         var replies = await FetchFromAllDonors(new Offset(refetchWriter.NextOffset)).ConfigureAwait(false);
-        var eligibleDonors = Array.FindAll(replies, reply =>
-            IsHealthy(reply) && reply.HighWatermark.Value >= refetchWriter.EndOffset
-        );
+        var eligibleDonors = Array.FindAll(replies, reply => CanServeRefetch(reply, refetchWriter));
         if (eligibleDonors.Length > 0)
-        {
-            // Rotate through the donors, so that a failed refetch is followed by one from the next replica.
-            var donor = eligibleDonors[_refetchCount % eligibleDonors.Length].Broker;
-            _refetchCount++;
-            _refetch = new DonorSegmentFetcher(context, refetchWriter, donor);
-            return RepairResult.ContinueAtOnce;
-        }
+            return BeginRefetch(refetchWriter, eligibleDonors);
 
-        if (Array.Find(replies, MayServeRefetchLater) is { } awaited)
-        {
-            var remedy = context.Donors.IsOffline(context.Partition, awaited.Broker)
-                ? $". To patch it from the others, which can bring deleted keys back, run {context.AcceptLossCommand}"
-                : "";
-            return new RepairResult(
-                Obstacle: $"it must be copied again from a healthy replica, but {awaited.UnusableReason}{remedy}"
-            );
-        }
+        if (Array.Find(replies, MayServeRefetchLater) is { } awaitedDonor)
+            return ReportAwaitedDonor(awaitedDonor);
 
-        // No donor can serve a refetch, so patch again without proof. If that has failed already, nothing is left to
-        // try.
+        return FallBackToPatchWithoutProof(patch);
+    }
+
+    /// <summary>Whether the donor is healthy and has committed all offsets that the refetch must copy.</summary>
+    private static bool CanServeRefetch(DonorReply reply, SegmentRefetch refetchWriter) =>
+        IsHealthy(reply) && reply.HighWatermark.Value >= refetchWriter.EndOffset;
+
+    /// <summary>Sets up the refetch, which the next attempt runs.</summary>
+    private RepairResult BeginRefetch(SegmentRefetch refetchWriter, DonorReply[] eligibleDonors)
+    {
+        // Rotate through the donors, so that a failed refetch is followed by one from the next replica.
+        var donor = eligibleDonors[_refetchCount % eligibleDonors.Length].Broker;
+        _refetchCount++;
+        _refetch = new DonorSegmentFetcher(context, refetchWriter, donor);
+        return RepairResult.ContinueAtOnce;
+    }
+
+    private RepairResult ReportAwaitedDonor(DonorReply awaited)
+    {
+        var remedy = context.Donors.IsOffline(context.Partition, awaited.Broker)
+            ? $". To patch it from the others, which can bring deleted keys back, run {context.AcceptLossCommand}"
+            : "";
+        return new RepairResult(
+            Obstacle: $"it must be copied again from a healthy replica, but {awaited.UnusableReason}{remedy}"
+        );
+    }
+
+    /// <summary>
+    /// Lets the next attempt patch the segment without proof. If the failed patch was already without proof, no other
+    /// method is left, and the result is an obstacle.
+    /// </summary>
+    private static RepairResult FallBackToPatchWithoutProof(SegmentPatch patch)
+    {
         var wasProofRequired = patch.NeedsProof;
         patch.WaiveProof();
         return wasProofRequired

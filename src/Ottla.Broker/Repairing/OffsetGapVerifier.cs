@@ -26,17 +26,14 @@ internal sealed class OffsetGapVerifier(DonorClient donors, TimeProvider time) :
 
     public bool IsNeeded(Partition partition) => CurrentRefusedGap(partition) is not null;
 
-    public IEnumerable<string> Describe(Partition partition, string? obstacle) =>
-        CurrentRefusedGap(partition) is { } gap
-            ?
-            [
-                IRepair.DescribeDamage(
-                    partition,
-                    $"the records from its leader skip offsets {gap.From} to {gap.To - 1}",
-                    obstacle
-                ),
-            ]
-            : [];
+    public IEnumerable<string> Describe(Partition partition, string? obstacle)
+    {
+        if (CurrentRefusedGap(partition) is not { } gap)
+            return [];
+
+        var damage = $"the records from its leader skip offsets {gap.From} to {gap.To - 1}";
+        return [IRepair.DescribeDamage(partition, damage, obstacle)];
+    }
 
     public async Task<RepairResult> Run(Partition partition, HostedLog hosted, EventLoop disk) =>
         new(Obstacle: await AcceptGapIfConfirmed(partition, hosted).ConfigureAwait(false));
@@ -47,8 +44,12 @@ internal sealed class OffsetGapVerifier(DonorClient donors, TimeProvider time) :
     /// </summary>
     private async Task<string?> AcceptGapIfConfirmed(Partition partition, HostedLog hosted)
     {
-        if (CurrentRefusedGap(partition) is not { } gap || time.MonotonicMs() - gap.SinceMs < DelayMs)
+        if (CurrentRefusedGap(partition) is not { } gap)
             return null;
+        var refusedForMs = time.MonotonicMs() - gap.SinceMs;
+        if (refusedForMs < DelayMs)
+            return null;
+
         var inSyncDonors = donors.DonorIdsFor(partition).Intersect(partition.Registration?.Isr ?? []);
         foreach (var broker in inSyncDonors)
         {

@@ -47,13 +47,9 @@ internal sealed class RecordLossVerifier(RepairContext context)
         foreach (var reply in replies.OrderBy(reply => reply.Broker))
         {
             if (await ConfirmMissing(reply, offset).ConfigureAwait(false) is { } missing)
-                decision = Combine(decision, missing);
+                decision = NarrowTo(decision, missing);
             else if (context.Donors.IsOffline(context.Partition, reply.Broker) && MayIgnoreOfflineReplica(range))
-                decision = decision with
-                {
-                    WasDeleted = false,
-                    OfflineBrokers = [.. decision.OfflineBrokers, reply.Broker],
-                };
+                decision = IgnoreOfflineDonor(decision, reply.Broker);
             else
                 unconfirmedReplies.Add(reply);
         }
@@ -90,11 +86,23 @@ internal sealed class RecordLossVerifier(RepairContext context)
         return null;
     }
 
-    private static LossDecision Combine(LossDecision decision, LossDecision missing) =>
+    /// <summary>Keeps as missing only the offsets that this donor lacks too.</summary>
+    private static LossDecision NarrowTo(LossDecision decision, MissingAtDonor missing) =>
         decision with
         {
-            MissingUpTo = Math.Min(decision.MissingUpTo, missing.MissingUpTo),
+            MissingUpTo = Math.Min(decision.MissingUpTo, missing.UpTo),
             WasDeleted = decision.WasDeleted && missing.WasDeleted,
+        };
+
+    /// <summary>
+    /// Notes an offline donor that is not waited for. It may have the records, so they no longer count as deleted on
+    /// purpose.
+    /// </summary>
+    private static LossDecision IgnoreOfflineDonor(LossDecision decision, int broker) =>
+        decision with
+        {
+            WasDeleted = false,
+            OfflineBrokers = [.. decision.OfflineBrokers, broker],
         };
 
     /// <summary>
@@ -120,23 +128,25 @@ internal sealed class RecordLossVerifier(RepairContext context)
     /// If one donor certainly lacks the offset, returns how far its missing range extends. Returns null if the donor
     /// may have the offset.
     /// </summary>
-    private async Task<LossDecision?> ConfirmMissing(DonorReply reply, long offset)
+    private async Task<MissingAtDonor?> ConfirmMissing(DonorReply reply, long offset)
     {
+        // The donor reports that its own log is damaged at the offset.
         if (reply.LogStatus?.DamagedUpTo > offset)
-            return new LossDecision(Obstacle: null, MissingUpTo: reply.LogStatus.DamagedUpTo);
+            return new MissingAtDonor(UpTo: reply.LogStatus.DamagedUpTo);
         if (!reply.Records.IsEmpty)
             return await ConfirmGapOrRequestCheck(reply, offset).ConfigureAwait(false);
         if (reply.Error is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
             return null;
 
+        // An empty reply proves nothing by itself, so check whether the offset is outside the donor's log.
         var bounds = await context.Donors.GetLogBounds(context.Partition, reply.Broker).ConfigureAwait(false);
         if (bounds.Error != ErrorCode.None)
             return null;
         if (bounds.Start.Value > offset)
-            return new LossDecision(Obstacle: null, MissingUpTo: bounds.Start.Value, WasDeleted: true);
+            return new MissingAtDonor(UpTo: bounds.Start.Value, WasDeleted: true);
         var endsBeforeOffset = bounds.End.Value <= offset;
         // A replica that ends before the offset has no later one either, so it does not limit the missing range.
-        return endsBeforeOffset ? new LossDecision(Obstacle: null, MissingUpTo: long.MaxValue) : null;
+        return endsBeforeOffset ? new MissingAtDonor(UpTo: long.MaxValue) : null;
     }
 
     /// <summary>
@@ -144,16 +154,22 @@ internal sealed class RecordLossVerifier(RepairContext context)
     /// Kafka or reports gaps in its log, the donor lacks the offset. Otherwise the donor's segment may be corrupt. This
     /// method then asks the donor once to check that segment, and returns null.
     /// </summary>
-    private async Task<LossDecision?> ConfirmGapOrRequestCheck(DonorReply reply, long offset)
+    private async Task<MissingAtDonor?> ConfirmGapOrRequestCheck(DonorReply reply, long offset)
     {
         var mayHaveGaps = reply.LogStatus is null || reply.RemovalNotice.HasGaps;
         if (mayHaveGaps && reply.FirstOffset is { } first && first.Value > offset)
-            return new LossDecision(Obstacle: null, MissingUpTo: first.Value);
+            return new MissingAtDonor(UpTo: first.Value);
 
-        if (_requestedChecks.Add((reply.Broker, offset)))
+        var isFirstRequest = _requestedChecks.Add((reply.Broker, offset));
+        if (isFirstRequest)
             await context
                 .Donors.Fetch(context.Partition, reply.Broker, new Offset(offset), RepairFetchMode.AfterInvalidRecords)
                 .ConfigureAwait(false);
         return null;
     }
+
+    /// <summary>One donor's confirmation that it lacks the damaged offset too.</summary>
+    /// <param name="UpTo">The first later offset that the donor may have.</param>
+    /// <param name="WasDeleted">Whether the offset is below the donor's log start offset.</param>
+    private sealed record MissingAtDonor(long UpTo, bool WasDeleted = false);
 }

@@ -51,6 +51,8 @@ internal sealed partial class RepairScheduler(
     private List<Partition> _partitionsOfLastRound = [];
 
     private Task _roundsTask = Task.CompletedTask;
+
+    // These flags decide whether Tick starts the task that runs the rounds. The lock guards them.
     private bool _isRunning;
     private bool _isRoundRequested;
     private bool _hasUnrepairedPartitions;
@@ -65,9 +67,10 @@ internal sealed partial class RepairScheduler(
                     continue;
 
                 var failure = FailureOf(partition);
-                var obstacle = failure is not null && failure.Count >= FailuresUntilBlocked ? failure.Obstacle : null;
+                var isBlocked = failure?.Count >= FailuresUntilBlocked;
+                var obstacle = isBlocked ? failure!.Obstacle : null;
                 foreach (var summary in repair.Describe(partition, obstacle))
-                    yield return new UnrepairedDamageReport(partition.Name, summary, IsBlocked: obstacle is not null);
+                    yield return new UnrepairedDamageReport(partition.Name, summary, isBlocked);
             }
         }
     }
@@ -215,16 +218,22 @@ internal sealed partial class RepairScheduler(
             // The earlier failures are read only now, because an operator may have cleared them during the attempt.
             var last = _failures.GetValueOrDefault(partition);
             var count = (last?.Count ?? 0) + 1;
-            var backoffMs = Math.Clamp(BackoffFactor * (nowMs - startedMs), BlockedBackoffMsMin, BlockedBackoffMsMax);
-            var pauseMs = count < FailuresUntilBlocked ? EarlyRetryMs : backoffMs;
-            _failures[partition] = new Failure(obstacle, count, nowMs + pauseMs, epoch);
-            // Log when the repair becomes blocked, and afterwards only when the obstacle changes.
-            shouldLog = count == FailuresUntilBlocked || (count > FailuresUntilBlocked && obstacle != last!.Obstacle);
+            var backoffMs = BackoffMsAfter(count, attemptMs: nowMs - startedMs);
+            _failures[partition] = new Failure(obstacle, count, NotBeforeMs: nowMs + backoffMs, epoch);
+
+            var becomesBlocked = count == FailuresUntilBlocked;
+            var isBlockedForNewReason = count > FailuresUntilBlocked && obstacle != last!.Obstacle;
+            shouldLog = becomesBlocked || isBlockedForNewReason;
         }
 
         if (shouldLog && repair.Describe(partition, obstacle).FirstOrDefault() is { } summary)
             LogBlocked(host.Logs.CreateLogger("Repair"), summary);
     }
+
+    private static long BackoffMsAfter(int failureCount, long attemptMs) =>
+        failureCount < FailuresUntilBlocked
+            ? EarlyRetryMs
+            : Math.Clamp(BackoffFactor * attemptMs, BlockedBackoffMsMin, BlockedBackoffMsMax);
 
     private Failure? FailureOf(Partition partition)
     {
@@ -235,6 +244,8 @@ internal sealed partial class RepairScheduler(
     [LoggerMessage(1801, LogLevel.Error, "{Summary} The broker keeps trying.")]
     private static partial void LogBlocked(ILogger logger, string summary);
 
-    /// <param name="Epoch">A new leader epoch ends the backoff.</param>
+    /// <summary>The consecutive failed attempts of one partition, with the obstacle of the latest.</summary>
+    /// <param name="NotBeforeMs">When the backoff ends.</param>
+    /// <param name="Epoch">The leader epoch of the latest attempt. A new leader epoch ends the backoff early.</param>
     private sealed record Failure(string Obstacle, int Count, long NotBeforeMs, LeaderEpoch Epoch);
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Log.Scrubbing;
@@ -11,10 +12,22 @@ namespace Ottla.Broker.Repairing;
 /// them has.
 /// </summary>
 /// <remarks>
-/// It keeps what it has fetched between attempts, and takes each piece from the first donor that has it. The result is
-/// called a patch. A patch is proven if it is known to equal the lost batches. That is not certain in a compacted log,
-/// whose replicas can differ, so there the patch must match the surviving batch headers or the segment's stored digest.
-/// An attempt that must wait returns an obstacle, which is the reason to show to the operator.
+/// <para>
+/// The fetched batches are called a patch. <see cref="LogRepair"/> calls <see cref="Run"/> once per repair attempt, and
+/// the progress is kept between attempts:
+/// </para>
+/// <list type="number">
+/// <item>Fetch each piece of a damaged range from the first donor that has it.</item>
+/// <item>
+/// If no donor has a piece, give its records up if that is allowed. Otherwise end the attempt with an obstacle, which
+/// is the reason to show to the operator.
+/// </item>
+/// <item>Install the patch if it is proven. Otherwise discard it, and start over with another donor.</item>
+/// </list>
+/// <para>
+/// A patch is proven if it is known to equal the lost batches. That is not certain in a compacted log, whose replicas
+/// can differ, so there the patch must match the surviving batch headers or the segment's stored digest.
+/// </para>
 /// </remarks>
 internal sealed class SegmentPatch(RepairContext context, Segment segment)
 {
@@ -65,8 +78,8 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         if (_repair?.IsStale == true)
             await Release().ConfigureAwait(false);
         _repair ??= await context.DiskLoop.Call(CreateRepair).ConfigureAwait(false);
-        var result = await FetchRanges(_repair, mayGiveUpRecords).ConfigureAwait(false);
-        result ??= await InstallPatch(_repair).ConfigureAwait(false);
+        var fetching = await FetchRanges(_repair, mayGiveUpRecords).ConfigureAwait(false);
+        var result = fetching.EndsAttempt ? fetching.AttemptResult : await InstallPatch(_repair).ConfigureAwait(false);
         // A repair that has copied nothing has no progress to keep for the next attempt.
         if (_repair?.CopiedBytes == 0)
             await Release().ConfigureAwait(false);
@@ -97,12 +110,13 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     }
 
     /// <summary>
-    /// Fills the damaged ranges with the donors' records, or with a gap where records are given up. Returns null once
-    /// all ranges are complete, and otherwise the result with which this attempt ends.
+    /// Fills the damaged ranges with the donors' records, or with a gap where records are given up. The attempt
+    /// proceeds once all ranges are complete.
     /// </summary>
-    private async Task<RepairResult?> FetchRanges(SegmentRepair repair, bool mayGiveUpRecords)
+    private async Task<StepResult> FetchRanges(SegmentRepair repair, bool mayGiveUpRecords)
     {
         var brokers = GetDonorsInFetchOrder();
+        // The replies of the donors that have failed to supply the next offset.
         List<DonorReply> unusableReplies = [];
         // PendingCopy is the damaged range that is being filled, with the next offset that it needs.
         while (repair.PendingCopy is { } copy)
@@ -110,28 +124,24 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             var haveAllDonorsFailed = unusableReplies.Count == brokers.Length;
             if (haveAllDonorsFailed)
             {
-                var attemptResult = await TryGiveUpRecords(repair, unusableReplies, mayGiveUpRecords)
-                    .ConfigureAwait(false);
-                if (attemptResult is not null)
-                    return attemptResult;
+                var givingUp = await TryGiveUpRecords(repair, unusableReplies, mayGiveUpRecords).ConfigureAwait(false);
+                if (givingUp.EndsAttempt)
+                    return givingUp;
                 unusableReplies.Clear();
                 continue;
             }
 
             // The donors are tried in order, so the number of unusable replies is the index of the next one.
             var broker = brokers[unusableReplies.Count];
-            var offset = new Offset(copy.NextOffset);
-            var reply = await context
-                .Donors.Fetch(context.Partition, broker, offset, RepairFetchMode.ToLogEnd)
-                .ConfigureAwait(false);
-            if (
-                !reply.Records.IsEmpty && !await CheckSpaceOrRelease(repair, reply.Records.Length).ConfigureAwait(false)
-            )
-                return new RepairResult(Obstacle: RepairContext.NoSpaceMessage);
+            var reply = await FetchFromDonor(broker, copy.NextOffset).ConfigureAwait(false);
+            if (!reply.Records.IsEmpty)
+            {
+                var hasSpace = await CheckSpaceOrRelease(repair, reply.Records.Length).ConfigureAwait(false);
+                if (!hasSpace)
+                    return StepResult.Blocked(RepairContext.NoSpaceMessage);
+            }
 
-            // Two replicas share their history if both are in sync, so that their committed records are known to match.
-            var records = reply.AsRecords(context.SharesHistory(broker, copy.Range.To));
-            var isAppended = await context.DiskLoop.Call(() => repair.AppendFromDonor(records)).ConfigureAwait(false);
+            var isAppended = await AppendToPatch(repair, reply, rangeEnd: copy.Range.To).ConfigureAwait(false);
             if (!isAppended)
             {
                 unusableReplies.Add(reply);
@@ -143,10 +153,21 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             _usedDonors.Add(broker);
             unusableReplies.Clear();
             if (context.IsTimeSliceOver && repair.PendingCopy is not null)
-                return RepairResult.ContinueAtOnce;
+                return StepResult.EndAttempt(RepairResult.ContinueAtOnce);
         }
 
-        return null;
+        return StepResult.Proceed;
+    }
+
+    private Task<DonorReply> FetchFromDonor(int broker, long offset) =>
+        context.Donors.Fetch(context.Partition, broker, new Offset(offset), RepairFetchMode.ToLogEnd);
+
+    /// <summary>Returns whether the reply had records that the patch could use.</summary>
+    private Task<bool> AppendToPatch(SegmentRepair repair, DonorReply reply, long rangeEnd)
+    {
+        // Two replicas share their history if both are in sync, so that their committed records are known to match.
+        var records = reply.AsRecords(context.SharesHistory(reply.Broker, rangeEnd));
+        return context.DiskLoop.Call(() => repair.AppendFromDonor(records));
     }
 
     /// <summary>
@@ -182,10 +203,9 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
 
     /// <summary>
     /// Handles an offset that no replica has supplied. If the records may be given up, it moves the log start past them
-    /// or leaves a gap. Returns null if the repair can continue after a gap, and otherwise the result with which this
-    /// attempt ends.
+    /// or leaves a gap. The attempt proceeds only after a gap.
     /// </summary>
-    private async Task<RepairResult?> TryGiveUpRecords(
+    private async Task<StepResult> TryGiveUpRecords(
         SegmentRepair repair,
         List<DonorReply> replies,
         bool mayGiveUpRecords
@@ -194,65 +214,95 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         var log = context.Log;
         var copy = repair.PendingCopy!;
         var isRemoteContentKnown = !log.Settings.IsTiered || log.State.RemoteCopies?.IsLoaded(log) == true;
+
         // If remote storage has the damaged records, nothing is lost: only the local log start moves past them.
-        if (await context.DiskLoop.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment)).ConfigureAwait(false))
-            return RepairResult.ContinueAtOnce;
+        var isInRemoteStorage = await context
+            .DiskLoop.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment))
+            .ConfigureAwait(false);
+        if (isInRemoteStorage)
+            return StepResult.EndAttempt(RepairResult.ContinueAtOnce);
 
         var decision = await _lossVerifier.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
-        if (decision.Obstacle is not null)
-            return new RepairResult(Obstacle: decision.Obstacle);
-        if (!isRemoteContentKnown && !context.IsLossAccepted)
-            return new RepairResult(
-                Obstacle: $"remote storage may have the records, but its metadata are not available. {context.HowToAcceptLoss}"
-            );
-        if (!mayGiveUpRecords)
-            return new RepairResult(Obstacle: "an earlier segment must be repaired first");
-        if (copy.Range.Kind == DamageKind.Corrupt && await RecheckCorruptBytes().ConfigureAwait(false) is { } result)
-            return result;
+        if (FindObstacleToGivingUp(decision, isRemoteContentKnown, mayGiveUpRecords) is { } obstacle)
+            return StepResult.Blocked(obstacle);
+
+        if (copy.Range.Kind == DamageKind.Corrupt)
+        {
+            var recheck = await RecheckCorruptBytes().ConfigureAwait(false);
+            if (recheck.EndsAttempt)
+                return recheck;
+        }
 
         // Committed records that are missing at the start of the log need no gap: the log start offset moves past them.
-        var isAtStart =
+        var isCommittedPrefix =
             copy.NextOffset == log.LogStartOffset.Value && decision.MissingUpTo <= context.Hosted.HighWatermark.Value;
-        if (isAtStart && isRemoteContentKnown)
+        if (isCommittedPrefix && isRemoteContentKnown)
         {
-            var loss = new LostOffsetRange(copy.NextOffset, decision.MissingUpTo)
-            {
-                OfflineBrokers = decision.OfflineBrokers,
-            };
-            await context
-                .DiskLoop.Call(() => _logStartRepair.SkipMissingPrefix(loss, reportAsLoss: !decision.WasDeleted))
-                .ConfigureAwait(false);
+            await MoveLogStartPastLoss(copy.NextOffset, decision).ConfigureAwait(false);
 
             // Wake the waiting fetches of consumers and followers, because the log start offset has changed.
             context.Partition.WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
-            return segment.IsDeleted ? RepairResult.AttemptFinished : RepairResult.ContinueAtOnce;
+            var result = segment.IsDeleted ? RepairResult.AttemptFinished : RepairResult.ContinueAtOnce;
+            return StepResult.EndAttempt(result);
         }
 
         await context
             .DiskLoop.Call(() => repair.FillLostOffsets(decision.MissingUpTo, decision.OfflineBrokers))
             .ConfigureAwait(false);
+        return StepResult.Proceed;
+    }
+
+    /// <summary>Returns why the records may not be given up yet, or null if they may.</summary>
+    private string? FindObstacleToGivingUp(LossDecision decision, bool isRemoteContentKnown, bool mayGiveUpRecords)
+    {
+        if (decision.Obstacle is not null)
+            return decision.Obstacle;
+        if (!isRemoteContentKnown && !context.IsLossAccepted)
+            return $"remote storage may have the records, but its metadata are not available. {context.HowToAcceptLoss}";
+        if (!mayGiveUpRecords)
+            return "an earlier segment must be repaired first";
         return null;
     }
 
+    private Task MoveLogStartPastLoss(long lostFrom, LossDecision decision)
+    {
+        var loss = new LostOffsetRange(lostFrom, decision.MissingUpTo) { OfflineBrokers = decision.OfflineBrokers };
+        return context.DiskLoop.Call(() => _logStartRepair.SkipMissingPrefix(loss, reportAsLoss: !decision.WasDeleted));
+    }
+
     /// <summary>
-    /// Reads the corrupt range once more before it is given up. Returns null if it may be given up, and otherwise the
-    /// result with which this attempt ends.
+    /// Reads the corrupt range once more before it is given up. The attempt proceeds only if it may still be given up.
     /// </summary>
-    private async Task<RepairResult?> RecheckCorruptBytes()
+    private async Task<StepResult> RecheckCorruptBytes()
     {
         if (_recheckOutcome != RecheckOutcome.Confirmed)
             _recheckOutcome = await context
                 .DiskLoop.Call(() => DamageRecheck.Run(context.Hosted, context.Log.State, segment))
                 .ConfigureAwait(false);
+
         // Less is damaged than was recorded, or the segment has changed, so its repair starts over.
         if (_recheckOutcome == RecheckOutcome.Narrowed)
-            return RepairResult.ContinueAtOnce;
+            return StepResult.EndAttempt(RepairResult.ContinueAtOnce);
 
         // An unreadable file may still be intact, so its records are given up only with the operator's consent.
-        if (_recheckOutcome != RecheckOutcome.Unreadable || context.IsLossAccepted)
-            return null;
-        return new RepairResult(
-            Obstacle: $"no replica has the records, and reads of the file fail. Check its permissions and the disk. {context.HowToAcceptLoss}"
-        );
+        if (_recheckOutcome == RecheckOutcome.Unreadable && !context.IsLossAccepted)
+            return StepResult.Blocked(
+                $"no replica has the records, and reads of the file fail. Check its permissions and the disk. {context.HowToAcceptLoss}"
+            );
+
+        return StepResult.Proceed;
+    }
+
+    /// <summary>Whether the attempt proceeds after one of its steps, or ends with a result.</summary>
+    private readonly record struct StepResult(RepairResult? AttemptResult)
+    {
+        public static StepResult Proceed => new(AttemptResult: null);
+
+        [MemberNotNullWhen(true, nameof(AttemptResult))]
+        public bool EndsAttempt => AttemptResult is not null;
+
+        public static StepResult EndAttempt(RepairResult result) => new(result);
+
+        public static StepResult Blocked(string obstacle) => EndAttempt(new RepairResult(obstacle));
     }
 }
