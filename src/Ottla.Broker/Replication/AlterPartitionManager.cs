@@ -109,28 +109,25 @@ internal sealed class AlterPartitionManager(
         };
         foreach (var topic in request.Topics)
         {
-            withoutEpochs.Topics.Add(
-                new()
-                {
-                    TopicId = topic.TopicId,
-                    Partitions =
-                    [
-                        .. topic.Partitions.Select(partition => new AlterPartitionRequest.PartitionData
-                        {
-                            PartitionIndex = partition.PartitionIndex,
-                            LeaderEpoch = partition.LeaderEpoch,
-                            PartitionEpoch = partition.PartitionEpoch,
-                            LeaderRecoveryState = partition.LeaderRecoveryState,
-                            UnknownTags = partition.UnknownTags,
-                            NewIsr = [.. partition.NewIsrWithEpochs.Select(member => member.BrokerId)],
-                        }),
-                    ],
-                }
-            );
+            var partitions = topic.Partitions.ConvertAll(WithoutBrokerEpochs);
+            withoutEpochs.Topics.Add(new() { TopicId = topic.TopicId, Partitions = partitions });
         }
 
         return withoutEpochs;
     }
+
+    private static AlterPartitionRequest.PartitionData WithoutBrokerEpochs(
+        AlterPartitionRequest.PartitionData partition
+    ) =>
+        new()
+        {
+            PartitionIndex = partition.PartitionIndex,
+            LeaderEpoch = partition.LeaderEpoch,
+            PartitionEpoch = partition.PartitionEpoch,
+            LeaderRecoveryState = partition.LeaderRecoveryState,
+            UnknownTags = partition.UnknownTags,
+            NewIsr = [.. partition.NewIsrWithEpochs.Select(member => member.BrokerId)],
+        };
 
     private async Task SendAll()
     {
@@ -170,29 +167,20 @@ internal sealed class AlterPartitionManager(
             response = new() { ErrorCode = ErrorCode.NetworkException };
         }
 
-        var results = new Dictionary<(Uuid, int), AlterPartitionResponse.PartitionData>();
+        var partitionResponses = new Dictionary<(Uuid TopicId, int Partition), AlterPartitionResponse.PartitionData>();
         foreach (var topic in response.Topics)
         {
             foreach (var partition in topic.Partitions)
-                results[(topic.TopicId, partition.PartitionIndex)] = partition;
+                partitionResponses[(topic.TopicId, partition.PartitionIndex)] = partition;
         }
 
         var hasFailed = false;
         foreach (var (partition, proposal) in batch)
         {
-            AlterPartitionResult result;
-            if (response.ErrorCode != ErrorCode.None)
-                result = AlterPartitionResult.Failed(response.ErrorCode);
-            else if (results.TryGetValue((partition.Topic.Id, partition.Name.Partition), out var found))
-                result = new AlterPartitionResult(
-                    found.ErrorCode,
-                    new LeaderEpoch(found.LeaderEpoch),
-                    found.PartitionEpoch,
-                    [.. found.Isr],
-                    found.LeaderRecoveryState
-                );
-            else
-                result = AlterPartitionResult.Failed(ErrorCode.OperationNotAttempted);
+            var partitionResponse = partitionResponses.GetValueOrDefault(
+                (partition.Topic.Id, partition.Name.Partition)
+            );
+            var result = ResultOf(response.ErrorCode, partitionResponse);
             hasFailed |= result.Error != ErrorCode.None;
             // A withdrawal is no ISR change, but a request that the controller takes this broker's leadership away. Its
             // result arrives with the metadata, so it is not passed on here.
@@ -201,6 +189,23 @@ internal sealed class AlterPartitionManager(
         }
 
         return hasFailed;
+    }
+
+    /// <param name="requestError">The error of the whole request, which applies to each of its partitions.</param>
+    /// <param name="response">The partition's part of the response, or null if the controller has left it out.</param>
+    private static AlterPartitionResult ResultOf(ErrorCode requestError, AlterPartitionResponse.PartitionData? response)
+    {
+        if (requestError != ErrorCode.None)
+            return AlterPartitionResult.Failed(requestError);
+        if (response is null)
+            return AlterPartitionResult.Failed(ErrorCode.OperationNotAttempted);
+        return new AlterPartitionResult(
+            response.ErrorCode,
+            new LeaderEpoch(response.LeaderEpoch),
+            response.PartitionEpoch,
+            [.. response.Isr],
+            response.LeaderRecoveryState
+        );
     }
 
     /// <summary>

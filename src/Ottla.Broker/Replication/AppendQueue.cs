@@ -7,14 +7,25 @@ namespace Ottla.Broker.Replication;
 
 /// <summary>
 /// The produced batches of one partition that are not appended yet. One thread at a time (the appender) writes all
-/// waiting batches together. A partition is busy while it has an appender, and slow if its recent writes have stalled.
-/// A slow partition is written only by its log directory's disk threads, so that it does not block the network thread.
+/// waiting batches together.
 /// </summary>
 /// <remarks>
-/// Any thread. A request whose partition is busy or slow waits here without holding a thread. Small requests also wait
-/// until the end of their turn (one round of socket polling), so that they share a write. Each connection has one
-/// request at a time, which bounds the queue. If an append throws, the exception is rethrown in each request whose
-/// batch it included.
+/// <para>A batch reaches the log in one of three ways:</para>
+/// <list type="bullet">
+/// <item>The request's own thread appends it at once (<see cref="TryAppendNow"/>).</item>
+/// <item>
+/// It waits until the network thread ends its turn (one round of socket polling), so that small requests share a write.
+/// </item>
+/// <item>
+/// It waits without holding a thread, because the partition is busy (it has an appender already) or slow (its recent
+/// writes have stalled). A slow partition is written only by its log directory's disk threads, so that it does not
+/// block the network thread.
+/// </item>
+/// </list>
+/// <para>
+/// Any thread. Each connection has one request at a time, which bounds the queue. If an append throws, the exception is
+/// rethrown in each request whose batch it included.
+/// </para>
 /// </remarks>
 internal sealed class AppendQueue
 {

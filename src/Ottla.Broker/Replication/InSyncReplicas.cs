@@ -22,6 +22,11 @@ namespace Ottla.Broker.Replication;
 /// The high watermark follows Kafka's rules, including KIP-966: it does not advance while the ISR is smaller than
 /// `min.insync.replicas` (capped at the replica count), so committed records are always on enough replicas.
 /// </para>
+/// <para>
+/// Ottla adds two reasons to remove a member besides lag. The failure detector may report it as slow or out of disk
+/// space (<see cref="IsrHealthRules"/>). Or it may fail to confirm a leadership check, in which the leader proves that
+/// it still leads by waiting for a new fetch from each member (<see cref="BeginLeadershipCheck"/>).
+/// </para>
 /// </remarks>
 internal sealed class InSyncReplicas
 {
@@ -115,11 +120,15 @@ internal sealed class InSyncReplicas
     public ErrorCode RecordFetch(in FollowerFetch fetch, BrokerEpoch registeredEpoch, Offset leaderEnd, long nowMs)
     {
         UpdateLeaderEnd(leaderEnd, nowMs);
-        if (fetch.LogEnd > leaderEnd || FindFollower(fetch.Broker) is not { } follower)
+        if (fetch.LogEnd > leaderEnd)
+            return ErrorCode.NotLeaderOrFollower;
+        if (FindFollower(fetch.Broker) is not { } follower)
             return ErrorCode.NotLeaderOrFollower;
         var latestBrokerEpoch = Math.Max(registeredEpoch.Value, follower.Epoch.Value);
-        if (fetch.Epoch != BrokerEpoch.None && fetch.Epoch.Value < latestBrokerEpoch)
+        var hasStaleBrokerEpoch = fetch.Epoch != BrokerEpoch.None && fetch.Epoch.Value < latestBrokerEpoch;
+        if (hasStaleBrokerEpoch)
             return ErrorCode.NotLeaderOrFollower;
+
         follower.RecordFetch(fetch, leaderEnd, nowMs);
         HasFetchActivity |= fetch.LogEnd < leaderEnd;
         return ErrorCode.None;

@@ -47,7 +47,10 @@ internal sealed class LeaderDelays(TimeProvider time)
         for (var slot = 0; slot < Slots; slot++)
         {
             var delayMs = Math.Max(readMs, _delays[slot]?.TakeSample().LongestMs ?? 0);
-            _excusedTicks[slot] = delayMs >= DelayMsMin ? ExcusedTicks : Math.Max(0, _excusedTicks[slot] - 1);
+            if (delayMs >= DelayMsMin)
+                _excusedTicks[slot] = ExcusedTicks;
+            else
+                _excusedTicks[slot] = Math.Max(0, _excusedTicks[slot] - 1);
         }
     }
 

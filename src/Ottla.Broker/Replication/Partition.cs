@@ -22,10 +22,17 @@ namespace Ottla.Broker.Replication;
 /// requests arrive through the <see cref="AppendQueue"/>.
 /// </para>
 /// <para>
-/// Unlike in Kafka, being elected is not always enough to lead. A log has a lost end if it once reached further than it
-/// does now, such as after a power failure. That replica, or one elected from outside the ISR, first fetches what the
-/// other replicas have beyond its log end, because they would otherwise truncate it.
+/// Unlike in Kafka, being elected is not always enough to lead or to serve clients. There are three exceptions:
 /// </para>
+/// <list type="bullet">
+/// <item>
+/// The replica may lack records, because it was elected from outside the ISR, or because its log has a lost end: it
+/// once reached further than it does now, such as before a power failure. It first fetches what the other replicas have
+/// beyond its log end, because they would otherwise truncate it (<see cref="AwaitsLogEndRepair"/>).
+/// </item>
+/// <item>A newer leader epoch is known, but could not be applied yet (<see cref="EndLeadershipBefore"/>).</item>
+/// <item>The broker reaches no other node, and so refuses clients (<see cref="SetLeadershipSuspended"/>).</item>
+/// </list>
 /// <para>
 /// A disk error takes the log directory offline (<see cref="LogDirectory.Report"/>), unless the disk is only full. The
 /// client gets KAFKA_STORAGE_ERROR in both cases.
@@ -59,6 +66,10 @@ internal sealed class Partition : IRangeOwner
     private volatile bool _isClosed;
     private volatile bool _isLeadershipSuspended;
     private volatile bool _awaitsLogEndRepair;
+
+    /// <summary>
+    /// The leader epoch in which the log end repair has last finished (<see cref="MarkLogsCompared"/>).
+    /// </summary>
     private volatile int _logsComparedInEpoch = LeaderEpoch.None.Value;
 
     // A change is deferred if it needs the writer lock while a hung write holds it. ApplyDeferred retries it. Only the
@@ -184,14 +195,16 @@ internal sealed class Partition : IRangeOwner
     /// The replica and ISR counts from the last committed metadata, or the default value if this broker is not the
     /// leader.
     /// </summary>
-    public ReplicationState State =>
-        _registration is { } registration && LeadsIn(registration)
-            ? new(
-                registration.Replicas.Length - registration.AddingReplicas.Length,
-                registration.Isr.Length,
-                Topic.Policy.MinInsyncReplicas
-            )
-            : default;
+    public ReplicationState State
+    {
+        get
+        {
+            if (_registration is not { } registration || !LeadsIn(registration))
+                return default;
+            var replicasWithoutAdding = registration.Replicas.Length - registration.AddingReplicas.Length;
+            return new(replicasWithoutAdding, registration.Isr.Length, Topic.Policy.MinInsyncReplicas);
+        }
+    }
 
     /// <summary>Whether a reassignment is adding the broker as a replica.</summary>
     public bool IsAddingReplica(int broker) =>
@@ -233,6 +246,14 @@ internal sealed class Partition : IRangeOwner
 
         if (proposal is not null)
             _context.AlterPartitions.Propose(this, proposal);
+        UpdateWaitingRequests(hosted, leads, losesLeadership);
+        if (_awaitsLogEndRepair)
+            RequestLogEndRepair(registration, hosted);
+    }
+
+    /// <summary>Completes, fails or wakes the requests that wait on this partition, after a new registration.</summary>
+    private void UpdateWaitingRequests(HostedLog hosted, bool leads, bool losesLeadership)
+    {
         if (leads)
             Leader.CompleteCommittedWaits();
         else
@@ -243,10 +264,14 @@ internal sealed class Partition : IRangeOwner
         // them.
         if (losesLeadership && (hosted.Directory.Writes.IsBlocked || hosted.Directory.Flushes.IsBlocked))
             _context.OnLeadershipAbandoned(this);
-        if (!_awaitsLogEndRepair)
-            return;
+    }
 
-        // A repair fetches the missing records. The registration is then applied again, and this broker leads.
+    /// <summary>
+    /// Requests the repair that fetches the missing records. The registration is kept and applied again after the
+    /// repair, and this broker then leads.
+    /// </summary>
+    private void RequestLogEndRepair(PartitionRegistration registration, HostedLog hosted)
+    {
         _deferredRegistration = registration;
         _context.OnChangeDeferred(this);
         hosted.Directory.Context.DamageMonitor?.RequestRepair();
@@ -435,10 +460,12 @@ internal sealed class Partition : IRangeOwner
 
         // Skip unchanged settings. A tiered log needs the new object even if it is equal, because tiering may have been
         // disabled and enabled in between.
-        if (!_isConfigDeferred && !policy.Log.IsTiered && hosted.Log.Settings == policy.Log)
+        var isUnchanged = !_isConfigDeferred && !policy.Log.IsTiered && hosted.Log.Settings == policy.Log;
+        if (isUnchanged)
             return;
-        _isConfigDeferred = !hosted.TryRunUnderWriterLock(() => hosted.Log.Configure(policy.Log));
-        if (!_isConfigDeferred)
+        var isApplied = hosted.TryRunUnderWriterLock(() => hosted.Log.Configure(policy.Log));
+        _isConfigDeferred = !isApplied;
+        if (isApplied)
             return;
 
         // A hung write holds the lock. Apply the settings without it, because retention may get the lock next. Also
@@ -539,10 +566,10 @@ internal sealed class Partition : IRangeOwner
             return notLeader;
         if (_isLeadershipSuspended && origin == AppendOrigin.Client)
             return RefuseAndRemember(batches, ErrorCode.NotLeaderOrFollower);
-        // The producer has nothing to wait for, unless acks=all or a flush replaces this task below.
-        var committed = OffsetWaits.Completed;
-        bool highWatermarkAdvanced,
-            needsFlush;
+
+        Task<ErrorCode> committed;
+        bool highWatermarkAdvanced;
+        bool needsFlush;
         var bytes = BytesOf(batches);
         using (WriteMonitor.EnterWriterLockAndTimeWrite(hosted, bytes))
         {
@@ -559,6 +586,7 @@ internal sealed class Partition : IRangeOwner
                 return RefuseAndRemember(batches, ErrorCode.NotEnoughReplicas);
             if (expectedLogEnd is { } expected && expected != log.LogEndOffset)
                 return PartitionAppend.Refused(ErrorCode.OffsetOutOfRange);
+
             _refusedBatches?.MarkRetriesAndSuccessors(batches, _context.NowMs);
             _lastAppendWasSmall = bytes <= SmallAppendBytesMax;
             WriteToLog(log, batches, epoch, origin);
@@ -568,30 +596,49 @@ internal sealed class Partition : IRangeOwner
                 return RefuseAndRemember(batches, ErrorCode.NotLeaderOrFollower);
             RememberBatchResults(batches);
             RecordAppendMetrics(batches);
+
             needsFlush = log.IsFlushDue;
             if (needsFlush)
                 Leader.AddPendingFlush();
             highWatermarkAdvanced = Leader.AdvanceHighWatermarkUnderWriterLock(hosted, log);
-            var resumeOnNetworkThread = origin == AppendOrigin.Client && PollingRoundForFetches(hosted) is not null;
-            // Add the wait under the lock, so that waits are queued in offset order.
-            if (wantsAllReplicas)
-            {
-                var end = EndOffsetOf(batches);
-                if (end > hosted.HighWatermark)
-                    committed = Leader.AddCommitWait(end, resumeOnNetworkThread);
-            }
+            committed = AddCommitWaitIfNeeded(hosted, batches, wantsAllReplicas, origin);
         }
 
         if (needsFlush)
             committed = Leader.FlushThenAwaitCommit(hosted, committed);
-        WaitingFetches.Wake(
-            highWatermarkAdvanced ? FetchSignal.LogEndAndHighWatermark : FetchSignal.LogEnd,
-            PollingRoundForFetches(hosted)
-        );
-        // A follower's fetch may also have advanced the high watermark just before the wait was added.
+        NotifyWaitersOfAppend(hosted, highWatermarkAdvanced, committed);
+        return new(ErrorCode.None, committed);
+    }
+
+    /// <summary>
+    /// Returns the task that completes when the high watermark has passed the appended batches. It is already complete
+    /// if that has happened, or without acks=all. The caller must hold the writer lock, so that waits are queued in
+    /// offset order.
+    /// </summary>
+    private Task<ErrorCode> AddCommitWaitIfNeeded(
+        HostedLog hosted,
+        ReadOnlySpan<PendingBatch> batches,
+        bool wantsAllReplicas,
+        AppendOrigin origin
+    )
+    {
+        var resumeOnNetworkThread = origin == AppendOrigin.Client && PollingRoundForFetches(hosted) is not null;
+        if (!wantsAllReplicas)
+            return OffsetWaits.Completed;
+
+        var end = EndOffsetOf(batches);
+        return end > hosted.HighWatermark ? Leader.AddCommitWait(end, resumeOnNetworkThread) : OffsetWaits.Completed;
+    }
+
+    /// <summary>Wakes the waiting fetches, and completes the appends that are now committed.</summary>
+    private void NotifyWaitersOfAppend(HostedLog hosted, bool highWatermarkAdvanced, Task<ErrorCode> committed)
+    {
+        var signal = highWatermarkAdvanced ? FetchSignal.LogEndAndHighWatermark : FetchSignal.LogEnd;
+        WaitingFetches.Wake(signal, PollingRoundForFetches(hosted));
+
+        // A follower's fetch may also have advanced the high watermark just before this append's wait was added.
         if (highWatermarkAdvanced || !committed.IsCompleted)
             Leader.CompleteCommittedWaits();
-        return new(ErrorCode.None, committed);
     }
 
     /// <summary>
@@ -625,13 +672,7 @@ internal sealed class Partition : IRangeOwner
         try
         {
             var (found, end) = log.EndOffsetFor(epoch);
-            var isLatestEpoch = found == log.LatestEpoch;
-            var isRequesterAhead = requesterEnd is { } requested && requested > end;
-            var continuesInLatestEpoch = isLatestEpoch && found == epoch && !isRequesterAhead;
-
-            // WitnessedEpoch is the epoch whose end offset was verified last.
-            var isAlreadyVerified = !isLatestEpoch && found != LeaderEpoch.None && found == log.WitnessedEpoch;
-            if (continuesInLatestEpoch || isAlreadyVerified || _hostedLog is not { } hosted)
+            if (!NeedsEpochVerification(log, epoch, found, end, requesterEnd) || _hostedLog is not { } hosted)
                 return (ErrorCode.None, found, end);
             lock (hosted.Writer)
             {
@@ -648,6 +689,27 @@ internal sealed class Partition : IRangeOwner
         {
             return (ReportStorageFailure(log, fault, "reading the leader epochs"), LeaderEpoch.None, Offset.None);
         }
+    }
+
+    /// <param name="found">The latest epoch up to the requested one that the log has.</param>
+    /// <param name="foundEnd">The end offset of that epoch, according to the epoch checkpoint.</param>
+    private static bool NeedsEpochVerification(
+        PartitionLog log,
+        LeaderEpoch requested,
+        LeaderEpoch found,
+        Offset foundEnd,
+        Offset? requesterEnd
+    )
+    {
+        if (found == log.LatestEpoch)
+        {
+            var isRequesterAhead = requesterEnd is { } end && end > foundEnd;
+            return found != requested || isRequesterAhead;
+        }
+
+        // WitnessedEpoch is the epoch whose end offset was verified last.
+        var isAlreadyVerified = found != LeaderEpoch.None && found == log.WitnessedEpoch;
+        return !isAlreadyVerified;
     }
 
     /// <summary>The producers that the log remembers.</summary>

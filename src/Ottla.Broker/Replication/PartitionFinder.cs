@@ -74,10 +74,9 @@ internal sealed class PartitionFinder(
     public CurrentLeader? LeaderOf(string name, Uuid id, bool byId, int partition, string listener)
     {
         var image = cluster.Image;
-        if (
-            FindTopicInImage(name, id, byId)?.Partition(partition) is not { } registration
-            || registration.Leader == cluster.Self.Value
-        )
+        if (FindTopicInImage(name, id, byId)?.Partition(partition) is not { } registration)
+            return null;
+        if (registration.Leader == cluster.Self.Value)
             return null;
         var leader = registration.HasLeader ? image.Cluster.Broker(new(registration.Leader)) : null;
         return new(registration.Leader, registration.LeaderEpoch, leader?.Endpoint(listener), leader?.Rack);

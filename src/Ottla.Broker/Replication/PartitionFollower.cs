@@ -79,18 +79,14 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             if (!IsFollowerIn(command.Epoch))
                 return new FollowerOutcome(ErrorCode.NotLeaderOrFollower, CapHighWatermarkAndGetPosition(hosted, log));
             highWatermarkBefore = partition.HighWatermark;
-            var error = ErrorCode.None;
+            ErrorCode error;
             try
             {
                 error = ApplyUnderLock(command, hosted, log, batchBuffer);
             }
             catch (IOException fault)
             {
-                error = partition.ReportStorageFailure(log, fault, "following its leader");
-                // If the directory is still online, the disk is only full. The fetcher gives up a partition after
-                // KAFKA_STORAGE_ERROR, so return an error that it retries.
-                if (hosted.Directory.IsOnline)
-                    error = ErrorCode.UnknownServerError;
+                error = ReportStorageFailure(hosted, log, fault);
             }
 
             outcome = new FollowerOutcome(error, CapHighWatermarkAndGetPosition(hosted, log));
@@ -119,6 +115,15 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         // the unflushed records.
         partition.Leader.AddPendingFlush();
         return partition.Leader.Flush(hosted);
+    }
+
+    /// <summary>Reports a disk error, and returns the error code for the fetcher.</summary>
+    private ErrorCode ReportStorageFailure(HostedLog hosted, PartitionLog log, IOException fault)
+    {
+        var error = partition.ReportStorageFailure(log, fault, "following its leader");
+        // If the directory is still online, the disk is only full. The fetcher gives up a partition after
+        // KAFKA_STORAGE_ERROR, so return an error that it retries.
+        return hosted.Directory.IsOnline ? ErrorCode.UnknownServerError : error;
     }
 
     private bool IsFollowerIn(LeaderEpoch epoch) =>
@@ -150,11 +155,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         switch (command.Action)
         {
             case FollowerAction.TruncateToEpoch:
-                Truncate(
-                    hosted,
-                    log,
-                    DivergenceOffset(log, command.DivergingEpoch, leaderEpochEnd: command.TargetOffset)
-                );
+                var divergence = DivergenceOffset(log, command.DivergingEpoch, leaderEpochEnd: command.TargetOffset);
+                Truncate(hosted, log, divergence);
                 return ErrorCode.None;
             case FollowerAction.TruncateTo:
                 Truncate(hosted, log, command.TargetOffset);

@@ -33,6 +33,9 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     private const int RecordedBytesMin = 1 << 10;
 
+    /// <summary>In a DeleteRecords request, this offset stands for the high watermark.</summary>
+    private const long DeleteUpToHighWatermark = -1;
+
     private volatile InSyncReplicas? _isrState;
     private LeadershipChecks? _leadershipChecks;
     private RepeatedFetches? _repeatedFetches;
@@ -132,11 +135,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             );
         }
 
-        if (proposal is not null)
-            context.AlterPartitions.Propose(partition, proposal);
-        if (highWatermarkAdvanced)
-            OnHighWatermarkAdvanced(hosted);
-        CompleteDeleteRecordsWaits();
+        ActOnFollowerProgress(hosted, proposal, highWatermarkAdvanced);
         return ErrorCode.None;
     }
 
@@ -160,10 +159,12 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             partition.Log?.Integrity.RequestScrubAt(from.Value);
     }
 
-    FollowerHealthState IFollowerHealth.Of(int broker) =>
-        context
-            .FollowerHealth()
-            .FollowerStateOf(broker, partition.Registration?.DirectoryOf(broker) ?? DirectoryIds.Lost);
+    FollowerHealthState IFollowerHealth.Of(int broker)
+    {
+        var health = context.FollowerHealth();
+        var directory = partition.Registration?.DirectoryOf(broker) ?? DirectoryIds.Lost;
+        return health.FollowerStateOf(broker, directory);
+    }
 
     /// <summary>Whether a follower's next fetch would change nothing here.</summary>
     public bool IsFollowerUpToDate(int broker)
@@ -195,6 +196,15 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 ?? isrState.MaybeShrinkIsr(ownEpoch, log.LogEndOffset, context.NowMs, context.LagTimeMaxMs);
         }
 
+        ActOnFollowerProgress(hosted, proposal, highWatermarkAdvanced);
+    }
+
+    /// <summary>
+    /// Sends the ISR change, if there is one, and completes the requests that have waited for the followers. Call it
+    /// after releasing the lock on the ISR state.
+    /// </summary>
+    private void ActOnFollowerProgress(HostedLog hosted, IsrProposal? proposal, bool highWatermarkAdvanced)
+    {
         if (proposal is not null)
             context.AlterPartitions.Propose(partition, proposal);
         if (highWatermarkAdvanced)
@@ -209,8 +219,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             context.IsrChangeCounters.RecordFailedUpdate();
         if (_isrState is not { } isrState || partition.Hosted is not { } hosted || partition.Log is not { } log)
             return;
-        bool highWatermarkAdvanced,
-            shouldRetry;
+        bool highWatermarkAdvanced;
+        bool shouldRetry;
         lock (isrState)
         {
             if (_isrState != isrState)
@@ -260,7 +270,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         {
             if (partition.Log is not { } log)
                 return partition.ClosedErrorOr(ErrorCode.KafkaStorageError);
-            var upTo = requested == -1 ? partition.HighWatermark.Value : new Offset(requested);
+            var upTo = requested == DeleteUpToHighWatermark ? partition.HighWatermark.Value : new Offset(requested);
             if (upTo < Offset.Zero || upTo > partition.HighWatermark.Value)
                 return ErrorCode.OffsetOutOfRange;
             try
@@ -421,7 +431,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             _brokerEpochIfIsrEligible
         );
         Invariant.That(updated >= before);
-        // The recovery point is the end of the flushed records.
+        // While a required flush is pending, the high watermark stops at the recovery point, which is the end of the
+        // flushed records.
         if (Volatile.Read(ref _pendingFlushes) > 0)
             updated = Offset.Max(before, Offset.Min(updated, log.RecoveryPoint));
         if (updated == before)
@@ -434,11 +445,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// Returns the follower's registered broker epoch, or None if it cannot join the ISR. That includes a follower
     /// whose log directory is offline, because its last fetch can arrive after the directory has failed.
     /// </summary>
-    private BrokerEpoch BrokerEpochIfIsrEligible(int broker) =>
-        partition.Registration is { } registration
-        && context.IsDirectoryOffline(broker, registration.DirectoryOf(broker))
-            ? BrokerEpoch.None
-            : context.ActiveBrokerEpochOf(broker);
+    private BrokerEpoch BrokerEpochIfIsrEligible(int broker)
+    {
+        var isDirectoryOffline =
+            partition.Registration is { } registration
+            && context.IsDirectoryOffline(broker, registration.DirectoryOf(broker));
+        return isDirectoryOffline ? BrokerEpoch.None : context.ActiveBrokerEpochOf(broker);
+    }
 
     private void OnHighWatermarkAdvanced(HostedLog hosted)
     {
@@ -534,11 +547,11 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>Completes the requests whose records are now committed.</summary>
     public void CompleteCommittedWaits()
     {
-        if (_commitWaits is { IsEmpty: false } commits)
-            commits.CompleteUpTo(
-                partition.HighWatermark.Value,
-                IsUnderMinIsr ? ErrorCode.NotEnoughReplicasAfterAppend : ErrorCode.None
-            );
+        if (_commitWaits is not { IsEmpty: false } commits)
+            return;
+        var highWatermark = partition.HighWatermark.Value;
+        var outcome = IsUnderMinIsr ? ErrorCode.NotEnoughReplicasAfterAppend : ErrorCode.None;
+        commits.CompleteUpTo(highWatermark, outcome);
     }
 
     private void CompleteDeleteRecordsWaits()

@@ -198,7 +198,8 @@ internal sealed partial class Partitions(
         foreach (var (number, registration) in change.ChangedPartitions)
         {
             var name = new TopicPartition(change.Name, number);
-            if (Array.IndexOf(registration.Replicas, context.Self.Value) < 0)
+            var isReplicaHere = Array.IndexOf(registration.Replicas, context.Self.Value) >= 0;
+            if (!isReplicaHere)
             {
                 if (Find(name) is { } reassigned)
                     RemovePartition(reassigned, ErrorCode.NotLeaderOrFollower);
@@ -212,7 +213,11 @@ internal sealed partial class Partitions(
             var isNew = _hasFirstImage && change.Old?.Partition(number) is null;
             var hosted = GetOrCreateLog(name, change.Id, topic, registration, isNew);
             if (partition is null)
-                topic.Add(partition = new Partition(topic, name, context));
+            {
+                partition = new Partition(topic, name, context);
+                topic.Add(partition);
+            }
+
             partition.Apply(registration, hosted);
             fetchers.Update(partition, image.Cluster);
         }
@@ -236,11 +241,7 @@ internal sealed partial class Partitions(
         // partition has no such log. It stays new until its log has been created.
         isNew |= _missingLogs.GetValueOrDefault(name);
 
-        // A reserved ID, such as UNASSIGNED or LOST, names no real directory.
-        var isAssignmentUnusable =
-            DirectoryIds.IsReserved(assignedDirectory)
-            || (!isNew && MayBeInOfflineDirectory(registration, assignedDirectory));
-        Uuid? targetDirectory = isAssignmentUnusable ? null : assignedDirectory;
+        var targetDirectory = TargetDirectoryFor(registration, assignedDirectory, isNew);
         var (hosted, error) = directories.GetOrCreate(name, topicId, topic.Policy.Log, targetDirectory, isNew);
         if (error == ErrorCode.None)
         {
@@ -258,6 +259,17 @@ internal sealed partial class Partitions(
         if (_supportsDirectoryAssignment && actualDirectory != assignedDirectory)
             assignments.Enqueue(topicId, name.Partition, actualDirectory);
         return hosted;
+    }
+
+    /// <summary>Returns the assigned directory, or null if the log must not be created on that basis.</summary>
+    private Uuid? TargetDirectoryFor(PartitionRegistration registration, Uuid assignedDirectory, bool isNew)
+    {
+        // A reserved ID, such as UNASSIGNED or LOST, names no real directory.
+        if (DirectoryIds.IsReserved(assignedDirectory))
+            return null;
+        if (!isNew && MayBeInOfflineDirectory(registration, assignedDirectory))
+            return null;
+        return assignedDirectory;
     }
 
     /// <summary>

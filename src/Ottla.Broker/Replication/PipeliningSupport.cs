@@ -19,7 +19,7 @@ internal sealed class PipeliningSupport(PublishedMetadata cluster)
 {
     private const int Tag = 10_003;
 
-    private static readonly byte[] _level = [1];
+    private static readonly byte[] _tagValue = [1];
 
     /// <summary>Whether each follower announced support in its last full fetch, by broker ID.</summary>
     private readonly ConcurrentDictionary<int, bool> _followers = [];
@@ -27,11 +27,10 @@ internal sealed class PipeliningSupport(PublishedMetadata cluster)
     /// <summary>Called on a follower, to add the tagged field to an outgoing full fetch.</summary>
     public static void Announce(FetchRequest request)
     {
-        var isFullFetch = request.SessionEpoch <= 0;
-        if (!isFullFetch)
+        if (!IsFullFetch(request))
             return;
         request.UnknownTags ??= [];
-        request.UnknownTags.Add(new(Tag, _level));
+        request.UnknownTags.Add(new(Tag, _tagValue));
     }
 
     /// <summary>
@@ -40,7 +39,7 @@ internal sealed class PipeliningSupport(PublishedMetadata cluster)
     /// </summary>
     public void RecordFollowerSupport(BrokerId follower, FetchRequest request)
     {
-        if (request.SessionEpoch > 0 || cluster.Image.Cluster.Broker(follower) is null)
+        if (!IsFullFetch(request) || cluster.Image.Cluster.Broker(follower) is null)
             return;
         _followers[follower.Value] =
             request.UnknownTags?.Exists(static tag => tag.Tag == Tag && !tag.Data.IsEmpty) == true;
@@ -57,4 +56,6 @@ internal sealed class PipeliningSupport(PublishedMetadata cluster)
 
         return true;
     }
+
+    private static bool IsFullFetch(FetchRequest request) => request.SessionEpoch <= 0;
 }

@@ -77,37 +77,53 @@ internal sealed class RefusedBatches
     {
         using var locked = _gate.EnterScope();
         foreach (ref readonly var batch in batches)
-        {
-            ref readonly var header = ref batch.Header;
-            var error = commonError == ErrorCode.None ? batch.Error : commonError;
-            if (!header.HasProducerId || header.BaseSequence < 0)
-                continue;
-            var followsRefusedBatch = error != ErrorCode.None && GetEarlierRefusal(batch, nowMs) != ErrorCode.None;
-            if (followsRefusedBatch)
-                continue;
-            // This batch's result supersedes the producer's entry. A transient refusal adds a new one below.
-            _firstRefusalByProducer.Remove(header.ProducerId);
-            var isRetriable =
-                error is ErrorCode.KafkaStorageError or ErrorCode.NotEnoughReplicas or ErrorCode.NotLeaderOrFollower;
-            if (!isRetriable && !batch.MayLackPredecessor)
-                continue;
-            if (_firstRefusalByProducer.Count == ProducersMax)
-            {
-                // Some clients, such as librdkafka, cannot restart at sequence 0 after a sequence error. An empty log
-                // accepts such a client's batch only as the retry of a refusal in this table. If these producers
-                // evicted each other's entries before their retries arrived, none would ever succeed. So the existing
-                // entries stay.
-                if (batch.IsSequenceErrorFatal && batch.MayLackPredecessor && HasNoExpiredEntry(nowMs))
-                    continue;
-                _firstRefusalByProducer.RemoveAt(0);
-            }
+            RecordResult(batch, commonError == ErrorCode.None ? batch.Error : commonError, nowMs);
+    }
 
-            _latestExpiryMs = nowMs + RetentionMs;
-            _firstRefusalByProducer.Add(
-                header.ProducerId,
-                new Refusal(header.ProducerEpoch, header.BaseSequence, error, _latestExpiryMs)
-            );
-        }
+    /// <summary>The caller must hold the lock.</summary>
+    private void RecordResult(in PendingBatch batch, ErrorCode error, long nowMs)
+    {
+        ref readonly var header = ref batch.Header;
+        var isIdempotent = header.HasProducerId && header.BaseSequence >= 0;
+        if (!isIdempotent)
+            return;
+
+        // Only a producer's first refusal is remembered.
+        var followsRefusedBatch = error != ErrorCode.None && GetEarlierRefusal(batch, nowMs) != ErrorCode.None;
+        if (followsRefusedBatch)
+            return;
+
+        // This batch's result supersedes the producer's entry. A transient refusal adds a new one below.
+        _firstRefusalByProducer.Remove(header.ProducerId);
+        var isRetriable =
+            error is ErrorCode.KafkaStorageError or ErrorCode.NotEnoughReplicas or ErrorCode.NotLeaderOrFollower;
+        if (!isRetriable && !batch.MayLackPredecessor)
+            return;
+        if (!TryMakeRoomFor(batch, nowMs))
+            return;
+
+        _latestExpiryMs = nowMs + RetentionMs;
+        var refusal = new Refusal(header.ProducerEpoch, header.BaseSequence, error, _latestExpiryMs);
+        _firstRefusalByProducer.Add(header.ProducerId, refusal);
+    }
+
+    /// <summary>
+    /// Evicts the oldest entry if the table is full. Returns false if the existing entries must stay instead.
+    /// </summary>
+    private bool TryMakeRoomFor(in PendingBatch batch, long nowMs)
+    {
+        if (_firstRefusalByProducer.Count != ProducersMax)
+            return true;
+
+        // Some clients, such as librdkafka, cannot restart at sequence 0 after a sequence error. An empty log accepts
+        // such a client's batch only as the retry of a refusal in this table. If these producers evicted each other's
+        // entries before their retries arrived, none would ever succeed. So the existing entries stay.
+        var needsEntryToSucceed = batch.IsSequenceErrorFatal && batch.MayLackPredecessor;
+        if (needsEntryToSucceed && HasNoExpiredEntry(nowMs))
+            return false;
+
+        _firstRefusalByProducer.RemoveAt(0);
+        return true;
     }
 
     /// <summary>Whether no entry has expired. The oldest is first.</summary>

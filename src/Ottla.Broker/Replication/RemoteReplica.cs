@@ -28,8 +28,14 @@ internal sealed class RemoteReplica : IReplica
 
     public PartitionLog? Log => _partition.Log;
 
-    public LeaderEpoch? LeadingEpoch =>
-        _partition.LeaderEpoch is var epoch && _partition.CheckLeader(epoch) == ErrorCode.None ? epoch : null;
+    public LeaderEpoch? LeadingEpoch
+    {
+        get
+        {
+            var epoch = _partition.LeaderEpoch;
+            return _partition.CheckLeader(epoch) == ErrorCode.None ? epoch : null;
+        }
+    }
 
     public Offset LastStableOffset => Log is { } log ? _partition.LastStableOffset(log).Value : Offset.Zero;
 

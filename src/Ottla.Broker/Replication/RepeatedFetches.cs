@@ -29,7 +29,8 @@ internal sealed class RepeatedFetches
         var slots = _slots;
         if (index >= slots.Length)
             _slots = slots = new (Offset, int)[replicas.Length];
-        slots[index] = (from, slots[index].From == from ? slots[index].Count + 1 : 1);
+        var isSameOffset = slots[index].From == from;
+        slots[index] = (from, Count: isSameOffset ? slots[index].Count + 1 : 1);
         return slots[index].Count == SuspectCount;
     }
 }

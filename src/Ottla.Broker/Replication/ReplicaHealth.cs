@@ -116,26 +116,29 @@ internal sealed class ReplicaHealth(
     {
         if (partition.Registration is not { } registration)
             return;
-        // A follower's latency counts only if the ISR could do without it, and this leader is not the cause: through a
-        // throttle, its own delays or a damaged log. The bytes always count.
-        // IsrFloor is min.insync.replicas, but at least 2.
+
+        // A follower's latency counts only if the ISR could do without it, and this leader is not the cause. The bytes
+        // always count. IsrFloor is min.insync.replicas, but at least 2.
         var canShrink = isrState.ReplicaCount > partition.Leader.IsrFloor;
         foreach (var (broker, sample) in isrState.TakeFetchSamples(nowMs))
         {
             var isInSync = isrState.Isr.Contains(broker);
-            var isDelayedByLeader =
-                IsThrottled(partition, broker)
-                || leaderDelays.MayHaveDelayed(broker)
-                || partition.Log?.Integrity.IsDamaged == true;
+            var isDelayedByLeader = MayBeDelayedByLeader(partition, broker);
             var hasFailedOnItsOwn = !isInSync && sample.LongestMs >= FailedAfterMs;
             var countsLatency = canShrink && !isDelayedByLeader && !hasFailedOnItsOwn;
+            var counted = countsLatency ? sample : new LatencySample(CompletedMs: null, PendingMs: 0, sample.Bytes);
+
             var key = (new FollowerDirectory(broker, registration.DirectoryOf(broker)), isInSync);
             ref var merged = ref CollectionsMarshal.GetValueRefOrAddDefault(_samplesByFollowerDirectory, key, out _);
-            merged = merged.Merge(
-                countsLatency ? sample : new LatencySample(CompletedMs: null, PendingMs: 0, sample.Bytes)
-            );
+            merged = merged.Merge(counted);
         }
     }
+
+    /// <summary>Whether a throttle, this leader's own delays or its damaged log may slow the follower down.</summary>
+    private bool MayBeDelayedByLeader(Partition partition, int follower) =>
+        IsThrottled(partition, follower)
+        || leaderDelays.MayHaveDelayed(follower)
+        || partition.Log?.Integrity.IsDamaged == true;
 
     private bool IsThrottled(Partition partition, int follower)
     {

@@ -71,7 +71,8 @@ internal struct SlowWritePredictor
     /// <summary>Returns how many fast writes must follow this stall before the log counts as fast again.</summary>
     private readonly int RequiredFastWritesAfterStall(long started, TimeSpan duration)
     {
-        if (started >= _holdDownEndTimestamp)
+        var isFirstStallOfPeriod = started >= _holdDownEndTimestamp;
+        if (isFirstStallOfPeriod)
             return InitialRequiredFastWrites;
         if (duration >= DiskActivity.Slow)
             return RequiredFastWritesMax;

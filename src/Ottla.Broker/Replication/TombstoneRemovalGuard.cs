@@ -104,11 +104,9 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
         var notice = NoticeForHighWatermark() with { HasGaps = log.Integrity.HasOffsetGaps && !log.Settings.Compact };
 
         // A tiered topic is no longer compacted, and its new replicas do not copy from the start.
-        if (
-            log.State.TombstoneRemovalsOrNull is not { } history
-            || log.Settings.IsTiered
-            || !history.MayLackTombstonesFrom(from.Value)
-        )
+        if (log.State.TombstoneRemovalsOrNull is not { } history || log.Settings.IsTiered)
+            return notice;
+        if (!history.MayLackTombstonesFrom(from.Value))
             return notice;
 
         // The version is odd while a removal is in progress.
@@ -152,10 +150,17 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
         if (history.RefetchedFrom == leaderLogVersion)
             return FollowerAppendDecision.Append;
 
-        // The records so far came from another leader epoch, or from before another removal, so the copy should
-        // restart. That loses nothing, because the leader has flushed more committed records than this log holds. Even
-        // so, a replica that could be elected never discards its log: an ISR member waits, and an ELR member continues
-        // to append.
+        return DecideAfterInterruptedCopy();
+    }
+
+    /// <summary>
+    /// The records so far came from another leader epoch, or from before another removal, so the copy should restart.
+    /// That loses nothing, because the leader has flushed more committed records than this log holds. Even so, a
+    /// replica that could be elected never discards its log: an ISR member waits, and an ELR member continues to
+    /// append.
+    /// </summary>
+    private FollowerAppendDecision DecideAfterInterruptedCopy()
+    {
         var registration = partition.Registration!;
         if (registration.Isr.Contains(self.Value))
             return FollowerAppendDecision.Wait;

@@ -30,26 +30,39 @@ internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudg
         var brokerSettings = settings.Current;
         // The topic's overrides, plus the configs that an internal topic must have.
         var effectiveOverrides = InternalTopicConfigs.Enforce(topic, overrides);
-        if (effectiveOverrides.Count > 0)
-        {
-            // The configured values that are replaced by safe ones, as "name=value".
-            string[] unsafeConfigs = [.. InternalTopicConfigs.Overridden(topic, brokerSettings.Config, overrides)];
-            LogUnsafeConfigsOnce(topic, unsafeConfigs);
+        return effectiveOverrides.Count > 0
+            ? CreateOwnPolicy(topic, brokerSettings, overrides, effectiveOverrides)
+            : GetDefaultPolicy(brokerSettings);
+    }
 
-            // Each log directory reserves some space for when its disk is full. The remote log metadata topic may use
-            // that reserve, because tiered topics can free local space only while this topic can be written.
-            var policy = CreatePolicy(
-                brokerSettings,
-                brokerSettings.ForTopic(effectiveOverrides),
-                unsafeConfigs,
-                usesReserve: topic == TieringHost.MetadataTopicName,
-                isInternal: InternalTopicConfigs.IsInternal(topic)
-            );
-            if (policy.ValidatesSchemas)
-                _hasValidatedSchemas = true;
-            return policy;
-        }
+    private TopicPolicy CreateOwnPolicy(
+        string topic,
+        BrokerSettings brokerSettings,
+        IReadOnlyDictionary<string, string> overrides,
+        IReadOnlyDictionary<string, string> effectiveOverrides
+    )
+    {
+        // The configured values that are replaced by safe ones, as "name=value".
+        string[] unsafeConfigs = [.. InternalTopicConfigs.Overridden(topic, brokerSettings.Config, overrides)];
+        LogUnsafeConfigsOnce(topic, unsafeConfigs);
 
+        // Each log directory reserves some space for when its disk is full. The remote log metadata topic may use that
+        // reserve, because tiered topics can free local space only while this topic can be written.
+        var policy = CreatePolicy(
+            brokerSettings,
+            brokerSettings.ForTopic(effectiveOverrides),
+            unsafeConfigs,
+            usesReserve: topic == TieringHost.MetadataTopicName,
+            isInternal: InternalTopicConfigs.IsInternal(topic)
+        );
+        if (policy.ValidatesSchemas)
+            _hasValidatedSchemas = true;
+        return policy;
+    }
+
+    /// <summary>The policy of all topics without overrides. It is rebuilt when the broker's settings change.</summary>
+    private TopicPolicy GetDefaultPolicy(BrokerSettings brokerSettings)
+    {
         if (_defaultPolicy is null || !ReferenceEquals(_settingsOfDefaultPolicy, brokerSettings))
         {
             _defaultPolicy = CreatePolicy(

@@ -29,7 +29,8 @@ internal sealed class UnderReplicatedPartitions
         var isUnderMinIsr =
             isr.Length < Math.Min(registration.Replicas.Length, partition.Topic.Policy.MinInsyncReplicas);
         // As in the metrics, a replica that a reassignment is still copying is not missing (KIP-352).
-        if (!isUnderMinIsr && isr.Length >= registration.Replicas.Length - registration.AddingReplicas.Length)
+        var expectedIsrSize = registration.Replicas.Length - registration.AddingReplicas.Length;
+        if (!isUnderMinIsr && isr.Length >= expectedIsrSize)
             return;
         // The example is the first affected partition, until the first one below the minimum ISR replaces it.
         var isBestExample = UnderReplicated == 0 || (isUnderMinIsr && UnderMinIsr == 0);

@@ -60,7 +60,11 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
 
     // These three are guarded by the state machine's lock.
     private readonly List<Task> _tasks = [];
+
+    /// <summary>The run that is applying a response, which the watchdog would replace. Null if there is none.</summary>
     private FetchLoopRun? _applyingRun;
+
+    /// <summary>The size of the copied records that wait for a disk thread.</summary>
     private long _copiedBytes;
 
     public FetchResponseApplier(
@@ -104,17 +108,8 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     /// </summary>
     public async Task ApplyAll(FetchResponse response, FetchLoopRun run)
     {
-        lock (_stateMachine)
-        {
-            _stateMachine.HandleFetchResponse(response, _context.NowMs, run.Commands);
-            foreach (var command in run.Commands)
-                FetchedBytes += command.Records.Length;
-
-            if (run.Commands.Count == 0)
-                return;
-            _applyingRun = run;
-            run.PendingFlushes = null;
-        }
+        if (!TryBeginApplying(response, run))
+            return;
 
         _watchdog.Change(_stallLimit, Timeout.InfiniteTimeSpan);
         while (OffloadSlowAndTakeNextCommand(run, out var mayBlock) is { } command)
@@ -124,7 +119,8 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
             var isOnNetworkThread = Turn.Current is not null;
             if (mayBlock && isOnNetworkThread)
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            var flushed = _fetchLoop.Apply(command, run.BatchBuffer)?.Follower.FlushIfDue();
+            var partition = _fetchLoop.Apply(command, run.BatchBuffer);
+            var flushed = partition?.Follower.FlushIfDue();
             if (TryCompleteCommand(run, command, flushed))
                 continue;
 
@@ -154,6 +150,26 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         catch (TimeoutException)
         {
             SuspendUnflushed(flushes);
+        }
+    }
+
+    /// <summary>
+    /// Turns the response into the run's commands, and puts the run under the watchdog. Returns false if there is
+    /// nothing to apply.
+    /// </summary>
+    private bool TryBeginApplying(FetchResponse response, FetchLoopRun run)
+    {
+        lock (_stateMachine)
+        {
+            _stateMachine.HandleFetchResponse(response, _context.NowMs, run.Commands);
+            foreach (var command in run.Commands)
+                FetchedBytes += command.Records.Length;
+
+            if (run.Commands.Count == 0)
+                return false;
+            _applyingRun = run;
+            run.PendingFlushes = null;
+            return true;
         }
     }
 
@@ -202,8 +218,8 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the next command that the fetch loop can apply itself, and starts any earlier commands that may block on
-    /// other threads. Returns null if none is left, which includes a run that was replaced.
+    /// Returns the next command that the fetch loop can apply itself. Queued commands before it that are known to be
+    /// slow are started on other threads. Returns null if none is left, which includes a run that was replaced.
     /// </summary>
     /// <param name="mayBlock">Whether the returned command may wait for the disk or for the log's writer lock.</param>
     private FollowerCommand? OffloadSlowAndTakeNextCommand(FetchLoopRun run, out bool mayBlock)
@@ -270,12 +286,15 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         }
 
         _copiedBytes += command.Records.Length;
+        if (command.Action == FollowerAction.StartAfterRemote)
+        {
+            TrackUntilDisposal(StartAfterRemote(partition, command));
+            return;
+        }
+
         // The records are copied, because the response is disposed before the disk thread has appended them.
-        TrackUntilDisposal(
-            command.Action == FollowerAction.StartAfterRemote
-                ? StartAfterRemote(partition, command)
-                : ApplyOnDiskThread(partition, command with { Records = command.Records.ToArray() })
-        );
+        var withCopiedRecords = command with { Records = command.Records.ToArray() };
+        TrackUntilDisposal(ApplyOnDiskThread(partition, withCopiedRecords));
     }
 
     /// <summary>

@@ -9,9 +9,14 @@ namespace Ottla.Broker.Replication.Following;
 /// </summary>
 /// <remarks>
 /// <para>
-/// It does no I/O: the time and the log positions are passed in, and the result of each command comes back through
-/// <see cref="HandleOutcome"/>. Owned by its fetcher, under one lock.
+/// It does no I/O: the time and the log positions are passed in. Owned by its fetcher, under one lock. One round of the
+/// fetcher calls:
 /// </para>
+/// <list type="number">
+/// <item><see cref="BuildNextFetch"/>, which leaves out the partitions that are delayed or stopped.</item>
+/// <item><see cref="HandleFetchResponse"/>, which queues an append or a truncation for each partition.</item>
+/// <item><see cref="HandleOutcome"/> for each applied command, which sets the partition's next fetch offset.</item>
+/// </list>
 /// <para>
 /// It uses a fetch session (KIP-227), so the cost of a round depends on the partitions that changed and not on their
 /// total. Each request carries the last fetched epoch, and the response reports any divergence (KIP-595), so
@@ -25,6 +30,7 @@ namespace Ottla.Broker.Replication.Following;
 internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> selfEpoch, FollowerLimits limits)
 {
     private const int InitialSessionEpoch = 0;
+    private const int NoSessionId = 0;
 
     /// <summary>The end of a suspended partition's pause: never, until <see cref="Resume"/> is called.</summary>
     private const long UntilResumed = long.MaxValue;
@@ -80,15 +86,16 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     /// <summary>Starts following a partition, or continues in a new leader epoch.</summary>
     public void Follow(FollowKey key, LeaderEpoch epoch, in FollowerPosition position)
     {
+        var partition = Find(key);
         // An ISR change within the same leader epoch does not affect fetching.
-        if (
-            _followed.TryGetValue(key, out var partition)
-            && partition.Epoch == epoch
-            && partition.State == FollowState.Fetching
-        )
+        if (partition is { State: FollowState.Fetching } && partition.Epoch == epoch)
             return;
         if (partition is null)
-            _followed.Add(key, partition = new FollowedPartition(key));
+        {
+            partition = new FollowedPartition(key);
+            _followed.Add(key, partition);
+        }
+
         partition.Follow(epoch, position);
         MarkChanged(partition);
     }
@@ -178,16 +185,12 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         {
             // After any top-level error, such as an unknown session or a wrong session epoch, send a full fetch.
             if (response.ErrorCode == ErrorCode.FetchSessionIdNotFound)
-                _sessionId = 0;
+                _sessionId = NoSessionId;
             _sessionEpoch = InitialSessionEpoch;
             return;
         }
 
-        _sessionId = response.SessionId;
-        // The session epoch wraps around to 1, because 0 would start a new session.
-        var nextEpoch = _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
-        // Session ID 0 means that the leader keeps no session, so the next fetch is a full one too.
-        _sessionEpoch = response.SessionId == 0 ? InitialSessionEpoch : nextEpoch;
+        AdvanceSession(response.SessionId);
         foreach (var topic in response.Responses)
         {
             foreach (var data in topic.Partitions)
@@ -204,6 +207,15 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         }
     }
 
+    private void AdvanceSession(int sessionId)
+    {
+        _sessionId = sessionId;
+        // The session epoch wraps around to 1, because 0 would start a new session.
+        var nextEpoch = _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
+        // If the leader keeps no session, the next fetch is a full one too.
+        _sessionEpoch = sessionId == NoSessionId ? InitialSessionEpoch : nextEpoch;
+    }
+
     /// <summary>Decides from the leader's start and end offsets how an out-of-range partition recovers.</summary>
     public FollowerCommand? HandleLeaderOffsets(
         FollowKey key,
@@ -214,10 +226,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         long nowMs
     )
     {
-        if (
-            _followed.GetValueOrDefault(key) is not { State: FollowState.OutOfRange } partition
-            || partition.Epoch != epoch
-        )
+        if (FindInEpoch(key, epoch) is not { State: FollowState.OutOfRange } partition)
             return null;
         // A newer leader epoch exists, so stop fetching until the metadata brings it.
         if (error == ErrorCode.FencedLeaderEpoch)
@@ -264,7 +273,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     /// <summary>Updates the partition with the result of a command.</summary>
     public void HandleOutcome(in FollowerCommand command, in FollowerOutcome outcome, long nowMs)
     {
-        if (_followed.GetValueOrDefault(command.Key) is not { } partition || partition.Epoch != command.Epoch)
+        if (FindInEpoch(command.Key, command.Epoch) is not { } partition)
             return;
         var before = partition.Position;
         partition.MoveTo(outcome.Position);
@@ -299,9 +308,13 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         }
     }
 
+    /// <summary>Returns the partition, or null if it is no longer followed in this leader epoch.</summary>
+    private FollowedPartition? FindInEpoch(FollowKey key, LeaderEpoch epoch) =>
+        Find(key) is { } partition && partition.Epoch == epoch ? partition : null;
+
     private void DelayUntil(in FollowerCommand command, long untilMs)
     {
-        if (_followed.GetValueOrDefault(command.Key) is not { } partition || partition.Epoch != command.Epoch)
+        if (FindInEpoch(command.Key, command.Epoch) is not { } partition)
             return;
         partition.DelayUntil(untilMs);
         MarkChanged(partition);
@@ -321,7 +334,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         {
             case ErrorCode.None:
                 partition.LeaderHighWatermark = new(data.HighWatermark);
-                break;
+                return TruncateOrAppendCommand(partition, data);
             case ErrorCode.OffsetOutOfRange:
                 partition.MarkOutOfRange();
                 _outOfRange.Add(partition);
@@ -341,8 +354,15 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                     OnPersistentError?.Invoke(partition.Key, data.ErrorCode);
                 return null;
         }
+    }
 
-        if (data.DivergingEpoch.Epoch >= 0)
+    private static FollowerCommand TruncateOrAppendCommand(
+        FollowedPartition partition,
+        FetchResponse.PartitionData data
+    )
+    {
+        var hasDiverged = data.DivergingEpoch.Epoch >= 0;
+        if (hasDiverged)
         {
             return new FollowerCommand(
                 partition.Key,
@@ -396,22 +416,29 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 partition.DelayUntil(nowMs + throttleMs);
         }
 
-        if (!partition.MayFetch(nowMs))
-        {
-            var isDueLater = partition.State != FollowState.Stopped && partition.NotBeforeMs > nowMs;
-            if (isDueLater && !partition.IsDelayed)
-            {
-                partition.IsDelayed = true;
-                _delayed.Add(partition);
-            }
+        if (partition.MayFetch(nowMs))
+            AddToRequest(partition, request);
+        else
+            LeaveOutOfSession(partition, nowMs);
+    }
 
-            // Remove it from the session meanwhile, or the leader would keep sending its records.
-            if (partition.IsInSession && _sessionEpoch != InitialSessionEpoch)
-                _toForget.Add(partition.Key);
-            partition.IsInSession = false;
-            return;
+    private void LeaveOutOfSession(FollowedPartition partition, long nowMs)
+    {
+        var isDueLater = partition.State != FollowState.Stopped && partition.NotBeforeMs > nowMs;
+        if (isDueLater && !partition.IsDelayed)
+        {
+            partition.IsDelayed = true;
+            _delayed.Add(partition);
         }
 
+        // Remove it from the session meanwhile, or the leader would keep sending its records.
+        if (partition.IsInSession && _sessionEpoch != InitialSessionEpoch)
+            _toForget.Add(partition.Key);
+        partition.IsInSession = false;
+    }
+
+    private void AddToRequest(FollowedPartition partition, FetchRequest request)
+    {
         if (!_requestTopics.TryGetValue(partition.Key.TopicId, out var topic))
         {
             _requestTopics.Add(partition.Key.TopicId, topic = new() { TopicId = partition.Key.TopicId });

@@ -226,12 +226,9 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         if (run.IsReplaced)
             return;
         // A session error only leads to a full fetch, so it does not count as a failure.
-        if (
-            response.Message.ErrorCode
-            is ErrorCode.None
-                or ErrorCode.FetchSessionIdNotFound
-                or ErrorCode.InvalidFetchSessionEpoch
-        )
+        var isSessionError =
+            response.Message.ErrorCode is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch;
+        if (response.Message.ErrorCode == ErrorCode.None || isSessionError)
         {
             if (_consecutiveFailures > 0)
                 LogHealed(_context.Log, _leaderId, Address);
@@ -331,16 +328,10 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         {
             var (endError, end) = ends.GetValueOrDefault(key, (ErrorCode.UnknownTopicOrPartition, Offset.None));
             var (startError, start) = starts.GetValueOrDefault(key, (ErrorCode.UnknownTopicOrPartition, Offset.None));
+            var error = endError == ErrorCode.None ? startError : endError;
             FollowerCommand? command;
             lock (_stateMachine)
-                command = _stateMachine.HandleLeaderOffsets(
-                    key,
-                    epoch,
-                    endError == ErrorCode.None ? startError : endError,
-                    start,
-                    end,
-                    _context.NowMs
-                );
+                command = _stateMachine.HandleLeaderOffsets(key, epoch, error, start, end, _context.NowMs);
             if (command is { } found)
                 Apply(found, run.BatchBuffer);
         }
@@ -355,8 +346,28 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         long timestamp
     )
     {
+        var request = BuildListOffsetsRequest(outOfRange, timestamp, out var topicIdsByName);
+        if (request.Topics.Count == 0)
+            return null;
+        using var response = await _link.ListOffsets(request).ConfigureAwait(false);
+        if (!response.HasMessage)
+        {
+            await BackOffAfterFailure(response.Error).ConfigureAwait(false);
+            return null;
+        }
+
+        return OffsetsByPartition(response.Message, topicIdsByName);
+    }
+
+    /// <param name="topicIdsByName">The IDs of the requested topics, which ListOffsets identifies by name.</param>
+    private ListOffsetsRequest BuildListOffsetsRequest(
+        List<(FollowKey Key, LeaderEpoch Epoch)> outOfRange,
+        long timestamp,
+        out Dictionary<string, Uuid> topicIdsByName
+    )
+    {
         var request = new ListOffsetsRequest { ReplicaId = _context.Self.Value };
-        var topicIdsByName = new Dictionary<string, Uuid>(StringComparer.Ordinal);
+        topicIdsByName = new Dictionary<string, Uuid>(StringComparer.Ordinal);
         lock (_stateMachine)
         {
             foreach (var (key, epoch) in outOfRange)
@@ -378,25 +389,24 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             }
         }
 
-        if (request.Topics.Count == 0)
-            return null;
-        using var response = await _link.ListOffsets(request).ConfigureAwait(false);
-        if (!response.HasMessage)
-        {
-            await BackOffAfterFailure(response.Error).ConfigureAwait(false);
-            return null;
-        }
+        return request;
+    }
 
+    private static Dictionary<FollowKey, (ErrorCode Error, Offset Offset)> OffsetsByPartition(
+        ListOffsetsResponse response,
+        Dictionary<string, Uuid> topicIdsByName
+    )
+    {
         var found = new Dictionary<FollowKey, (ErrorCode, Offset)>();
-        foreach (var topic in response.Message.Topics)
+        foreach (var topic in response.Topics)
         {
             if (!topicIdsByName.TryGetValue(topic.Name, out var id))
                 continue;
             foreach (var partition in topic.Partitions)
-                found[new FollowKey(id, partition.PartitionIndex)] = (
-                    partition.ErrorCode,
-                    new Offset(partition.Offset)
-                );
+            {
+                var key = new FollowKey(id, partition.PartitionIndex);
+                found[key] = (partition.ErrorCode, new Offset(partition.Offset));
+            }
         }
 
         return found;

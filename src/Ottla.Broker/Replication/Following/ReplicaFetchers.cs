@@ -93,16 +93,12 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
         var hasStoppedFetchers = false;
         foreach (var (id, leader) in _fetchersByLeader.ToArray())
         {
-            if (AddressOf(id, cluster) == leader.Address && leader.Fetchers.Length == FetcherCount)
+            var isUnchanged = AddressOf(id, cluster) == leader.Address && leader.Fetchers.Length == FetcherCount;
+            if (isUnchanged)
                 continue;
             hasStoppedFetchers = true;
             _fetchersByLeader.Remove(id);
-            var partitionsOfLeader = _assignments
-                .Where(entry => entry.Value.Leader == id)
-                .Select(entry => entry.Key)
-                .ToArray();
-            foreach (var partition in partitionsOfLeader)
-                _assignments.Remove(partition);
+            RemoveAssignmentsTo(id);
             StopFetchers(leader);
         }
 
@@ -147,6 +143,13 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     }
 
     private int FetcherCount => Math.Max(1, fetchersPerLeader());
+
+    private void RemoveAssignmentsTo(int leaderId)
+    {
+        var partitions = _assignments.Where(entry => entry.Value.Leader == leaderId).Select(entry => entry.Key);
+        foreach (var partition in partitions.ToArray())
+            _assignments.Remove(partition);
+    }
 
     private ReplicaFetcher GetOrCreateFetcher(Partition partition, int leaderId, ClusterImage cluster)
     {
