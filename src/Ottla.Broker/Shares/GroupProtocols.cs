@@ -43,12 +43,11 @@ internal sealed class GroupProtocols(PublishedMetadata cluster, DynamicSettings 
     /// Returns the group's settings, but without a dead-letter topic while `share.version` is below 2. Records that
     /// wait for their dead letter are stored in the Archiving state, which older brokers cannot read.
     /// </summary>
-    public ShareGroupSettings LimitToFeatureLevel(ShareGroupSettings group) =>
-        group.DeadLetterTopic.Length == 0
-        || cluster.Image.Features.Level(FeatureCatalog.ShareVersionName) >= DeadLettersLevel
-            ? group
-            : group with
-            {
-                DeadLetterTopic = "",
-            };
+    public ShareGroupSettings LimitToFeatureLevel(ShareGroupSettings group)
+    {
+        if (group.DeadLetterTopic.Length == 0)
+            return group;
+        var supportsDeadLetters = cluster.Image.Features.Level(FeatureCatalog.ShareVersionName) >= DeadLettersLevel;
+        return supportsDeadLetters ? group : group with { DeadLetterTopic = "" };
+    }
 }

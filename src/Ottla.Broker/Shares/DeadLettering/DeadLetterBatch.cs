@@ -90,26 +90,36 @@ internal sealed class DeadLetterBatch(
             var bytes = new byte[file.Length];
             using (file)
                 file.ReadInto(bytes);
-            try
-            {
-                if (!TryAddLettersForRecords(range, bytes))
-                    return false;
-            }
-            catch (MalformedMessageException)
-            {
-                // The source batch cannot be decoded, so each of its remaining offsets gets a letter without contents.
-                while (LastProcessedOffset < Math.Min(range.Last, slice.NextOffset.Value - 1))
-                {
-                    if (!TryAddWithoutContents(range, LastProcessedOffset + 1))
-                        return false;
-                }
-            }
+            if (!TryAddLettersForSourceBatch(range, bytes, lastBatchOffset: slice.NextOffset.Value - 1))
+                return false;
         }
 
         // If the read found nothing more, the rest of the range has no records and counts as processed.
         var readHasAdvanced = slice.NextOffset.Value > LastProcessedOffset + 1 || slice.Records is not null;
         LastProcessedOffset = readHasAdvanced ? Math.Min(range.Last, slice.NextOffset.Value - 1) : range.Last;
         return true;
+    }
+
+    /// <summary>
+    /// Adds the letters for one source batch. If it cannot be decoded, each of its remaining offsets gets a letter
+    /// without contents. Returns false if the batch of letters is full.
+    /// </summary>
+    private bool TryAddLettersForSourceBatch(in InFlightRange range, byte[] batch, long lastBatchOffset)
+    {
+        try
+        {
+            return TryAddLettersForRecords(range, batch);
+        }
+        catch (MalformedMessageException)
+        {
+            while (LastProcessedOffset < Math.Min(range.Last, lastBatchOffset))
+            {
+                if (!TryAddWithoutContents(range, LastProcessedOffset + 1))
+                    return false;
+            }
+
+            return true;
+        }
     }
 
     /// <summary>
@@ -161,10 +171,12 @@ internal sealed class DeadLetterBatch(
             ),
         ];
         var size = MaxRecordSize(recordKey, value, headers);
-        if (Count > 0 && _estimatedBatchBytes + size > Math.Min(bytesMax, TargetBatchBytes))
+        var batchBytesWithLetter = _estimatedBatchBytes + size;
+        var isBatchFull = Count > 0 && batchBytesWithLetter > Math.Min(bytesMax, TargetBatchBytes);
+        if (isBatchFull)
             return false;
         var hasContents = !recordKey.IsNull || !value.IsNull || originalHeaders.Length > 0;
-        if (hasContents && _estimatedBatchBytes + size > bytesMax)
+        if (hasContents && batchBytesWithLetter > bytesMax)
             return TryAddWithoutContents(range, offset);
         _builder.Append(nowMs, recordKey, value, headers);
         _estimatedBatchBytes += size;

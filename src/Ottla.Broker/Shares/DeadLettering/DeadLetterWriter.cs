@@ -65,16 +65,11 @@ internal sealed partial class DeadLetterWriter(
         // The group has no dead-letter topic, so there is nothing to write.
         if (name.Length == 0)
             return ranges[^1].Last;
+
         var config = settings.Current.Config;
         var topic = cluster.Image.Topics.Find(name);
         var topicConfigs = cluster.Image.Configs.Of(new(ConfigResourceType.Topic, name));
-        bool? isEnabledOnTopic = topic is null
-            ? null
-            : config.TopicValueOf(DeadLetters.EnableConfig, topicConfigs).AsBoolean();
-        var requiredPrefix = config.ValueOf(DeadLetters.PrefixConfig).AsText() ?? "";
-        var mayAutoCreate = config.ValueOf(DeadLetters.AutoCreateConfig).AsBoolean();
-        var unusableReason = DeadLetters.WhyUnusable(name, isEnabledOnTopic, requiredPrefix, mayAutoCreate);
-        if (unusableReason is not null)
+        if (WhyUnusable(name, topicExists: topic is not null, topicConfigs, config) is { } unusableReason)
             return SkipAndLog(key, source, name, ranges, ranges[^1].Last, unusableReason);
         if (topic is null)
             return await CreateDeadLetterTopic(key, source, name, ranges).ConfigureAwait(false);
@@ -83,10 +78,10 @@ internal sealed partial class DeadLetterWriter(
         if (Build(key, source, ranges, groupSettings, bytesMax) is not { } built)
             return null;
         var (batch, count, lastOffset) = built;
-        var error =
-            count == 0
-                ? ErrorCode.None
-                : await Produce(topic, key.Partition % topic.PartitionCount, batch).ConfigureAwait(false);
+        // There are no letters if the offsets have no records, as with transaction markers.
+        var error = ErrorCode.None;
+        if (count > 0)
+            error = await Produce(topic, key.Partition % topic.PartitionCount, batch).ConfigureAwait(false);
         if (error == ErrorCode.None)
         {
             counters.AddDeadLetters(count);
@@ -95,12 +90,29 @@ internal sealed partial class DeadLetterWriter(
 
         // POLICY_VIOLATION is retried too: a topic that a mirror or restore is filling is read-only just until that
         // ends.
-        if (!error.IsRetriable() && error != ErrorCode.PolicyViolation)
+        var shouldRetry = error.IsRetriable() || error == ErrorCode.PolicyViolation;
+        if (!shouldRetry)
             return SkipAndLog(key, source, name, ranges, lastOffset, $"it rejected them with {error.ProtocolName()}");
         var shouldLog = _delayWarningLimiter.MaySay(out var suppressed);
         if (shouldLog)
             LogDelayed(log, Quote.Of(key.Group), source.Name, name, error.ProtocolName(), suppressed);
         return null;
+    }
+
+    /// <summary>Returns why the configs do not allow this dead-letter topic, or null if they do.</summary>
+    private static string? WhyUnusable(
+        string name,
+        bool topicExists,
+        IReadOnlyDictionary<string, string> topicConfigs,
+        EffectiveConfig config
+    )
+    {
+        bool? isEnabledOnTopic = topicExists
+            ? config.TopicValueOf(DeadLetters.EnableConfig, topicConfigs).AsBoolean()
+            : null;
+        var requiredPrefix = config.ValueOf(DeadLetters.PrefixConfig).AsText() ?? "";
+        var mayAutoCreate = config.ValueOf(DeadLetters.AutoCreateConfig).AsBoolean();
+        return DeadLetters.WhyUnusable(name, isEnabledOnTopic, requiredPrefix, mayAutoCreate);
     }
 
     /// <summary>

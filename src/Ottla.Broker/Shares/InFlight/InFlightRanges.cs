@@ -59,20 +59,7 @@ internal sealed class InFlightRanges(long start)
         }
         else
         {
-            index = IndexOf(piece.First);
-            var former = _ranges[index];
-            Invariant.That(piece.Last <= former.Last);
-            AdjustCounts(former, -piece.Size);
-            _ranges[index] = piece;
-
-            // Keep the parts of the former range after and before the piece.
-            if (piece.Last < former.Last)
-                _ranges.Insert(index + 1, former with { First = piece.Last + 1 });
-            if (piece.First > former.First)
-            {
-                _ranges.Insert(index, former with { Last = piece.First - 1 });
-                index++;
-            }
+            index = ReplaceWithinRange(piece);
         }
 
         AdjustCounts(piece, piece.Size);
@@ -102,6 +89,27 @@ internal sealed class InFlightRanges(long start)
             if (range.IsDirty != isDirty)
                 range = range with { IsDirty = isDirty };
         }
+    }
+
+    /// <summary>Cuts the piece's offsets out of their range, and puts the piece there. Returns its index.</summary>
+    private int ReplaceWithinRange(in InFlightRange piece)
+    {
+        var index = IndexOf(piece.First);
+        var former = _ranges[index];
+        Invariant.That(piece.Last <= former.Last);
+        AdjustCounts(former, -piece.Size);
+        _ranges[index] = piece;
+
+        // Keep the parts of the former range after and before the piece.
+        if (piece.Last < former.Last)
+            _ranges.Insert(index + 1, former with { First = piece.Last + 1 });
+        if (piece.First > former.First)
+        {
+            _ranges.Insert(index, former with { Last = piece.First - 1 });
+            index++;
+        }
+
+        return index;
     }
 
     private int IndexOf(long offset)

@@ -137,13 +137,12 @@ internal sealed partial class InFlightRecords
     {
         if (_ranges.All.Length >= RangesMax)
             return _ranges.EndOffset;
-        var extension =
-            settings.RetryBackoffMs == 0
-                ? 0
-                : _ranges.DelayedCount
-                    + _ranges.CountOf(DeliveryState.Acknowledged)
-                    + _ranges.CountOf(DeliveryState.Archived);
-        return _ranges.StartOffset + extension + settings.RecordLocksMax;
+        var windowEnd = _ranges.StartOffset + settings.RecordLocksMax;
+        if (settings.RetryBackoffMs == 0)
+            return windowEnd;
+
+        var completeCount = _ranges.CountOf(DeliveryState.Acknowledged) + _ranges.CountOf(DeliveryState.Archived);
+        return windowEnd + completeCount + _ranges.DelayedCount;
     }
 
     private void ArchiveAvailable(long first, long last) =>
@@ -208,16 +207,8 @@ internal sealed partial class InFlightRecords
         {
             var deliveryCount = (short)Math.Min(range.DeliveryCount + 1, short.MaxValue);
             var reducedSize = ReducedDeliverySize(range);
-
-            // Records that failed repeatedly are delivered only together with others of the same delivery count.
-            if (Ranges.Count > 0)
-            {
-                var needsSeparateDelivery = _hasReducedSize
-                    ? Ranges[^1].DeliveryCount != deliveryCount
-                    : reducedSize is not null;
-                if (needsSeparateDelivery)
-                    return false;
-            }
+            if (NeedsSeparateDelivery(deliveryCount, needsReducedSize: reducedSize is not null))
+                return false;
 
             if (reducedSize is not null && !_hasReducedSize)
             {
@@ -226,21 +217,41 @@ internal sealed partial class InFlightRecords
             }
 
             var isStrict = request.IsStrict || _hasReducedSize;
-            var size = Math.Min(range.Size, isStrict ? Remaining : BatchRecordsMax);
-            if (range.First >= firstUndeliveredOffset)
-            {
-                // Only new records count against the window. Unless the limit is strict, a batch that begins inside it
-                // is taken whole.
-                var windowRemaining = windowEnd - range.First;
-                if (isStrict || windowRemaining <= 0)
-                    size = Math.Min(size, windowRemaining);
-            }
-
+            var size = AllowedSize(range, isStrict);
             if (size <= 0)
                 return false;
             Remaining -= size;
             AddOffsets(range.First, size, deliveryCount, maySplitHere: !isStrict && startsBatch);
             return size == range.Size;
+        }
+
+        /// <summary>
+        /// Whether records must wait for a later acquisition. Records that failed repeatedly are delivered only
+        /// together with others of the same delivery count.
+        /// </summary>
+        private readonly bool NeedsSeparateDelivery(short deliveryCount, bool needsReducedSize)
+        {
+            if (Ranges.Count == 0)
+                return false;
+            return _hasReducedSize ? Ranges[^1].DeliveryCount != deliveryCount : needsReducedSize;
+        }
+
+        /// <summary>
+        /// How many offsets of the range the record limit and the in-flight window allow. It can be zero or negative.
+        /// </summary>
+        private readonly long AllowedSize(in InFlightRange range, bool isStrict)
+        {
+            var size = Math.Min(range.Size, isStrict ? Remaining : BatchRecordsMax);
+
+            // Only new records count against the window.
+            var isRedelivery = range.First < firstUndeliveredOffset;
+            if (isRedelivery)
+                return size;
+
+            // Unless the limit is strict, a batch that begins inside the window is taken whole.
+            var windowRemaining = windowEnd - range.First;
+            var isTakenWhole = !isStrict && windowRemaining > 0;
+            return isTakenWhole ? size : Math.Min(size, windowRemaining);
         }
 
         /// <summary>

@@ -33,27 +33,7 @@ internal sealed partial class InFlightRecords
         _ranges = new InFlightRanges(startOffset);
         // Merging into an empty list drops the offsets before the start offset.
         foreach (var (first, last, state, deliveryCount) in StateRange.Merge([], stored, startOffset))
-        {
-            var range = new InFlightRange(first, last, state, Math.Max(deliveryCount, (short)0));
-            _ranges.Put(
-                state switch
-                {
-                    DeliveryState.Acknowledged or DeliveryState.Archived => range,
-
-                    // The stored state does not show whether an archiving record was rejected or reached the delivery
-                    // limit. A record below the limit can only have been rejected.
-                    DeliveryState.Archiving => range with
-                    {
-                        IsRejected = deliveryCount < settings.DeliveryCountLimit,
-                    },
-                    _ => range with
-                    {
-                        State = DeliveryState.Available,
-                        FirstDeliverySize = (int)Math.Min(range.Size, int.MaxValue),
-                    },
-                }
-            );
-        }
+            _ranges.Put(RestoreRange(new InFlightRange(first, last, state, deliveryCount), settings));
 
         _ranges.AdvanceStart();
     }
@@ -197,6 +177,22 @@ internal sealed partial class InFlightRecords
         HasChanges = true;
     }
 
+    /// <summary>Adds to a stored range what the share coordinator does not store.</summary>
+    private static InFlightRange RestoreRange(InFlightRange stored, ShareGroupSettings settings)
+    {
+        var range = stored with { DeliveryCount = Math.Max(stored.DeliveryCount, (short)0) };
+        if (range.IsComplete)
+            return range;
+
+        // The stored state does not show whether an archiving record was rejected or reached the delivery limit. A
+        // record below the limit can only have been rejected.
+        if (range.State == DeliveryState.Archiving)
+            return range with { IsRejected = stored.DeliveryCount < settings.DeliveryCountLimit };
+
+        var size = (int)Math.Min(range.Size, int.MaxValue);
+        return range with { State = DeliveryState.Available, FirstDeliverySize = size };
+    }
+
     private (ErrorCode Error, string? Message) ValidateAcknowledgement(
         string member,
         AcknowledgedRange acknowledged,
@@ -291,15 +287,14 @@ internal sealed partial class InFlightRecords
         }
     }
 
-    private void ArchiveOrDeadLetter(InFlightRange acquiredRange, bool isRejected, ShareGroupSettings settings) =>
-        PutAndMarkChanged(
-            settings.DeadLetterTopic.Length > 0
-                ? acquiredRange.WithState(DeliveryState.Archiving) with
-                {
-                    IsRejected = isRejected,
-                }
-                : acquiredRange.WithState(DeliveryState.Archived)
-        );
+    private void ArchiveOrDeadLetter(InFlightRange acquiredRange, bool isRejected, ShareGroupSettings settings)
+    {
+        var hasDeadLetterTopic = settings.DeadLetterTopic.Length > 0;
+        if (hasDeadLetterTopic)
+            PutAndMarkChanged(acquiredRange.WithState(DeliveryState.Archiving) with { IsRejected = isRejected });
+        else
+            PutAndMarkChanged(acquiredRange.WithState(DeliveryState.Archived));
+    }
 
     private void Archive(long first, long last, Func<InFlightRange, bool> shouldArchive)
     {

@@ -3,6 +3,7 @@ using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Broker.Shares.InFlight;
 using Ottla.Configuration.Settings;
+using Ottla.Log;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 
@@ -15,9 +16,18 @@ namespace Ottla.Broker.Shares.Leading;
 /// delivery limit, to the group's dead-letter topic.
 /// </summary>
 /// <remarks>
-/// Thread-safe, with one lock. The state is loaded at the first fetch. The instance is closed when this broker stops
-/// leading, when the coordinator fences a write, or when no share session uses the partition and no work is pending. A
-/// closed instance is never reused: the next fetch loads a new instance.
+/// <para>Thread-safe, with one lock. An instance goes through these states:</para>
+/// <list type="number">
+/// <item>Loading: the first share session attaches, and the state is read from the share coordinator.</item>
+/// <item>
+/// Loaded: fetches acquire records and members acknowledge them. One timer expires locks and retry delays, writes dead
+/// letters, and retries failed writes.
+/// </item>
+/// <item>
+/// Closed: this broker has stopped leading, the coordinator has fenced a write, or no session is attached and no work
+/// is pending. A closed instance is never reused: the next fetch loads a new instance.
+/// </item>
+/// </list>
 /// </remarks>
 /// <param name="onClosed">Called once, without the lock.</param>
 internal sealed class SharePartition(
@@ -40,15 +50,18 @@ internal sealed class SharePartition(
     private readonly ShareWaiters _waitingFetches = new();
     private readonly ShareStatePersister _statePersister = new(key, partition, services);
 
-    /// <summary>Null while loading.</summary>
+    // Both are null while loading.
     private InFlightRecords? _records;
     private ShareReader? _reader;
+
     private int _sessionCount;
     private ITimer? _timer;
 
     /// <summary>When the timer fires; long.MaxValue while it is not armed.</summary>
     private long _timerDueMs = long.MaxValue;
     private volatile bool _isClosed;
+
+    /// <summary>Whether <see cref="Load"/> or <see cref="CloseIfStateWasReset"/> is running.</summary>
     private bool _isReadingState;
 
     /// <summary>
@@ -140,43 +153,17 @@ internal sealed class SharePartition(
         Func<bool> sessionEnded
     )
     {
-        Acquisition acquisition = default;
+        Acquisition acquisition;
         bool needsPersist;
         lock (_gate)
         {
-            if (
-                _isClosed
-                || _records is null
-                || _awaitsOffsetResetCheck
-                || partition.Log is not { } log
-                || sessionEnded()
-            )
+            if (_isClosed || _records is null || _awaitsOffsetResetCheck)
                 return default;
-            var startBefore = _records.StartOffset;
+            if (partition.Log is not { } log || sessionEnded())
+                return default;
             try
             {
-                var emptyReads = 0;
-                while (emptyReads < EmptyReadsMax)
-                {
-                    var outcome = _reader!.ReadAndAcquire(
-                        log,
-                        request,
-                        maxBytes,
-                        atLeastOneBatch,
-                        settings,
-                        out acquisition
-                    );
-                    if (outcome == ShareReadOutcome.Done)
-                        break;
-
-                    // The read only skipped offsets without deliverable records, so read again.
-                    emptyReads++;
-                }
-
-                // Skipping or discarding offsets can move the in-flight window, which makes records available to other
-                // fetches.
-                if (emptyReads > 0 || _records.StartOffset != startBefore)
-                    WakeWaitersUnderLock();
+                acquisition = ReadAndAcquireUnderLock(log, request, maxBytes, atLeastOneBatch, settings);
             }
             catch (IOException fault)
             {
@@ -190,6 +177,34 @@ internal sealed class SharePartition(
 
         if (needsPersist)
             Unawaited.Watch(PersistChanges().AsTask(), services.Fault);
+        return acquisition;
+    }
+
+    /// <summary>
+    /// Acquires records from the log. It reads again while a read only skips offsets without deliverable records.
+    /// </summary>
+    private Acquisition ReadAndAcquireUnderLock(
+        PartitionLog log,
+        in AcquireRequest request,
+        int maxBytes,
+        bool atLeastOneBatch,
+        ShareGroupSettings settings
+    )
+    {
+        var startBefore = _records!.StartOffset;
+        Acquisition acquisition = default;
+        var emptyReads = 0;
+        while (emptyReads < EmptyReadsMax)
+        {
+            var outcome = _reader!.ReadAndAcquire(log, request, maxBytes, atLeastOneBatch, settings, out acquisition);
+            if (outcome == ShareReadOutcome.Done)
+                break;
+            emptyReads++;
+        }
+
+        // Skipping or discarding offsets can move the in-flight window, which makes records available to other fetches.
+        if (emptyReads > 0 || _records.StartOffset != startBefore)
+            WakeWaitersUnderLock();
         return acquisition;
     }
 
@@ -298,22 +313,27 @@ internal sealed class SharePartition(
     /// <summary>Closes this instance unless this broker has led the partition without interruption.</summary>
     public void CheckLeadership()
     {
-        if (
-            partition.Registration is { } registration
-            && partition.CheckLeader(registration.LeaderEpoch) == ErrorCode.None
-        )
-        {
-            lock (_gate)
-            {
-                // If the epoch rose by one, no other broker can have led in between, and the locks remain valid.
-                if (registration.LeaderEpoch.Value == _statePersister.LeaderEpoch.Value + 1)
-                    _statePersister.LeaderEpoch = registration.LeaderEpoch;
-                if (registration.LeaderEpoch <= _statePersister.LeaderEpoch)
-                    return;
-            }
-        }
+        if (!TryContinueLeadership())
+            Close();
+    }
 
-        Close();
+    /// <summary>
+    /// Returns whether this broker has led the partition ever since the state was loaded. If so, it adopts the current
+    /// leader epoch.
+    /// </summary>
+    private bool TryContinueLeadership()
+    {
+        if (partition.Registration is not { } registration)
+            return false;
+        if (partition.CheckLeader(registration.LeaderEpoch) != ErrorCode.None)
+            return false;
+        lock (_gate)
+        {
+            // If the epoch rose by one, no other broker can have led in between, and the locks remain valid.
+            if (registration.LeaderEpoch.Value == _statePersister.LeaderEpoch.Value + 1)
+                _statePersister.LeaderEpoch = registration.LeaderEpoch;
+            return registration.LeaderEpoch <= _statePersister.LeaderEpoch;
+        }
     }
 
     public void Close(ShareStateResult? loadFailure = null)
@@ -502,9 +522,10 @@ internal sealed class SharePartition(
         var hasDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters;
         var hasWriteToRetry = _writeRetryAtMs > 0 && _records.HasChanges && !_statePersister.IsWriting;
 
+        var dueMs = _records.NextDueMs;
         // Unless a write has failed, _writeRetryAtMs is 0, so dead letters are due at once.
-        var dueMs =
-            hasDeadLetters || hasWriteToRetry ? Math.Min(_writeRetryAtMs, _records.NextDueMs) : _records.NextDueMs;
+        if (hasDeadLetters || hasWriteToRetry)
+            dueMs = Math.Min(dueMs, _writeRetryAtMs);
         if (dueMs >= _timerDueMs)
             return;
         _timerDueMs = dueMs;
@@ -530,9 +551,13 @@ internal sealed class SharePartition(
             _timerDueMs = long.MaxValue;
             if (nowMs >= _writeRetryAtMs)
                 _writeRetryAtMs = 0;
-            services.Counters.AddExpiredLocks(_records!.Expire(services.SettingsOf(key.Group), nowMs));
-            writesDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters && _writeRetryAtMs == 0;
-            _isWritingDeadLetters |= writesDeadLetters;
+            var expiredLocks = _records!.Expire(services.SettingsOf(key.Group), nowMs);
+            services.Counters.AddExpiredLocks(expiredLocks);
+
+            var isBackingOff = _writeRetryAtMs != 0;
+            writesDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters && !isBackingOff;
+            if (writesDeadLetters)
+                _isWritingDeadLetters = true;
             WakeWaitersAndArmTimer();
         }
 

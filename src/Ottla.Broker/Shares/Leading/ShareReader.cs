@@ -123,13 +123,10 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         {
             // The offsets below the local log were handled above, so an offset that is out of range means that the log
             // was truncated or closed.
-            acquisition = new Acquisition(
-                slice.Error == ErrorCode.OffsetOutOfRange
-                    ? partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower)
-                    : slice.Error
-            );
-            var hasSkippedHole = TrySkipHole(from, slice.NextOffset.Value);
-            return hasSkippedHole ? ShareReadOutcome.ReadAgain : ShareReadOutcome.Done;
+            var isLogGone = slice.Error == ErrorCode.OffsetOutOfRange;
+            var error = isLogGone ? partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower) : slice.Error;
+            acquisition = new Acquisition(error);
+            return SkipHoleIfAny(from, slice.NextOffset.Value);
         }
 
         if (AcquireFromListedBatches(request, from, aborted, settings) is not { } acquired)
@@ -161,10 +158,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     {
         acquisition = default;
         if (slice.Records is not { } batches)
-        {
-            var hasSkippedHole = TrySkipHole(from, slice.NextOffset.Value);
-            return hasSkippedHole ? ShareReadOutcome.ReadAgain : ShareReadOutcome.Done;
-        }
+            return SkipHoleIfAny(from, slice.NextOffset.Value);
 
         _headerListing.ListFrom(batches.Span);
         if (AcquireFromListedBatches(request, from, slice.Aborted, settings) is not { } acquired)
@@ -203,25 +197,37 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         );
         if (ranges.Count == 0)
             return null;
+        return (ranges, BytesUpToBatchWith(ranges[^1].LastOffset));
+    }
+
+    /// <summary>
+    /// The size of the listed batches up to the one that contains the offset. The first batch always counts, even if
+    /// only the hole before it was acquired.
+    /// </summary>
+    private int BytesUpToBatchWith(long offset)
+    {
         var length = 0;
-        var lastAcquiredOffset = ranges[^1].LastOffset;
-        // The first batch is always sent, even if only the hole before it was acquired.
-        for (var i = 0; i < _batchOffsets.Count && (i == 0 || _batchOffsets[i].First <= lastAcquiredOffset); i++)
+        for (var i = 0; i < _batchOffsets.Count; i++)
+        {
+            if (i > 0 && _batchOffsets[i].First > offset)
+                break;
             length += _headerListing.Headers[i].SizeInBytes;
-        return (ranges, length);
+        }
+
+        return length;
     }
 
     /// <summary>
     /// Handles a read that found no records. If the read has advanced anyway, it has crossed a hole, whose offsets are
     /// archived.
     /// </summary>
-    private bool TrySkipHole(long from, long nextOffset)
+    private ShareReadOutcome SkipHoleIfAny(long from, long nextOffset)
     {
         if (nextOffset <= from)
-            return false;
+            return ShareReadOutcome.Done;
 
         records.SkipHole(from, nextOffset - 1);
-        return true;
+        return ShareReadOutcome.ReadAgain;
     }
 
     private static bool IsAborted(in BatchHeader batch, IReadOnlyList<AbortedTransaction> aborted)

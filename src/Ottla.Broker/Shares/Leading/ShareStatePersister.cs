@@ -65,12 +65,9 @@ internal sealed class ShareStatePersister(SharePartitionKey key, Partition parti
             DeliveryCompleteCount = 0,
         };
         var written = await services.Store.Execute(write).ConfigureAwait(false);
-        return written.Error == ErrorCode.None
-            ? stored with
-            {
-                StartOffset = start,
-            }
-            : new(ToClientError(written.Error), written.Message);
+        if (written.Error != ErrorCode.None)
+            return new(ToClientError(written.Error), written.Message);
+        return stored with { StartOffset = start };
     }
 
     public void SetLoaded(ShareStateResult stored) =>

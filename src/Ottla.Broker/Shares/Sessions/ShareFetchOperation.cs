@@ -44,7 +44,7 @@ internal sealed class ShareFetchOperation(
     private readonly int _minBytes = Math.Min(request.MinBytes, maxBytes);
 
     /// <summary>The outcome for each entry. Null until an entry has an error or records.</summary>
-    private (ShareStateResult? Failure, Acquisition Acquired)[]? _results;
+    private PartitionOutcome[]? _results;
 
     /// <summary>The bytes of the records that were acquired.</summary>
     public int AcquiredBytes { get; private set; }
@@ -178,7 +178,7 @@ internal sealed class ShareFetchOperation(
     /// <summary>Records a partition's error. Returns true if the last response did not already report it.</summary>
     private bool RecordFailure(int index, ShareStateResult failure)
     {
-        _results ??= new (ShareStateResult?, Acquisition)[_entries.Length];
+        _results ??= new PartitionOutcome[_entries.Length];
         _results[index].Failure = failure;
         return failure.Error != _entries[index].ReportedError;
     }
@@ -206,8 +206,11 @@ internal sealed class ShareFetchOperation(
         // The partitions that have records take turns at being first, so that a long backlog in one does not starve the
         // others.
         var first = session.NextFetchIndex;
-        for (var visited = 0; visited < _entries.Length && remainingRecords > 0 && AcquiredBytes < maxBytes; visited++)
+        for (var visited = 0; visited < _entries.Length; visited++)
         {
+            var isLimitReached = remainingRecords <= 0 || AcquiredBytes >= maxBytes;
+            if (isLimitReached)
+                break;
             var index = (first + visited) % _entries.Length;
             if (GetUsablePartition(index) is not { } partition)
                 continue;
@@ -228,17 +231,28 @@ internal sealed class ShareFetchOperation(
                 hasNewError |= RecordFailure(index, ShareStateResult.Failure(acquired.Error));
             if (acquired.Records is null)
                 continue;
-            _results ??= new (ShareStateResult?, Acquisition)[_entries.Length];
-            _results[index].Acquired = acquired;
-            if (AcquiredBytes == 0)
-                session.NextFetchIndex = index + 1;
-            AcquiredBytes += acquired.Records.Length;
+            RecordAcquisition(index, acquired);
             foreach (var range in acquired.Ranges!)
                 remainingRecords -= range.LastOffset - range.FirstOffset + 1;
         }
 
         return AcquiredBytes > 0 || hasNewError;
     }
+
+    /// <summary>
+    /// Keeps a partition's records for the response. The next fetch begins after the first partition that had records.
+    /// </summary>
+    private void RecordAcquisition(int index, in Acquisition acquired)
+    {
+        _results ??= new PartitionOutcome[_entries.Length];
+        _results[index].Acquired = acquired;
+        if (AcquiredBytes == 0)
+            session.NextFetchIndex = index + 1;
+        AcquiredBytes += acquired.Records!.Length;
+    }
+
+    /// <summary>One partition's error or acquired records. The default value has neither.</summary>
+    private record struct PartitionOutcome(ShareStateResult? Failure, Acquisition Acquired);
 
     /// <summary>A waiter's place in a share partition's list. Both values are null until it is registered.</summary>
     private readonly record struct WaiterRegistration(SharePartition? Partition, LinkedListNode<FetchWaiter>? Node);

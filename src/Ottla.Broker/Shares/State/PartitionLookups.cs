@@ -82,10 +82,9 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
     /// <summary>The batch that contains an offset, or the next batch; null if there is none.</summary>
     public async Task<FoundBatch?> BatchAt(TopicPartition partition, long offset)
     {
-        if (
-            cluster.Image.Topics.Find(partition.Topic) is not { } topic
-            || topic.Partition(partition.Partition) is not { } registration
-        )
+        if (cluster.Image.Topics.Find(partition.Topic) is not { } topic)
+            return null;
+        if (topic.Partition(partition.Partition) is not { } registration)
             return null;
 
         if (registration.Leader == cluster.Self.Value)
@@ -100,32 +99,29 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
 
         if (links.GetLink(new BrokerId(registration.Leader)) is not { } link)
             return null;
-        // A limit of one byte returns exactly one batch.
-        var request = new FetchRequest
-        {
-            MaxBytes = 1,
-            Topics =
-            [
-                new()
-                {
-                    Topic = topic.Name,
-                    TopicId = topic.Id,
-                    Partitions =
-                    [
-                        new()
-                        {
-                            Partition = partition.Partition,
-                            FetchOffset = offset,
-                            PartitionMaxBytes = 1,
-                        },
-                    ],
-                },
-            ],
-        };
+        var request = SingleBatchRequest(topic, partition.Partition, offset);
         using var response = await link.Send(NodeApis.Fetch, request, RequestTimeoutMs).ConfigureAwait(false);
         return response.HasMessage && response.Message.Responses is [{ Partitions: [var fetched] }]
             ? ParseBatchHeader(fetched.Records.Memory.Span)
             : null;
+    }
+
+    /// <summary>Builds a fetch with a limit of one byte, which returns exactly one batch.</summary>
+    private static FetchRequest SingleBatchRequest(TopicImage topic, int partition, long offset)
+    {
+        var requestedPartition = new FetchRequest.FetchPartition
+        {
+            Partition = partition,
+            FetchOffset = offset,
+            PartitionMaxBytes = 1,
+        };
+        var requestedTopic = new FetchRequest.FetchTopic
+        {
+            Topic = topic.Name,
+            TopicId = topic.Id,
+            Partitions = [requestedPartition],
+        };
+        return new FetchRequest { MaxBytes = 1, Topics = [requestedTopic] };
     }
 
     private static FoundBatch? ParseBatchHeader(ReadOnlySpan<byte> batch)

@@ -65,13 +65,15 @@ internal sealed class ShareStateClient(
     /// Whether an operation should be sent again after this error. UNKNOWN_TOPIC_OR_PARTITION is retriable only if this
     /// broker knows the partition, because the coordinator then has older metadata.
     /// </summary>
-    private bool IsRetriable(SharePartitionKey key, ErrorCode error) =>
-        error == ErrorCode.UnknownTopicOrPartition
-            ? cluster.Image.Topics.Find(key.TopicId)?.Partition(key.Partition) is not null
-            : error
-                is ErrorCode.NotCoordinator
-                    or ErrorCode.CoordinatorNotAvailable
-                    or ErrorCode.CoordinatorLoadInProgress;
+    private bool IsRetriable(SharePartitionKey key, ErrorCode error)
+    {
+        if (error == ErrorCode.UnknownTopicOrPartition)
+            return cluster.Image.Topics.Find(key.TopicId)?.Partition(key.Partition) is not null;
+        return error
+            is ErrorCode.NotCoordinator
+                or ErrorCode.CoordinatorNotAvailable
+                or ErrorCode.CoordinatorLoadInProgress;
+    }
 
     private Task<ShareStateResult> Attempt(ShareStateOperation operation)
     {

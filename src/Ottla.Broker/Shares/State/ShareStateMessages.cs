@@ -93,26 +93,24 @@ internal static class ShareStateMessages
             return [];
         return response.Message.Results.SelectMany(
             static topic => topic.Partitions,
-            static (topic, result) =>
-                (
-                    topic.TopicId,
-                    result.Partition,
-                    new ShareStateResult(result.ErrorCode, result.ErrorMessage)
-                    {
-                        StateEpoch = result.StateEpoch,
-                        StartOffset = result.StartOffset,
-                        Ranges =
-                        [
-                            .. result.StateBatches.Select(static batch => new StateRange(
-                                batch.FirstOffset,
-                                batch.LastOffset,
-                                (DeliveryState)batch.DeliveryState,
-                                batch.DeliveryCount
-                            )),
-                        ],
-                    }
-                )
+            static (topic, result) => (topic.TopicId, result.Partition, ToStoredState(result))
         );
+    }
+
+    private static ShareStateResult ToStoredState(ReadShareGroupStateResponse.PartitionResult result)
+    {
+        var ranges = result.StateBatches.Select(static batch => new StateRange(
+            batch.FirstOffset,
+            batch.LastOffset,
+            (DeliveryState)batch.DeliveryState,
+            batch.DeliveryCount
+        ));
+        return new ShareStateResult(result.ErrorCode, result.ErrorMessage)
+        {
+            StateEpoch = result.StateEpoch,
+            StartOffset = result.StartOffset,
+            Ranges = [.. ranges],
+        };
     }
 
     private static async Task<ResultsByPartition> Write(
@@ -123,31 +121,7 @@ internal static class ShareStateMessages
     {
         var request = new WriteShareGroupStateRequest { GroupId = group };
         foreach (var topic in topics)
-        {
-            request.Topics.Add(new() { TopicId = topic.Key });
-            request
-                .Topics[^1]
-                .Partitions.AddRange(
-                    topic.Select(static operation => new WriteShareGroupStateRequest.PartitionData
-                    {
-                        Partition = operation.Key.Partition,
-                        StateEpoch = operation.StateEpoch,
-                        LeaderEpoch = operation.LeaderEpoch,
-                        StartOffset = operation.StartOffset,
-                        DeliveryCompleteCount = operation.DeliveryCompleteCount,
-                        StateBatches =
-                        [
-                            .. operation.Ranges.Select(static range => new WriteShareGroupStateRequest.StateBatch
-                            {
-                                FirstOffset = range.First,
-                                LastOffset = range.Last,
-                                DeliveryState = (sbyte)range.State,
-                                DeliveryCount = range.DeliveryCount,
-                            }),
-                        ],
-                    })
-                );
-        }
+            request.Topics.Add(new() { TopicId = topic.Key, Partitions = [.. topic.Select(ToPartitionWrite)] });
 
         using var response = await link.Send(NodeApis.WriteShareGroupState, request, RequestTimeoutMs)
             .ConfigureAwait(false);
@@ -158,6 +132,26 @@ internal static class ShareStateMessages
             static (topic, result) =>
                 (topic.TopicId, result.Partition, new ShareStateResult(result.ErrorCode, result.ErrorMessage))
         );
+    }
+
+    private static WriteShareGroupStateRequest.PartitionData ToPartitionWrite(ShareStateOperation operation)
+    {
+        var batches = operation.Ranges.Select(static range => new WriteShareGroupStateRequest.StateBatch
+        {
+            FirstOffset = range.First,
+            LastOffset = range.Last,
+            DeliveryState = (sbyte)range.State,
+            DeliveryCount = range.DeliveryCount,
+        });
+        return new()
+        {
+            Partition = operation.Key.Partition,
+            StateEpoch = operation.StateEpoch,
+            LeaderEpoch = operation.LeaderEpoch,
+            StartOffset = operation.StartOffset,
+            DeliveryCompleteCount = operation.DeliveryCompleteCount,
+            StateBatches = [.. batches],
+        };
     }
 
     private static async Task<ResultsByPartition> Delete(
