@@ -303,10 +303,11 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// cannot be trusted. If this client has already sent a frame of at least half this length, the buffer gets its
     /// full size at once, which saves copying.
     /// </summary>
-    private int NextLargeBufferSize(int length, int filled) =>
-        length <= Math.Min(2L * _largestFrameBytes, memory.PerRequestShareBytes)
-            ? length
-            : (int)Math.Min(length, filled * (long)GrowthFactor);
+    private int NextLargeBufferSize(int length, int filled)
+    {
+        var isLengthTrusted = length <= Math.Min(2L * _largestFrameBytes, memory.PerRequestShareBytes);
+        return isLengthTrusted ? length : (int)Math.Min(length, filled * (long)GrowthFactor);
+    }
 
     /// <summary>
     /// Reads a large frame before authentication. Its whole length is charged to the login budget at once, but the

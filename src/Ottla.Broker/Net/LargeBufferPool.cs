@@ -44,11 +44,11 @@ internal sealed class LargeBufferPool(long keptBytesMax)
         {
             for (var i = _pooledBuffers.Count - 1; i >= 0; i--)
             {
-                // Skip buffers of twice the requested size or more, which would hold memory that the request does not
-                // need.
-                if (_pooledBuffers[i].Length < bytes || _pooledBuffers[i].Length / 2 >= bytes)
-                    continue;
                 var buffer = _pooledBuffers[i];
+                // A buffer of twice the requested size or more would hold memory that the request does not need.
+                var isTooLarge = buffer.Length / 2 >= bytes;
+                if (buffer.Length < bytes || isTooLarge)
+                    continue;
                 _pooledBuffers.RemoveAt(i);
                 _pooledBytes -= buffer.Length;
                 // Only the buffers in front of the rented one still count as unused.

@@ -31,19 +31,32 @@ internal interface IIncomingRequest
 /// </para>
 /// <para>
 /// A share (<see cref="PerRequestShareBytes"/>) is the most that one request may hold within the limit, for example 9
-/// MiB of 36 MiB. Only one request at a time may grow beyond a share: it holds the oversize slot, and its extra bytes
-/// do not count as usage. Memory therefore stays below the limit, plus one share per request that began just below the
-/// limit, plus one `socket.request.max.bytes`.
+/// MiB of 36 MiB. As a request's buffer grows, the request can wait at three points, each with its own queue:
 /// </para>
+/// <list type="number">
+/// <item><see cref="BeginReceiving"/> waits until usage is below the limit.</item>
+/// <item>
+/// <see cref="Reserve"/> follows once the first buffer is full. Many requests can begin below the limit and then grow,
+/// so each reserves all that it will need of its share, and waits if the reservations have reached the limit.
+/// </item>
+/// <item>
+/// <see cref="AcquireOversizeSlot"/> waits to grow beyond a share, which only one request at a time may do. Its extra
+/// bytes do not count as usage.
+/// </item>
+/// </list>
 /// <para>
-/// Many requests can begin below the limit and then grow. So once a request has filled its first buffer, it reserves
-/// all that it will need of its share, and waits if the reservations have reached the limit.
+/// Memory therefore stays below the limit, plus one share per request that began just below the limit, plus one
+/// `socket.request.max.bytes`.
 /// </para>
 /// <para>
 /// Slow senders must not block fast senders. While requests wait, a check each second aborts the request that would
 /// take longest to finish at its current rate, if that time exceeds <see cref="RemainingSecondsMax"/>. While no request
 /// waits, any rate is allowed. Requests that wait for records or replicas hold no memory, because they release their
 /// buffers first.
+/// </para>
+/// <para>
+/// This class also provides the buffers (<see cref="Rent"/>). It trims their pool and triggers a garbage collection
+/// after large ones were dropped, because an idle node would otherwise keep that memory.
 /// </para>
 /// </remarks>
 internal sealed partial class RequestMemory : IDisposable

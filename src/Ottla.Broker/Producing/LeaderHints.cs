@@ -26,10 +26,10 @@ internal readonly struct LeaderHints(PartitionFinder finder, short version, bool
                     continue;
                 partition.CurrentLeader.LeaderId = leader.Leader;
                 partition.CurrentLeader.LeaderEpoch = leader.Epoch.Value;
-                if (
-                    leader.Endpoint is not { } address
-                    || response.NodeEndpoints.Exists(node => node.NodeId == leader.Leader)
-                )
+                if (leader.Endpoint is not { } address)
+                    continue;
+                var isEndpointListed = response.NodeEndpoints.Exists(node => node.NodeId == leader.Leader);
+                if (isEndpointListed)
                     continue;
                 response.NodeEndpoints.Add(
                     new()

@@ -106,18 +106,7 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
             else
                 step = new SaslStep(Challenge: [], Principal.Anonymous);
 
-            if (step.Principal is null)
-                return null;
-            // A login must not outlive its token.
-            var lifetimeMs = _loginLifetime.TotalMilliseconds;
-            if (saslListener is not null && step.ExpiresAtMs is { } expiresAtMs)
-                lifetimeMs = Math.Min(lifetimeMs, expiresAtMs - saslListener.Environment.UnixMs);
-            source = source with { Principal = step.Principal.ToString() };
-            return new RegistryLogin(AccessOf(step.Principal, source), TimeSpan.FromMilliseconds(lifetimeMs))
-            {
-                User = step.Principal.Name,
-                Audit = security.Audit is { } audit ? new(source, audit.Write) : null,
-            };
+            return step.Principal is null ? null : CreateLogin(step.Principal, step.ExpiresAtMs, saslListener, source);
         }
         catch (SaslException failure)
         {
@@ -127,6 +116,26 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
             await Task.Delay(saslListener?.FailureDelay ?? _failureDelay, time).ConfigureAwait(false);
             return null;
         }
+    }
+
+    private RegistryLogin CreateLogin(
+        Principal principal,
+        long? tokenExpiresAtMs,
+        ListenerSecurity? saslListener,
+        AuditSource client
+    )
+    {
+        // A login must not outlive its token.
+        var lifetimeMs = _loginLifetime.TotalMilliseconds;
+        if (saslListener is not null && tokenExpiresAtMs is { } expiresAtMs)
+            lifetimeMs = Math.Min(lifetimeMs, expiresAtMs - saslListener.Environment.UnixMs);
+
+        var source = client with { Principal = principal.ToString() };
+        return new RegistryLogin(AccessOf(principal, source), TimeSpan.FromMilliseconds(lifetimeMs))
+        {
+            User = principal.Name,
+            Audit = security.Audit is { } audit ? new(source, audit.Write) : null,
+        };
     }
 
     /// <summary>

@@ -20,7 +20,11 @@ internal static class AuthorizedOperations
             ResourceType.Group => Group,
             _ => Cluster,
         };
-        for (var operation = Operation.Read; access is not null && operation <= Operation.IdempotentWrite; operation++)
+        if (access is null)
+            return bits;
+
+        // Each operation has the bit whose position is its protocol code.
+        for (var operation = Operation.Read; operation <= Operation.IdempotentWrite; operation++)
         {
             var bit = 1 << (int)operation;
             if ((bits & bit) != 0 && !access.Allows(operation, type, name))

@@ -243,13 +243,7 @@ internal sealed partial class NodeSecurity : IDisposable
         // Delegation tokens need the system's cryptography library, so fail now if it is missing.
         if (TokenSecret is not null)
             PropertiesOf("", _config).RequireCryptography(DelegationTokenSecret.Name);
-        // Warn of JVM options for certificate revocation, which Ottla does not apply.
-        foreach (var option in SystemProperties.Revocation)
-        {
-            if (bool.TryParse(_environment.SystemProperties.GetValueOrDefault(option), out var isOn) && isOn)
-                LogNoRevocation(_log.Authentication, option);
-        }
-
+        WarnOfJvmRevocationOptions();
         if (_environment.RevokedCertificates is not null)
             Certificates.Watch(new RevocationFile(PropertiesOf("", _config), _log.Authentication));
         foreach (var listener in node.Listeners)
@@ -274,6 +268,16 @@ internal sealed partial class NodeSecurity : IDisposable
 
         ConfigureOutgoingConnections(node);
         WarnOfUnusedSettings(node);
+    }
+
+    /// <summary>Warns of JVM options for certificate revocation, which Ottla does not apply.</summary>
+    private void WarnOfJvmRevocationOptions()
+    {
+        foreach (var option in SystemProperties.Revocation)
+        {
+            if (bool.TryParse(_environment.SystemProperties.GetValueOrDefault(option), out var isOn) && isOn)
+                LogNoRevocation(_log.Authentication, option);
+        }
     }
 
     private void ConfigureOutgoingConnections(NodeSettings node)
@@ -366,23 +370,9 @@ internal sealed partial class NodeSecurity : IDisposable
         // ssl.client.auth as the local one.
         tls?.ClientAuthBetweenNodes = localListener?.ClientAuth ?? ClientAuth.None;
 
-        ISaslClient? sasl = null;
-        if (ListenerSecurity.UsesSasl(protocol))
-        {
-            var mechanism = properties.Text(mechanismConfigName) ?? SaslMechanisms.Default;
-            SaslMechanisms.RequireKnown(properties, mechanismConfigName, mechanism);
-            if (localListener is not null && !localListener.Mechanisms.Any(enabled => enabled.Name == mechanism))
-                throw properties.Invalid(
-                    mechanismConfigName,
-                    $"{mechanism} is not in sasl.enabled.mechanisms of listener {listener}"
-                );
-            var mechanismProperties = properties.OfMechanism(mechanism);
-            sasl = SaslMechanisms.CreateClient(
-                mechanism,
-                mechanismProperties,
-                JaasLogin.OfServer(mechanismProperties, mechanism, listener)
-            );
-        }
+        var sasl = ListenerSecurity.UsesSasl(protocol)
+            ? CreateSaslClient(listener, localListener, properties, mechanismConfigName)
+            : null;
 
         var failureLogLimiter = new SparseLog(_environment.Time, TimeSpan.FromSeconds(10));
         return new ClientSecurity(tls is null ? null : () => tls.Current, sasl)
@@ -394,6 +384,25 @@ internal sealed partial class NodeSecurity : IDisposable
                     LogPeerFailure(_log.Authentication, listener, reason, suppressed);
             },
         };
+    }
+
+    private static ISaslClient CreateSaslClient(
+        string listener,
+        ListenerSecurity? localListener,
+        SecurityProperties properties,
+        string mechanismConfigName
+    )
+    {
+        var mechanism = properties.Text(mechanismConfigName) ?? SaslMechanisms.Default;
+        SaslMechanisms.RequireKnown(properties, mechanismConfigName, mechanism);
+        if (localListener is not null && !localListener.Mechanisms.Any(enabled => enabled.Name == mechanism))
+            throw properties.Invalid(
+                mechanismConfigName,
+                $"{mechanism} is not in sasl.enabled.mechanisms of listener {listener}"
+            );
+        var mechanismProperties = properties.OfMechanism(mechanism);
+        var login = JaasLogin.OfServer(mechanismProperties, mechanism, listener);
+        return SaslMechanisms.CreateClient(mechanism, mechanismProperties, login);
     }
 
     private JwtValidator CreateAndRegisterJwtValidator(SecurityProperties properties, JaasModule module)

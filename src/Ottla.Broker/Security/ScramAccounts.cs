@@ -43,12 +43,10 @@ internal sealed class ScramAccounts(
             return new(userKeys, Principal.User(name));
         }
 
-        if (
-            secret is null
-            || !security.Tokens.TryGetValue(name, out var token)
-            || token.ExpirationTimestamp <= environment.UnixMs
-            || Principal.Parse(token.Owner) is not { } owner
-        )
+        if (secret is null || !security.Tokens.TryGetValue(name, out var token))
+            return null;
+        var hasExpired = token.ExpirationTimestamp <= environment.UnixMs;
+        if (hasExpired || Principal.Parse(token.Owner) is not { } owner)
             return null;
         var keys = _tokenKeys.GetValue(token, static _ => new ScramKeySet?[ScramHash.Sha512.Code + 1]);
 

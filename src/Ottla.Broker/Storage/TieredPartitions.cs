@@ -33,11 +33,9 @@ internal static class TieredPartitions
         {
             var isTiered =
                 bool.TryParse(configs.GetValueOrDefault("remote.storage.enable"), out var enabled) && enabled;
-            if (
-                !isTiered
-                || resource != ConfigResource.Topic(resource.Name)
-                || image.Topics.Find(resource.Name) is not { } topic
-            )
+            if (!isTiered || resource != ConfigResource.Topic(resource.Name))
+                continue;
+            if (image.Topics.Find(resource.Name) is not { } topic)
                 continue;
             for (var number = 0; number < topic.PartitionCount; number++)
             {

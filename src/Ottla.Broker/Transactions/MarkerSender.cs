@@ -108,8 +108,12 @@ internal sealed class MarkerSender(
         foreach (var batch in _queues.TakeReadyBatches())
             _ = SendBatch(batch);
         Volatile.Write(ref _parkedCount, _queues.ParkedCount);
-        if (!_queues.HasParked || _isRetryScheduled)
-            return;
+        if (_queues.HasParked && !_isRetryScheduled)
+            ScheduleRetry();
+    }
+
+    private void ScheduleRetry()
+    {
         _isRetryScheduled = true;
         _retryTimer ??= time.CreateTimer(
             _ => PostStep(Retry),

@@ -142,36 +142,25 @@ internal sealed class TransactionVerifier(
         return ParseResponse(response.Message, request);
     }
 
-    private static AddPartitionsToTxnRequest BuildRequest(
-        AddPartitionsOperations.Request request,
-        bool addsPartitions
-    ) =>
-        new()
+    private static AddPartitionsToTxnRequest BuildRequest(AddPartitionsOperations.Request request, bool addsPartitions)
+    {
+        var topics = request
+            .Partitions.GroupBy(static partition => partition.Topic, static partition => partition.Partition)
+            .Select(static topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
+            {
+                Name = topic.Key,
+                Partitions = [.. topic],
+            });
+        var transaction = new AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction
         {
-            Transactions =
-            [
-                new()
-                {
-                    TransactionalId = request.TransactionalId,
-                    ProducerId = request.Producer.Value,
-                    ProducerEpoch = request.Epoch,
-                    VerifyOnly = !addsPartitions,
-                    Topics =
-                    [
-                        .. request
-                            .Partitions.GroupBy(
-                                static partition => partition.Topic,
-                                static partition => partition.Partition
-                            )
-                            .Select(static topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
-                            {
-                                Name = topic.Key,
-                                Partitions = [.. topic],
-                            }),
-                    ],
-                },
-            ],
+            TransactionalId = request.TransactionalId,
+            ProducerId = request.Producer.Value,
+            ProducerEpoch = request.Epoch,
+            VerifyOnly = !addsPartitions,
+            Topics = [.. topics],
         };
+        return new() { Transactions = [transaction] };
+    }
 
     /// <summary>
     /// Converts the response to either one error for all partitions, or the set of partitions that are not in the
@@ -195,13 +184,11 @@ internal sealed class TransactionVerifier(
             {
                 // TRANSACTION_ABORTABLE and OPERATION_NOT_ATTEMPTED only mean that this partition is not in the
                 // transaction. Any other error applies to the whole request.
-                if (
-                    partition.PartitionErrorCode
-                    is not (ErrorCode.None or ErrorCode.TransactionAbortable or ErrorCode.OperationNotAttempted)
-                )
-                    return AddPartitionsOperations.Response.Of(partition.PartitionErrorCode);
-                if (partition.PartitionErrorCode == ErrorCode.None)
+                var error = partition.PartitionErrorCode;
+                if (error == ErrorCode.None)
                     notInTransaction.Remove(new(topic.Name, partition.PartitionIndex));
+                else if (error is not (ErrorCode.TransactionAbortable or ErrorCode.OperationNotAttempted))
+                    return AddPartitionsOperations.Response.Of(error);
             }
         }
 

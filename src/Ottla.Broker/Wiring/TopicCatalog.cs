@@ -49,10 +49,9 @@ internal sealed class TopicCatalog(PublishedMetadata cluster) : ITopicCatalog
     public IReadOnlyList<string>[]? RacksOf(TopicInfo topic)
     {
         var image = cluster.Image;
-        if (
-            image.Topics.Find(topic.Id) is not { } found
-            || !image.Cluster.Brokers.Values.Any(broker => broker.Rack is not null)
-        )
+        if (image.Topics.Find(topic.Id) is not { } found)
+            return null;
+        if (!image.Cluster.Brokers.Values.Any(broker => broker.Rack is not null))
             return null;
         var racks = new IReadOnlyList<string>[topic.Partitions];
         for (var number = 0; number < racks.Length; number++)

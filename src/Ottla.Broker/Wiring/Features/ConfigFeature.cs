@@ -10,7 +10,11 @@ namespace Ottla.Broker.Wiring.Features;
 /// <summary>Describing and altering configs and log levels.</summary>
 internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : BrokerFeature
 {
-    private readonly BrokerConfigValidator _own = new(node.PublishedMetadata, node.DynamicSettings, node.Security);
+    private readonly BrokerConfigValidator _validator = new(
+        node.PublishedMetadata,
+        node.DynamicSettings,
+        node.Security
+    );
 
     /// <summary>
     /// The service that checks the logs for corruption. DescribeConfigs reports its findings as read-only configs. Must
@@ -26,9 +30,9 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
                     Scrub = Scrub,
                 }
             ),
-            Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsAtBroker>(new(link, _own)),
+            Serve.With<AlterConfigsRequest, AlterConfigsResponse, AlterConfigsAtBroker>(new(link, _validator)),
             Serve.With<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, IncrementalAlterConfigsAtNode>(
-                new(link, node.Loggers, node.PublishedMetadata.Self, _own)
+                new(link, node.Loggers, node.PublishedMetadata.Self, _validator)
             ),
             Serve.With<ListConfigResourcesRequest, ListConfigResourcesResponse, ListConfigResources>(
                 new(node.PublishedMetadata)
