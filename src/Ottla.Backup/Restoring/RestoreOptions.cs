@@ -3,7 +3,7 @@ using Ottla.Client.Clusters;
 
 namespace Ottla.Backup.Restoring;
 
-/// <summary>What a backup has beside its topics.</summary>
+/// <summary>A part of a backup, other than its topics, that `--skip` and `--only` can name.</summary>
 internal enum RestorePart
 {
     Groups,
@@ -12,16 +12,21 @@ internal enum RestorePart
     Quotas,
 }
 
+/// <summary>The options of `ottla restore`, and the rules that select what is restored.</summary>
+/// <param name="Registry">Finds the destination's schema registry.</param>
+/// <param name="Observer">Receives the progress.</param>
 internal sealed record RestoreOptions(RegistryLocator Registry, TransferObserver Observer)
 {
-    /// <summary>Null for the newest.</summary>
+    /// <summary>The backup to restore. Null selects the newest one.</summary>
     public string? BackupId { get; init; }
 
-    /// <summary>Applies to the names in the backup. Null for all.</summary>
+    /// <summary>Selects topics by their names in the backup, before any rename. Null selects all.</summary>
     public TopicPattern? Topics { get; init; }
 
+    /// <summary>Maps a topic's name in the backup to its name at the destination.</summary>
     public IReadOnlyDictionary<string, string> Renames { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>`--until`: each partition ends before its first record that is newer than this Unix time.</summary>
     public long? UntilMs { get; init; }
 
     /// <summary>Null keeps the source's replication factor, capped at the destination's broker count.</summary>
@@ -34,6 +39,7 @@ internal sealed record RestoreOptions(RegistryLocator Registry, TransferObserver
 
     public TopicPattern? ExcludedTopics { get; init; }
 
+    /// <summary>Whether a damaged or missing data file becomes an offset gap instead of failing the restore.</summary>
     public bool SkipsDamaged { get; init; }
 
     public bool IsDryRun { get; init; }
@@ -49,8 +55,8 @@ internal sealed record RestoreOptions(RegistryLocator Registry, TransferObserver
     /// </summary>
     public bool IsSelective(Manifest manifest, ClusterMetadata destination)
     {
-        var existing = destination.Topics.Values.Select(topic => topic.Id.ToString());
-        var isOriginalCluster = existing.Intersect(manifest.Topics.Select(topic => topic.Id)).Any();
+        var destinationTopicIds = destination.Topics.Values.Select(topic => topic.Id.ToString());
+        var isOriginalCluster = destinationTopicIds.Intersect(manifest.Topics.Select(topic => topic.Id)).Any();
         if (Topics is not null)
             return true;
 

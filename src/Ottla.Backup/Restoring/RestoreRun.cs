@@ -84,7 +84,8 @@ internal sealed class RestoreRun(
         var topics = new TopicRestore(admin, import, plan, _notes, cancellation);
         var groups = new GroupRestore(admin, plan, _notes, cancellation);
         var access = new AccessRestore(admin, options, _notes, cancellation);
-        // Check everything before the first write.
+
+        // Phase 1: plan and check everything before the first write. The problems are collected, and thrown together.
         var problems = options.RestoresRecords ? await topics.PlanTopics(options.ReplicationFactor) : [];
         if (options.SkippedParts.Contains(RestorePart.Groups))
             groups.WarnOfRunningConsumers();
@@ -97,15 +98,13 @@ internal sealed class RestoreRun(
         var schemas = topics.IsSealed ? null : await PlanSchemas(plan, cluster, problems);
         await access.Plan(plan, options.IsSelective(plan.Manifest, cluster));
         BackupException.ThrowIfAny(problems);
-        // A run without records, such as `--only groups`, reports no restored topics.
+
+        // Phase 2: write, unless this is a dry run. A run without records, such as `--only groups`, reports no restored
+        // topics.
         var restored = options.RestoresRecords ? plan : plan with { Topics = [] };
         var bytes = options.IsDryRun
             ? restored.Partitions.Sum(partition => partition.Bytes)
             : await WriteToDestination(plan, import, topics, groups, access, schemas);
-        var warningsFromBackup = plan.Manifest.Notes.Where(note =>
-            note.Kind is Note.NotSaved or Note.Incomplete or Note.AtRisk
-        );
-        var notes = _notes.Union(warningsFromBackup);
         return new RestoreResult(
             restored,
             bytes,
@@ -113,8 +112,17 @@ internal sealed class RestoreRun(
             schemas?.MissingCount ?? 0,
             access.AclsToAdd.Count,
             access.QuotasToAdd.Count,
-            [.. notes]
+            CollectNotes(plan.Manifest)
         );
+    }
+
+    /// <summary>This run's notes, followed by the backup's own warnings about what it lacks.</summary>
+    private List<Note> CollectNotes(Manifest manifest)
+    {
+        var warningsFromBackup = manifest.Notes.Where(note =>
+            note.Kind is Note.NotSaved or Note.Incomplete or Note.AtRisk
+        );
+        return [.. _notes.Union(warningsFromBackup)];
     }
 
     /// <summary>Makes all planned changes. Returns the record bytes that were sent.</summary>
@@ -223,19 +231,36 @@ internal sealed class RestoreRun(
     {
         List<string> names = [.. plan.Topics.Select(topic => topic.Name)];
         var sealedPositions = await import.Seal(names, cancellation);
-        // Verify that every partition has reached its planned end. A topic that is already writable has no position.
+        ThrowIfRecordsWereLost(plan, sealedPositions);
+
+        // Finishing the import makes the topics writable.
+        var finalPositions = await import.Finish(names, cancellation);
+        NoteAbortedTransactions(finalPositions);
+        _destinationStateMessage =
+            "The topics were restored. If the backup has quotas or ACLs on the cluster, add them with --only acls,quotas.";
+        await WaitUntilLeadersServe(plan);
+    }
+
+    /// <summary>Verifies that every partition has reached its planned end offset.</summary>
+    private void ThrowIfRecordsWereLost(RestorePlan plan, Dictionary<TopicPartition, ImportPosition> sealedPositions)
+    {
         foreach (var (target, _, end, _) in plan.Partitions)
         {
-            if (!sealedPositions.TryGetValue(target, out var position) || position.End >= new Offset(end))
+            // A topic that is already writable has no position.
+            if (!sealedPositions.TryGetValue(target, out var position))
                 continue;
+            if (position.End >= new Offset(end))
+                continue;
+
             _destinationStateMessage = "Delete the topics of this restore, and restore them again.";
             throw new BackupException(
                 $"{target} ends at offset {position.End} instead of {end}: the destination has lost records."
             );
         }
+    }
 
-        // Finishing the import makes the topics writable.
-        var finalPositions = await import.Finish(names, cancellation);
+    private void NoteAbortedTransactions(Dictionary<TopicPartition, ImportPosition> finalPositions)
+    {
         foreach (var (partition, position) in finalPositions)
         {
             if (position.AbortedTransactions > 0)
@@ -246,10 +271,6 @@ internal sealed class RestoreRun(
                     )
                 );
         }
-
-        _destinationStateMessage =
-            "The topics were restored. If the backup has quotas or ACLs on the cluster, add them with --only acls,quotas.";
-        await WaitUntilLeadersServe(plan);
     }
 
     /// <summary>

@@ -17,35 +17,24 @@ internal static class SchemaSelection
     public static SchemaExport Of(RestorePlan plan, bool isSelective, List<ExportedSchema> existing, List<Note> notes)
     {
         var saved = plan.Manifest.Schemas!;
-        var topics = plan.Topics.Select(topic => topic.Saved.Name).ToHashSet();
-        var selectedKeys = saved
-            .Versions.Where(one => !isSelective || BelongsTo(one, topics))
-            .Select(one => one.Key)
-            .ToHashSet();
-        // Add the referenced schemas. In this order, a schema comes before its references, so one pass finds indirect
-        // ones too.
-        foreach (var version in Enumerable.Reverse(ExportedSchema.OrderReferencesFirst(saved.Versions)))
-        {
-            if (selectedKeys.Contains(version.Key))
-                selectedKeys.UnionWith(version.References());
-        }
-
+        var selectedKeys = SelectVersionKeys(plan, isSelective);
         var versions = saved.Versions.Where(version => selectedKeys.Contains(version.Key)).ToList();
-        var absent = saved.Versions.ExceptBy(selectedKeys.Concat(existing.Select(version => version.Key)), version =>
-            version.Key
-        );
+
+        var keysAfterRestore = selectedKeys.Concat(existing.Select(version => version.Key));
         NoteNotRestored(
-            absent,
+            saved.Versions.ExceptBy(keysAfterRestore, version => version.Key),
             "Versions of subjects that are named after no restored topic, which --only schemas adds"
         );
-        var deleted = existing.Where(version => version.IsDeleted).Select(version => version.Key);
+        var keysDeletedAtDestination = existing.Where(version => version.IsDeleted).Select(version => version.Key);
         NoteNotRestored(
-            versions.Where(version => !version.IsDeleted).IntersectBy(deleted, version => version.Key),
+            versions.Where(version => !version.IsDeleted).IntersectBy(keysDeletedAtDestination, version => version.Key),
             "Versions that are soft-deleted at the destination. Their IDs work, but producers must register them again"
         );
+
         // A scope is what a registry config is set on, such as a subject.
         var scopes = SchemaExport.ScopesOf(versions).ToHashSet();
-        return new(versions, saved.Configs.Where(config => scopes.Contains(config.Key)).ToDictionary());
+        var configs = saved.Configs.Where(config => scopes.Contains(config.Key)).ToDictionary();
+        return new SchemaExport(versions, configs);
 
         void NoteNotRestored(IEnumerable<ExportedSchema> affected, string what)
         {
@@ -53,6 +42,26 @@ internal static class SchemaSelection
             if (subjects.Length > 0)
                 notes.Add(new(Note.NotRestored, $"{what}: {subjects}."));
         }
+    }
+
+    /// <summary>The keys of the wanted versions, and of all versions that they reference.</summary>
+    private static HashSet<SubjectVersion> SelectVersionKeys(RestorePlan plan, bool isSelective)
+    {
+        var savedVersions = plan.Manifest.Schemas!.Versions;
+        var topics = plan.Topics.Select(topic => topic.Saved.Name).ToHashSet();
+        var selectedKeys = savedVersions
+            .Where(version => !isSelective || BelongsTo(version, topics))
+            .Select(version => version.Key)
+            .ToHashSet();
+
+        // In the reversed order, a schema comes before those that it references, so one pass finds indirect references.
+        foreach (var version in Enumerable.Reverse(ExportedSchema.OrderReferencesFirst(savedVersions)))
+        {
+            if (selectedKeys.Contains(version.Key))
+                selectedKeys.UnionWith(version.References());
+        }
+
+        return selectedKeys;
     }
 
     /// <summary>

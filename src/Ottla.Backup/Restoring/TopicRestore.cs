@@ -66,19 +66,7 @@ internal sealed class TopicRestore(
             problems.Add(
                 $"Topic {_topicsToCreate[0].Name} was deleted while this restore was finishing. Delete its other unfinished topics too."
             );
-        // The topics are created without some configs (the deferred ones), which the user applies after checking the
-        // records.
-        if (plan.Topics.Any(topic => ConfigRestore.DeferredConfigs(topic.Saved).Count > 0))
-        {
-            notes.Add(
-                new Note(
-                    Note.Changed,
-                    "When you have checked the records, put back the retention, min.insync.replicas and tiering: "
-                        + $"repeat this command with --backup {plan.Manifest.Id} --apply-configs."
-                )
-            );
-        }
-
+        NoteDeferredConfigs();
         if (!IsSealed && await requiredSpace.WhyTooSmall(admin, cancellation) is { } shortage)
             problems.Add(shortage);
         return [.. problems, .. await SendCreateTopics(validateOnly: true)];
@@ -135,6 +123,23 @@ internal sealed class TopicRestore(
         string.Join(',', configs.Select(config => $"{config.Key}={config.Value}"));
 
     /// <summary>
+    /// Reminds the user of the deferred configs, such as retention. The topics are created without them, and the user
+    /// applies them after checking the records.
+    /// </summary>
+    private void NoteDeferredConfigs()
+    {
+        if (!plan.Topics.Any(topic => ConfigRestore.DeferredConfigs(topic.Saved).Count > 0))
+            return;
+        notes.Add(
+            new Note(
+                Note.Changed,
+                "When you have checked the records, put back the retention, min.insync.replicas and tiering: "
+                    + $"repeat this command with --backup {plan.Manifest.Id} --apply-configs."
+            )
+        );
+    }
+
+    /// <summary>
     /// Builds the topic to create, with unlimited retention, and adds a note for each way in which it differs from the
     /// original.
     /// </summary>
@@ -142,32 +147,8 @@ internal sealed class TopicRestore(
     {
         var (name, saved, partitions) = topic;
         var configs = saved.Configs.Where(config => TopicConfigCopy.IsCopied(config.Key)).ToDictionary();
-        var retentionLimits = configs
-            .Where(config => ConfigRestore.RetentionConfigNames.Contains(config.Key) && config.Value != Unlimited)
-            .ToList();
-        if (saved.HasCleanupPolicy("delete") && retentionLimits.Count > 0)
-        {
-            foreach (var limit in retentionLimits)
-                configs[limit.Key] = Unlimited;
-            var lifted = FormatConfigs(retentionLimits.Select(limit => KeyValuePair.Create(limit.Key, Unlimited)));
-            notes.Add(
-                new Note(
-                    Note.Changed,
-                    $"{name} has {lifted}, so that no restored record expires. It had {FormatConfigs(retentionLimits)}."
-                )
-            );
-        }
-
-        // OmittedConfigs are the overrides that the backup set aside because they depend on the source cluster.
-        // Deletion protection is among them, but is restored later.
-        var omitted = saved
-            .OmittedConfigs.Where(config => config.Key != TopicSettings.DeletionProtectionName)
-            .Concat(saved.Configs.Where(config => !configs.ContainsKey(config.Key)))
-            .ToList();
-        if (omitted.Count > 0)
-            notes.Add(
-                new Note(Note.NotRestored, $"These configs of {name} depend on the cluster: {FormatConfigs(omitted)}.")
-            );
+        RemoveRetentionLimits(topic, configs);
+        NoteOmittedConfigs(topic, configs);
         if (replicationFactor != saved.ReplicationFactor)
             notes.Add(
                 new Note(
@@ -195,6 +176,43 @@ internal sealed class TopicRestore(
         };
     }
 
+    /// <summary>Sets the retention in <paramref name="configs"/> to unlimited, so that no old record expires.</summary>
+    private void RemoveRetentionLimits(PlannedTopic topic, Dictionary<string, string> configs)
+    {
+        var (name, saved, _) = topic;
+        var retentionLimits = configs
+            .Where(config => ConfigRestore.RetentionConfigNames.Contains(config.Key) && config.Value != Unlimited)
+            .ToList();
+        if (!saved.HasCleanupPolicy("delete") || retentionLimits.Count == 0)
+            return;
+
+        foreach (var limit in retentionLimits)
+            configs[limit.Key] = Unlimited;
+        var lifted = FormatConfigs(retentionLimits.Select(limit => KeyValuePair.Create(limit.Key, Unlimited)));
+        notes.Add(
+            new Note(
+                Note.Changed,
+                $"{name} has {lifted}, so that no restored record expires. It had {FormatConfigs(retentionLimits)}."
+            )
+        );
+    }
+
+    /// <summary>Adds a note with the original topic's configs that the new topic does not get.</summary>
+    private void NoteOmittedConfigs(PlannedTopic topic, Dictionary<string, string> copiedConfigs)
+    {
+        var (name, saved, _) = topic;
+
+        // OmittedConfigs are the overrides that the backup set aside because they depend on the source cluster.
+        // Deletion protection is among them, but is restored later.
+        var omittedByBackup = saved.OmittedConfigs.Where(config => config.Key != TopicSettings.DeletionProtectionName);
+        var omittedByRestore = saved.Configs.Where(config => !copiedConfigs.ContainsKey(config.Key));
+        var omitted = omittedByBackup.Concat(omittedByRestore).ToList();
+        if (omitted.Count > 0)
+            notes.Add(
+                new Note(Note.NotRestored, $"These configs of {name} depend on the cluster: {FormatConfigs(omitted)}.")
+            );
+    }
+
     /// <summary>Creates or validates the missing topics, in requests of limited size. Returns the errors.</summary>
     private async Task<List<string>> SendCreateTopics(bool validateOnly)
     {
@@ -206,7 +224,8 @@ internal sealed class TopicRestore(
                 // TOPIC_ALREADY_EXISTS is tolerated, because a retried request finds the topic that its first attempt
                 // created. If another client created the topic instead, it lacks the owner ID, and the broker later
                 // refuses the records.
-                if (error == ErrorCode.None || (error == ErrorCode.TopicAlreadyExists && !validateOnly))
+                var mayBeOwnTopic = error == ErrorCode.TopicAlreadyExists && !validateOnly;
+                if (error == ErrorCode.None || mayBeOwnTopic)
                     continue;
                 problems.Add($"Cannot create topic {name}: {message ?? error.ProtocolName()}");
             }

@@ -8,8 +8,9 @@ using Ottla.Schemas.Remote;
 
 namespace Ottla.Backup.Saving;
 
-/// <param name="Topics">Null for all.</param>
-/// <param name="FetchBytes">The size of a fetch, and so of a data file.</param>
+/// <summary>The options of `ottla backup`.</summary>
+/// <param name="Topics">The topics to back up. Null selects all.</param>
+/// <param name="FetchBytes">The size limit of a fetch, and so of the data files made from it.</param>
 internal sealed record BackupOptions(
     TopicPattern? Topics,
     RegistryLocator Registry,
@@ -71,32 +72,12 @@ internal sealed class BackupRun(
             cancellation
         );
         if (topics.Count == 0)
-        {
-            // If there are topics but none could be read, report those errors instead.
-            var unreadable = _notes.Where(note => note.Kind == Note.Incomplete).Select(note => note.Message);
-            BackupException.ThrowIfAny([.. unreadable]);
-            throw new BackupException(
-                $"This user sees no topic to back up{(options.Topics is null ? "" : " that matches --topics or --topic")}."
-            );
-        }
+            ThrowForNoTopics();
 
         var id = await CreateBackupId(random);
         await using var lease = await RunLease.Acquire(store, id, cancellation);
-        var emptyManifest = new Manifest(
-            id,
-            metadata.ClusterId ?? "",
-            options.Topics?.Text,
-            Topics: [],
-            Groups: [],
-            Acls: [],
-            Quotas: [],
-            Schemas: null,
-            Notes: []
-        )
-        {
-            ExcludedPattern = options.Excluded?.Text,
-            StartedMs = Time.GetUtcNow().ToUnixTimeMilliseconds(),
-        };
+        var emptyManifest = CreateEmptyManifest(id, metadata);
+
         // Backups are incremental. A series is the backups of the same cluster and topic selection.
         var earlier = await EarlierRuns.Read(store, emptyManifest.Series, _notes, cancellation);
         _notes.AddRange(earlier.NotesOnMissingTopics(metadata, options.Topics?.Names ?? []));
@@ -125,6 +106,34 @@ internal sealed class BackupRun(
         await Publish(manifest, earlier.PreviousBackup, lease);
         return new BackupResult(manifest, copiedBytes);
     }
+
+    private void ThrowForNoTopics()
+    {
+        // If there are topics but none could be read, report those errors instead.
+        var unreadable = _notes.Where(note => note.Kind == Note.Incomplete).Select(note => note.Message);
+        BackupException.ThrowIfAny([.. unreadable]);
+        throw new BackupException(
+            $"This user sees no topic to back up{(options.Topics is null ? "" : " that matches --topics or --topic")}."
+        );
+    }
+
+    /// <summary>A manifest with this run's ID, start time and topic selection, but no contents yet.</summary>
+    private Manifest CreateEmptyManifest(string id, ClusterMetadata metadata) =>
+        new(
+            id,
+            metadata.ClusterId ?? "",
+            options.Topics?.Text,
+            Topics: [],
+            Groups: [],
+            Acls: [],
+            Quotas: [],
+            Schemas: null,
+            Notes: []
+        )
+        {
+            ExcludedPattern = options.Excluded?.Text,
+            StartedMs = Time.GetUtcNow().ToUnixTimeMilliseconds(),
+        };
 
     private bool IsTopicSelected(string topic)
     {

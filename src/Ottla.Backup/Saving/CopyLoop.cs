@@ -217,7 +217,8 @@ internal sealed class CopyLoop(
         var batches = new BatchReader(data.Records.Memory.Span);
         while (batches.Next())
             responseEndOffset = batches.Header.NextOffset.Value;
-        if (responseEndOffset > fetchOffset)
+        var hasNewBatches = responseEndOffset > fetchOffset;
+        if (hasNewBatches)
         {
             // Other partitions have used most of this response. Dropping the few batches that still fit avoids a tiny
             // file, and the next fetch returns them again.
@@ -225,8 +226,9 @@ internal sealed class CopyLoop(
                 files.Count > 0 && data.Records.Length < PartialFetchBytesMin && responseEndOffset < data.HighWatermark;
             if (isSmallPartialFetch)
                 return;
-            if (copy.OnBatchesFetched(data.Records.Memory, epoch, data.HighWatermark, sentAtMs) is { } file)
-                files.Add(file);
+            var newFile = copy.OnBatchesFetched(data.Records.Memory, epoch, data.HighWatermark, sentAtMs);
+            if (newFile is not null)
+                files.Add(newFile.Value);
         }
         else
         {
@@ -265,11 +267,9 @@ internal sealed class CopyLoop(
         }
 
         // The backoff grows only after errors, not after empty responses.
-        await Task.Delay(
-            cluster.RetryBackoff(_lastFetchError is null ? 1 : _fetchesWithoutProgress),
-            time,
-            cancellation
-        );
+        var backoffStep = _lastFetchError is null ? 1 : _fetchesWithoutProgress;
+        await Task.Delay(cluster.RetryBackoff(backoffStep), time, cancellation);
+
         // The leaders may have changed, so refresh the metadata before the next fetch.
         List<string> topics = [.. copies.Select(copy => copy.Topic.Name).Distinct()];
         await cluster.Retry(

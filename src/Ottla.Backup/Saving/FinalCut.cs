@@ -77,16 +77,22 @@ internal sealed class FinalCut(
                 needsCommitMarkers |= stage.Key == Stage.Positions;
             }
 
-            // If records were deleted during this pass, the group offsets that it read may point at records that the
-            // backup lacks.
-            var hasLogStartAdvanced = copies.All.Any(copy =>
-                copy.LogStartOffset > progress.LogStartOffsets.GetValueOrDefault(copy.Partition, copy.LogStartOffset)
-            );
+            var hasLogStartAdvanced = HasAnyLogStartAdvancedSince(progress);
             var needsAnotherPass = hasNewPartitions || hasLogStartAdvanced;
             if (pass == PassesMax || !needsAnotherPass)
                 return progress;
         }
     }
+
+    /// <summary>
+    /// Whether records were deleted at the source during this pass. If so, the group offsets that the pass has read may
+    /// point at records that the backup lacks.
+    /// </summary>
+    private bool HasAnyLogStartAdvancedSince(SourceProgress progress) =>
+        copies.All.Any(copy =>
+            progress.LogStartOffsets.TryGetValue(copy.Partition, out var startBeforePass)
+            && copy.LogStartOffset > startBeforePass
+        );
 
     private static Stage StageOf(PartitionCopy copy) =>
         copy.Topic switch

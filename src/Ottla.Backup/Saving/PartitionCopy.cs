@@ -45,16 +45,21 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// </summary>
     private const long GrowthBytesMin = 64 << 20;
 
+    // What the source has, and what is saved so far.
     private readonly List<DataFile> _files = [];
     private SourceRange _sourceRange = range;
     private long _nextOffset = range.Start;
 
     /// <summary>The offset of the last saved transaction marker, or -1 if there is none.</summary>
     private long _lastMarkerOffset = -1;
+
+    // Detection of a truncated source.
     private BatchIdentity? _lastBatch;
 
     /// <summary>The leader epoch under which the last saved batch was found unchanged at the source.</summary>
     private LeaderEpoch? _lastBatchVerifiedInEpoch;
+
+    // Detection of expired tombstones.
 
     /// <summary>
     /// The lowest delete.retention.ms that applied to the saved records; <see cref="long.MaxValue"/> if the topic was
@@ -67,6 +72,8 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// is copied. Null if no saved record is at risk.
     /// </summary>
     private long? _lastMatchedSourceMs;
+
+    // Full copies, which begin at the log start offset, and restarts.
 
     /// <summary>
     /// The size after the last full copy, or null while this run copies the partition from its start.
@@ -92,6 +99,8 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// extension, the backup would have no value for K.
     /// </summary>
     private bool _mustExtendEndOffset = topic.IsCompacted;
+
+    // Confirmation of a slow pass.
 
     /// <summary>The end offset and record count of this pass, which is one attempt to copy the partition.</summary>
     private Pass _currentPass;
@@ -132,13 +141,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             return;
         if (topic.IsCompacted)
             _earlierFilesByContent = earlier.Files.ToDictionary(file => file with { Tag = 0 });
-        _fullCopyMs = earlier.FullCopyMs;
-        _files.AddRange(earlier.Files);
-        _nextOffset = earlier.End;
-        _lastBatch = earlier.LastBatch;
-        _lastMarkerOffset = earlier.LastMarker;
-        _lastMatchedSourceMs = earlier.CaughtUpMs;
-        _fullCopyBytes = earlier.FullCopyBytes;
+        AdoptSavedState(earlier);
         _deleteRetentionMs = Math.Min(_deleteRetentionMs, earlierTopic.DeleteRetentionMs);
         UpdateRange(_sourceRange);
 
@@ -154,6 +157,17 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             RestartForTombstones();
         else if (hasOutgrownFullCopy || MayHoldCompactedValues(nowMs))
             Restart();
+    }
+
+    private void AdoptSavedState(SavedPartition earlier)
+    {
+        _fullCopyMs = earlier.FullCopyMs;
+        _files.AddRange(earlier.Files);
+        _nextOffset = earlier.End;
+        _lastBatch = earlier.LastBatch;
+        _lastMarkerOffset = earlier.LastMarker;
+        _lastMatchedSourceMs = earlier.CaughtUpMs;
+        _fullCopyBytes = earlier.FullCopyBytes;
     }
 
     /// <summary>
@@ -223,8 +237,13 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     )
     {
         Invariant.That(!IsDone);
-        if (_lastBatchVerifiedInEpoch != leaderEpoch && !VerifyLastBatchOrRestart(batches.Span))
-            return null;
+        if (_lastBatchVerifiedInEpoch != leaderEpoch)
+        {
+            var isLastBatchUnchanged = VerifyLastBatchOrRestart(batches.Span);
+            if (!isLastBatchUnchanged)
+                return null;
+        }
+
         _lastBatchVerifiedInEpoch = leaderEpoch;
         var reader = new BatchReader(batches.Span, checkCrc: true);
         // The byte range of the new batches in the response. Its end stays 0 if there are none.
@@ -316,19 +335,11 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         IsDone = true;
     }
 
+    /// <summary>The partition's entry for a manifest or checkpoint.</summary>
     public SavedPartition Snapshot()
     {
         if (HasFailed)
-            return _snapshotIfFailed
-                ?? new SavedPartition(
-                    LogStartOffset,
-                    End: LogStartOffset,
-                    CaughtUpMs: 0,
-                    FullCopyBytes: 0,
-                    LastMarker: -1,
-                    LastBatch: null,
-                    Files: []
-                );
+            return _snapshotIfFailed ?? CreateEmptySnapshot();
         Invariant.That(_nextOffset >= _sourceRange.Start && (_lastBatch is null) == (_files.Count == 0));
         var saved = new SavedPartition(
             LogStartOffset,
@@ -351,6 +362,17 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             : saved;
     }
 
+    private SavedPartition CreateEmptySnapshot() =>
+        new(
+            LogStartOffset,
+            End: LogStartOffset,
+            CaughtUpMs: 0,
+            FullCopyBytes: 0,
+            LastMarker: -1,
+            LastBatch: null,
+            Files: []
+        );
+
     /// <summary>
     /// Records one new batch. At the end offset, it moves the end up to the high watermark if compaction requires it.
     /// </summary>
@@ -365,11 +387,15 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         if (header.IsControl)
             _lastMarkerOffset = header.BaseOffset.Value;
         _currentPass = new Pass(End: next, Records: _currentPass.Records + header.RecordCount);
-        if (next <= _slowPass?.End)
+        var isWithinSlowPass = _slowPass is { } slowPass && next <= slowPass.End;
+        if (isWithinSlowPass)
             _recordsUpToSlowPassEnd = _currentPass.Records;
+
         if (OffsetsLeft > 0 || !_mustExtendEndOffset)
             return;
         _mustExtendEndOffset = false;
+
+        // A confirmed pass has lost no record to compaction since the previous pass, so it can end here.
         if (!IsSlowPassConfirmed)
             _sourceRange = _sourceRange with { End = Math.Max(_sourceRange.End, highWatermark) };
     }
@@ -377,6 +403,10 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private static BatchIdentity IdentityOf(in BatchHeader header) =>
         new(header.LastOffset.Value, header.PartitionLeaderEpoch.Value, header.Crc);
 
+    /// <summary>
+    /// Compares the last saved batch with the source's batch at the same offset. If they differ, it restarts the copy
+    /// and returns false.
+    /// </summary>
     private bool VerifyLastBatchOrRestart(ReadOnlySpan<byte> batches)
     {
         if (_lastBatch is not { } expected)

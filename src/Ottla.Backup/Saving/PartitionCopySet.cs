@@ -46,10 +46,11 @@ internal sealed class PartitionCopySet(
         foreach (var (topic, name) in added)
         {
             var copy = new PartitionCopy(topic, name.Partition, ranges.GetValueOrDefault(name), random, notes);
-            if (!ranges.ContainsKey(name))
+            var hasOffsets = ranges.ContainsKey(name);
+            if (!hasOffsets)
                 FailForUnreadableOffsets(copy);
             // FailForUnreadableOffsets fails the copy unless its topic was deleted.
-            var isTopicDeleted = !ranges.ContainsKey(name) && !copy.HasFailed;
+            var isTopicDeleted = !hasOffsets && !copy.HasFailed;
 
             // Backups are incremental, so the copy continues after the files of an earlier run. A failed copy needs
             // those files too, because the backup falls back to them.

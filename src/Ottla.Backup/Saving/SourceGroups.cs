@@ -59,13 +59,7 @@ internal sealed class SourceGroups(
                     $"The current group offsets, because a transaction in {partitionWithOpenTransaction} did not end. {FallbackMessage}"
                 )
             );
-        var savedLogStartOffsets = new Dictionary<TopicPartition, long>();
-        foreach (var topic in topics)
-        {
-            foreach (var (index, partition) in topic.Partitions.Index())
-                savedLogStartOffsets.Add(new(topic.Name, index), partition.Start);
-        }
-
+        var savedLogStartOffsets = LogStartOffsetsOf(topics);
         var savedTopicNames = topics.Select(topic => topic.Name).ToHashSet();
         List<SavedGroup> chosen = [];
         List<string> groupsWithDeletedInput = [];
@@ -82,17 +76,21 @@ internal sealed class SourceGroups(
             List<SavedOffset> offsets = [];
             foreach (var latest in group.Offsets.Select(ToGroupOffset))
             {
-                var start = savedLogStartOffsets.GetValueOrDefault(latest.Partition);
+                var savedLogStart = savedLogStartOffsets.GetValueOrDefault(latest.Partition);
+                var safe = safeOffsetByPartition.GetValueOrDefault(latest.Partition);
+
                 // Save the safe offset, raised to the log start offset if necessary, but never beyond the latest
-                // offset.
-                // For example, with safe offset 50 and log start offset 70, this is 70 if the group is at 90, and 60 if
-                // it is at 60.
-                var offset = SafePosition.Of(latest, safeOffsetByPartition.GetValueOrDefault(latest.Partition), start);
+                // offset. With safe offset 50 and log start offset 70, this is 70 if the group is at 90, and 60 if it
+                // is at 60.
+                var offsetToSave = SafePosition.Of(latest, safe, savedLogStart);
+
+                // The group still needs records that existed when its offsets were read, but are not in the backup.
                 var wasDeletedDuringBackup =
-                    offset.Offset < start && start > progress.LogStartOffsets.GetValueOrDefault(latest.Partition);
+                    offsetToSave.Offset < savedLogStart
+                    && savedLogStart > progress.LogStartOffsets.GetValueOrDefault(latest.Partition);
                 if (wasDeletedDuringBackup)
                     groupsWithDeletedInput.Add(group.Id);
-                offsets.Add(ToSavedOffset(offset));
+                offsets.Add(ToSavedOffset(offsetToSave));
             }
 
             if (offsets.Count > 0)
@@ -101,6 +99,18 @@ internal sealed class SourceGroups(
 
         notes.AddRange(Note.GroupsAtRisk(groupsWithDeletedInput, "their input was deleted faster than it was copied"));
         return chosen;
+    }
+
+    private static Dictionary<TopicPartition, long> LogStartOffsetsOf(List<SavedTopic> topics)
+    {
+        var logStartOffsets = new Dictionary<TopicPartition, long>();
+        foreach (var topic in topics)
+        {
+            foreach (var (index, partition) in topic.Partitions.Index())
+                logStartOffsets.Add(new(topic.Name, index), partition.Start);
+        }
+
+        return logStartOffsets;
     }
 
     private static SavedOffset ToSavedOffset(GroupOffset one) =>

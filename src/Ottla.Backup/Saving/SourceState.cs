@@ -7,7 +7,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Backup.Saving;
 
 /// <summary>
-/// Reads a cluster's share groups, ACLs and quotas. What the user may not read, or no API returns, becomes a note.
+/// Reads a cluster's share groups, ACLs and quotas for a backup. Whatever this user may not read, or no API returns, is
+/// reported in a note, which the backup stores and prints.
 /// </summary>
 internal sealed class SourceState(AdminClient admin, List<Note> notes, CancellationToken cancellation)
 {
@@ -43,18 +44,16 @@ internal sealed class SourceState(AdminClient admin, List<Note> notes, Cancellat
         var groups = new List<SavedGroup>();
         foreach (var group in (await admin.Groups.List([], [], cancellation)).Where(GroupOffsetCopy.IsShareGroup))
         {
-            var starts = await ReadOrAddNote($"The offsets of share group {group.Id}", () =>
+            var shareOffsets = await ReadOrAddNote($"The offsets of share group {group.Id}", () =>
                 admin.ShareGroups.Offsets(group.Id, cancellation)
             );
-            if (starts is null)
+            if (shareOffsets is null)
                 continue;
-            var known = starts.Where(one => partitions.Contains(one.Key) && one.Value.StartOffset >= 0);
-            var offsets = known.Select(one => new SavedOffset(
-                one.Key.Topic,
-                one.Key.Partition,
-                one.Value.StartOffset,
-                ""
-            ));
+
+            // A negative start offset means that the group has no position in that partition yet.
+            var offsets = shareOffsets
+                .Where(entry => partitions.Contains(entry.Key) && entry.Value.StartOffset >= 0)
+                .Select(entry => new SavedOffset(entry.Key.Topic, entry.Key.Partition, entry.Value.StartOffset, ""));
             var configs = await ReadOrAddNote(
                 $"The configs of share group {group.Id}, such as share.isolation.level",
                 () => GroupConfigCopy.Read(admin, group.Id, cancellation)

@@ -8,14 +8,15 @@ namespace Ottla.Backup.Saving;
 /// </summary>
 internal sealed class UploadQueue(BackupStore store, CancellationToken cancellation) : IAsyncDisposable
 {
-    /// <summary>This bounds the memory of a backup.</summary>
+    /// <summary>How many fetch responses are held at a time, which bounds the memory of a backup.</summary>
     private const int ResponsesMax = 4;
 
+    /// <summary>How many files of one response are written concurrently.</summary>
     private const int WritesPerResponse = 8;
 
     private readonly Queue<(Task Written, IDisposable Response)> _uploads = [];
 
-    /// <summary>Returns when there is room for another response.</summary>
+    /// <summary>Starts to write the files. If the queue is then full, waits for the oldest response's files.</summary>
     public async Task Add(List<NewFile> files, IDisposable response)
     {
         _uploads.Enqueue((Write(files), response));

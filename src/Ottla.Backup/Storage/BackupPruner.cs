@@ -52,6 +52,7 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
         HashSet<StoredFile> filesOfDeletedBackups = [];
         var manifests = await store.FindManifests(id: null, cancellation);
         var listing = await DataListing.Read(store, cancellation);
+
         // Mark: decide for each backup, newest first, whether it stays.
         var kept = new List<(Series Series, string Id)>();
         foreach (var stored in manifests)
@@ -90,21 +91,27 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
             await MarkNewRuns();
         }
 
-        var unusedFileSizes = listing
-            .Sizes.Where(file => !_markedFileKeys.Contains(file.Key) && DataKeyPattern().IsMatch(file.Key))
-            .ToList();
+        var unusedFileSizes = listing.Sizes.Where(file => IsUnusedBackupFile(file.Key)).ToList();
         if (!isDryRun)
             await Delete(unusedFileSizes.Select(file => file.Key));
-        var prunedFiles = filesOfDeletedBackups.Where(file => !_markedFileKeys.Contains(file.Key));
-        var ranges = prunedFiles.GroupBy(file => file.Partition, file => file.File).Select(RangeOf);
         return new PruneResult(
             kept.Count,
             deletedBackupIds,
-            [.. ranges],
+            PrunedRangesOf(filesOfDeletedBackups),
             Files: unusedFileSizes.Count,
             Bytes: unusedFileSizes.Sum(file => file.Value),
             retention.Notes
         );
+    }
+
+    /// <summary>Whether the key is that of a data or index file that no remaining run lists.</summary>
+    private bool IsUnusedBackupFile(string key) => !_markedFileKeys.Contains(key) && DataKeyPattern().IsMatch(key);
+
+    /// <summary>For each partition, the offsets of the files that only deleted backups listed.</summary>
+    private List<PrunedRange> PrunedRangesOf(HashSet<StoredFile> filesOfDeletedBackups)
+    {
+        var prunedFiles = filesOfDeletedBackups.Where(file => !_markedFileKeys.Contains(file.Key));
+        return [.. prunedFiles.GroupBy(file => file.Partition, file => file.File).Select(RangeOf)];
     }
 
     /// <summary>
@@ -204,9 +211,9 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
     /// <summary>Revokes the expired leases, and throws if a live one remains.</summary>
     private async Task ThrowIfBackupIsRunning(string outcome)
     {
-        if (await RunLease.RevokeExpired(store, cancellation) is not { } runningBackupMessage)
-            return;
-        throw new BackupException($"{runningBackupMessage} {outcome} Prune again later.");
+        var runningBackupMessage = await RunLease.RevokeExpired(store, cancellation);
+        if (runningBackupMessage is not null)
+            throw new BackupException($"{runningBackupMessage} {outcome} Prune again later.");
     }
 
     private async Task Delete(IEnumerable<string> keys)

@@ -36,6 +36,8 @@ internal sealed class BackupRetention(KeepPolicy policy, DateTimeOffset now)
     /// </summary>
     private readonly Dictionary<(Series Series, bool AmongCompleteBackups, int Rule), HashSet<long>> _claimedPeriods =
     [];
+
+    /// <summary>For each series, the backup that was seen last, which is the next newer one.</summary>
     private readonly Dictionary<Series, (string Id, DateTimeOffset Started)> _nextNewerBySeries = [];
     private readonly HashSet<string> _backupsBeingRestored = [];
     private readonly HashSet<string> _topicIdsInNewerBackups = [];
@@ -62,12 +64,15 @@ internal sealed class BackupRetention(KeepPolicy policy, DateTimeOffset now)
         // Each manifest lists the backups that were being restored when it was taken. Only the newest list is current.
         if (isNewestOfSeries)
             _backupsBeingRestored.UnionWith(backup.Restoring ?? []);
-        var isKept = TryClaimPeriod(backup, amongCompleteBackups: false);
+
+        var isKeptByPolicy = TryClaimPeriod(backup, amongCompleteBackups: false);
         if (!backup.IsPartial)
-            isKept |= TryClaimPeriod(backup, amongCompleteBackups: true);
-        Invariant.That(isKept || !isNewestOfSeries);
+            isKeptByPolicy |= TryClaimPeriod(backup, amongCompleteBackups: true);
+        Invariant.That(isKeptByPolicy || !isNewestOfSeries);
+
+        // This comes before the first return, because the topics of every backup must be recorded as seen.
         var topicsMissingInNewerBackups = FindAndRememberUnseenTopics(backup);
-        if (isKept)
+        if (isKeptByPolicy)
             return true;
         if (_backupsBeingRestored.Contains(backup.Id))
         {

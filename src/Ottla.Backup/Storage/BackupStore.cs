@@ -120,7 +120,9 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
     public async Task<Memory<byte>> ReadData(StoredFile file, Memory<byte> buffer, CancellationToken cancellation)
     {
         var bytes = await Read(file.Key, buffer[..file.File.Bytes], cancellation);
-        return file.WhyDamaged(bytes.Span) is { } why ? throw new BackupException(why) { IsDamagedData = true } : bytes;
+        if (file.WhyDamaged(bytes.Span) is { } why)
+            throw new BackupException(why) { IsDamagedData = true };
+        return bytes;
     }
 
     /// <summary>

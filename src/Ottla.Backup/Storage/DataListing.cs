@@ -2,7 +2,8 @@ using Ottla.Backup.Format;
 
 namespace Ottla.Backup.Storage;
 
-/// <summary>The data files that a store had at one moment.</summary>
+/// <summary>A listing of a store's data files, against which a backup's files are checked for presence.</summary>
+/// <param name="Sizes">The size of each file in bytes, by its key.</param>
 internal sealed record DataListing(Dictionary<string, long> Sizes)
 {
     public static async Task<DataListing> Read(BackupStore store, CancellationToken cancellation) =>

@@ -25,7 +25,7 @@ internal sealed class Verification(BackupStore store, TransferObserver observer,
         var manifests = await store.FindManifests(id, cancellation);
         var listing = await DataListing.Read(store, cancellation);
         var results = new List<VerifiedBackup>();
-        await observer(0, 0);
+        await observer(bytes: 0, fraction: 0);
         foreach (var stored in Enumerable.Reverse(manifests))
         {
             try
@@ -46,14 +46,8 @@ internal sealed class Verification(BackupStore store, TransferObserver observer,
                 foreach (var part in manifest.Index.Where(part => !_indexProblems.ContainsKey(part)))
                     _indexProblems[part] = await store.IndexFiles.FindUnreadableCopies([part], cancellation);
                 var dataProblems = files.Select(file => _problemByDataFile[file]).OfType<BackupException>();
-                results.Add(
-                    new(
-                        stored.Id,
-                        files.Count,
-                        bytes,
-                        [.. dataProblems, .. manifest.Index.SelectMany(part => _indexProblems[part])]
-                    )
-                );
+                var indexProblems = manifest.Index.SelectMany(part => _indexProblems[part]);
+                results.Add(new VerifiedBackup(stored.Id, files.Count, bytes, [.. dataProblems, .. indexProblems]));
             }
             catch (BackupException unreadable)
             {
