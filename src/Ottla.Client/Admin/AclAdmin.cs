@@ -74,10 +74,7 @@ public sealed class AclAdmin
                 "createAcls",
                 Apis.CreateAcls,
                 request,
-                reply =>
-                    reply.Results.Exists(r => r.ErrorCode == ErrorCode.NotController)
-                        ? ErrorCode.NotController
-                        : ErrorCode.None,
+                reply => AdminCalls.NotControllerOrNone(reply.Results.Select(result => result.ErrorCode)),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -114,10 +111,7 @@ public sealed class AclAdmin
                 "deleteAcls",
                 Apis.DeleteAcls,
                 request,
-                reply =>
-                    reply.FilterResults.Exists(r => r.ErrorCode == ErrorCode.NotController)
-                        ? ErrorCode.NotController
-                        : ErrorCode.None,
+                reply => AdminCalls.NotControllerOrNone(reply.FilterResults.Select(result => result.ErrorCode)),
                 cancellation
             )
             .ConfigureAwait(false);

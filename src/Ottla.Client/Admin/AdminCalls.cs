@@ -21,6 +21,13 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
 
     public Cluster Cluster { get; } = new(options, platform);
 
+    /// <summary>
+    /// The overall error of a response that has one error per item. Only NOT_CONTROLLER retries the whole request. Any
+    /// other error is left to the caller, which finds it in the item's result.
+    /// </summary>
+    public static ErrorCode NotControllerOrNone(IEnumerable<ErrorCode> itemErrors) =>
+        itemErrors.Contains(ErrorCode.NotController) ? ErrorCode.NotController : ErrorCode.None;
+
     /// <summary>Sends a request to a broker, and retries it after retriable errors.</summary>
     /// <param name="getError">Returns the response's overall error, which decides whether to retry.</param>
     /// <param name="broker">The broker's ID; null for any broker.</param>

@@ -128,10 +128,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
                 "createTopics",
                 Apis.CreateTopics,
                 request,
-                reply =>
-                    reply.Topics.Any(t => t.ErrorCode == ErrorCode.NotController)
-                        ? ErrorCode.NotController
-                        : ErrorCode.None,
+                reply => AdminCalls.NotControllerOrNone(reply.Topics.Select(topic => topic.ErrorCode)),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -158,10 +155,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
                 "deleteTopics",
                 Apis.DeleteTopics,
                 request,
-                reply =>
-                    reply.Responses.Any(t => t.ErrorCode == ErrorCode.NotController)
-                        ? ErrorCode.NotController
-                        : ErrorCode.None,
+                reply => AdminCalls.NotControllerOrNone(reply.Responses.Select(topic => topic.ErrorCode)),
                 cancellation
             )
             .ConfigureAwait(false);
@@ -455,27 +449,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
             CancellationToken token
         )
         {
-            var request = new DeleteRecordsRequest
-            {
-                TimeoutMs = options.RequestTimeoutMs,
-                Topics =
-                [
-                    .. partitions
-                        .GroupBy(p => p.Topic)
-                        .Select(t => new DeleteRecordsRequest.DeleteRecordsTopic
-                        {
-                            Name = t.Key,
-                            Partitions =
-                            [
-                                .. t.Select(p => new DeleteRecordsRequest.DeleteRecordsPartition
-                                {
-                                    PartitionIndex = p.Partition,
-                                    Offset = before[p].Value,
-                                }),
-                            ],
-                        }),
-                ],
-            };
+            var request = CreateDeleteRecordsRequest(partitions, before);
             var response = await leader.SendRequest(Apis.DeleteRecords, request, token).ConfigureAwait(false);
             return response.Topics.SelectMany(topic =>
                 topic.Partitions.Select(p => new PartitionResult<Offset>(
@@ -485,6 +459,25 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
                 ))
             );
         }
+    }
+
+    private DeleteRecordsRequest CreateDeleteRecordsRequest(
+        IReadOnlyList<TopicPartition> partitions,
+        IReadOnlyDictionary<TopicPartition, Offset> before
+    )
+    {
+        var request = new DeleteRecordsRequest { TimeoutMs = options.RequestTimeoutMs, Topics = [] };
+        foreach (var topic in partitions.GroupBy(partition => partition.Topic))
+        {
+            var offsets = topic.Select(partition => new DeleteRecordsRequest.DeleteRecordsPartition
+            {
+                PartitionIndex = partition.Partition,
+                Offset = before[partition].Value,
+            });
+            request.Topics.Add(new() { Name = topic.Key, Partitions = [.. offsets] });
+        }
+
+        return request;
     }
 
     /// <summary>

@@ -25,7 +25,7 @@ internal static class ClientQuery
         var expected = await ExpectedBrokers(admin, topic, cancellation).ConfigureAwait(false);
         var cluster = await admin.DescribeCluster(cancellation).ConfigureAwait(false);
         var brokers = cluster.Brokers.Keys.Order().ToList();
-        var down = expected
+        var downBrokerGaps = expected
             .Except(brokers)
             .Order()
             .Select(broker => $"Broker {broker} is down or fenced, so its clients are missing.");
@@ -37,7 +37,7 @@ internal static class ClientQuery
             .OrderBy(row => row.Topic is null)
             .ThenBy(row => row.Topic, StringComparer.Ordinal)
             .ThenByDescending(row => row.BytesPerSecond);
-        return new([.. rows], [.. down, .. reports.SelectMany(report => report.Gaps)]);
+        return new ClientReport([.. rows], Gaps: [.. downBrokerGaps, .. reports.SelectMany(report => report.Gaps)]);
     }
 
     /// <summary>The brokers that have replicas of the topic, or all registered ones.</summary>

@@ -10,20 +10,24 @@ internal static class ConfigMessages
             new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName),
             result.ErrorCode,
             result.ErrorMessage,
-            [
-                .. result.Configs.Select(c => new ConfigEntry(
-                    c.Name,
-                    c.Value,
-                    (ConfigSource)Math.Max((sbyte)0, c.ConfigSource),
-                    c.ReadOnly,
-                    c.IsSensitive
-                )
-                {
-                    Synonyms = [.. c.Synonyms.Select(s => new ConfigSynonym(s.Name, s.Value, (ConfigSource)s.Source))],
-                    Documentation = c.Documentation,
-                }),
-            ]
+            [.. result.Configs.Select(ToEntry)]
         );
+
+    private static ConfigEntry ToEntry(DescribeConfigsResponse.DescribeConfigsResourceResult config)
+    {
+        // The protocol's default for a missing source is -1.
+        var source = config.ConfigSource < 0 ? ConfigSource.Unknown : (ConfigSource)config.ConfigSource;
+        var synonyms = config.Synonyms.Select(synonym => new ConfigSynonym(
+            synonym.Name,
+            synonym.Value,
+            (ConfigSource)synonym.Source
+        ));
+        return new ConfigEntry(config.Name, config.Value, source, config.ReadOnly, config.IsSensitive)
+        {
+            Synonyms = [.. synonyms],
+            Documentation = config.Documentation,
+        };
+    }
 
     public static IncrementalAlterConfigsRequest Of(
         IReadOnlyDictionary<ConfigResource, IReadOnlyList<ConfigChange>> changes,

@@ -8,12 +8,17 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Client.Admin;
 
 /// <summary>
-/// One run of <see cref="DeadLetterAdmin.Redrive"/>. It reads a share group's dead letters: the records of its
-/// dead-letter topic. The headers of each letter name an original record that the group failed to process, and appends
-/// those records to their original partitions again. A record comes from the letter's copy or is read from its original
-/// offset. Progress is stored as the committed offsets of a separate consumer group.
+/// One run of <see cref="DeadLetterAdmin.Redrive"/>, which appends the records that a group failed to process to their
+/// original partitions again.
 /// </summary>
 /// <remarks>
+/// A dead letter is a record in the group's dead-letter topic. Its headers name the partition and offset of the
+/// original record. For each letter, the run:
+/// <list type="number">
+/// <item>takes the record from the letter's copy, or reads it from its original offset;</item>
+/// <item>produces it to its original partition ("sends it back");</item>
+/// <item>commits its progress as the offsets of a separate consumer group, from which the next run continues.</item>
+/// </list>
 /// It reads only up to the end offsets that it found when it started, so a record that fails again meanwhile is not
 /// sent back twice. Any writer of the dead-letter topic can forge a letter, so originals are read and written only in
 /// partitions that the group consumes.
@@ -167,7 +172,8 @@ internal sealed class DeadLetterRedrive(
                     break;
                 next = Offset.Min(end, letter.Offset + 1);
                 // Skip letters that were written after this run began, and those of other groups.
-                if (letter.Offset >= end || DeadLetter.Of(letter, group) is not { } deadLetter)
+                var deadLetter = letter.Offset < end ? DeadLetter.Of(letter, group) : null;
+                if (deadLetter is null)
                     continue;
                 var record = await BuildRecordToResend(deadLetter, cancellation).ConfigureAwait(false);
                 if (record is null)
@@ -262,8 +268,7 @@ internal sealed class DeadLetterRedrive(
     )
     {
         var deadline = Deadline.In(platform.Time, clientOptions.ApiTimeoutMs);
-        // The position is null until the consumer has resolved it.
-        while (consumer.Position(partition) is not { } position || position < end)
+        while (!HasReachedEnd())
         {
             if (deadline.Passed)
                 throw new BrokerException(
@@ -275,6 +280,9 @@ internal sealed class DeadLetterRedrive(
         }
 
         return [];
+
+        // The position is null until the consumer has resolved it.
+        bool HasReachedEnd() => consumer.Position(partition) is { } position && position >= end;
     }
 
     /// <summary>The record to send back for a letter; null if it is skipped.</summary>

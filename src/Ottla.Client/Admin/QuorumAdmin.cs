@@ -57,16 +57,7 @@ public sealed class QuorumAdmin
         BrokerException.ThrowIf(partition.ErrorCode, partition.ErrorMessage);
         var endpointsByNode = response
             .Nodes.GroupBy(node => node.NodeId)
-            .ToDictionary(
-                nodesWithSameId => nodesWithSameId.Key,
-                nodesWithSameId =>
-                    (IReadOnlyList<QuorumEndpoint>)
-                        [
-                            .. nodesWithSameId
-                                .SelectMany(node => node.Listeners)
-                                .Select(listener => new QuorumEndpoint(listener.Name, listener.Host, listener.Port)),
-                        ]
-            );
+            .ToDictionary(nodesWithSameId => nodesWithSameId.Key, nodesWithSameId => EndpointsOf(nodesWithSameId));
         return new QuorumDescription(
             partition.LeaderId,
             partition.LeaderEpoch,
@@ -137,6 +128,13 @@ public sealed class QuorumAdmin
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
     }
+
+    private static IReadOnlyList<QuorumEndpoint> EndpointsOf(IEnumerable<DescribeQuorumResponse.Node> nodes) =>
+        [
+            .. nodes
+                .SelectMany(node => node.Listeners)
+                .Select(listener => new QuorumEndpoint(listener.Name, listener.Host, listener.Port)),
+        ];
 
     private static QuorumReplica ToQuorumReplica(DescribeQuorumResponse.ReplicaState state) =>
         new(

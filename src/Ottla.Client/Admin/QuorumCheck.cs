@@ -70,16 +70,7 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
 
         var (respondingNodeId, voters) = await FindVoters(cluster).ConfigureAwait(false);
         var down = await FindDownVoters(voters, respondingNodeId, cluster).ConfigureAwait(false);
-        var upCount = voters.Count - down.Count;
-        var areVotersUnknown = voters.Count == 0;
-        var hasMajority = upCount > voters.Count / 2;
-        if (areVotersUnknown || hasMajority)
-            return null;
-
-        // Clients often have no route to dedicated controllers. If no voter responds, that proves an outage only if all
-        // of them refused the connection.
-        var mayHaveNoRoute = upCount == 0 && down.Exists(failed => failed.Error.Failure != LinkFailure.Refused);
-        if (mayHaveNoRoute)
+        if (!DoProbesShowLostMajority(voters.Count, down))
             return null;
         if (quorumAtLeader is not null)
         {
@@ -92,12 +83,30 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
                 return null;
         }
 
-        return new QuorumOutage(
-            BuildSummary(voters.Count, [.. down.Select(failed => failed.Voter.Name)]),
+        return DescribeOutage(voters.Count, down);
+    }
+
+    private static bool DoProbesShowLostMajority(int voterCount, List<(Node Voter, LinkError Error)> down)
+    {
+        var upCount = voterCount - down.Count;
+        var areVotersUnknown = voterCount == 0;
+        var hasMajority = upCount > voterCount / 2;
+        if (areVotersUnknown || hasMajority)
+            return false;
+
+        // Clients often have no route to dedicated controllers. If no voter responds, that proves an outage only if all
+        // of them refused the connection.
+        var mayHaveNoRoute = upCount == 0 && down.Exists(failed => failed.Error.Failure != LinkFailure.Refused);
+        return !mayHaveNoRoute;
+    }
+
+    private static QuorumOutage DescribeOutage(int voterCount, List<(Node Voter, LinkError Error)> down)
+    {
+        var summary = BuildSummary(voterCount, [.. down.Select(failed => failed.Voter.Name)]);
+        var details =
             string.Concat(down.Select(failed => $"Node {failed.Voter.Name}: {failed.Error.Text.TrimEnd('.')}. "))
-                + "Without a quorum, no partition gets a new leader and no topic or config can be changed.",
-            [.. down.Select(failed => failed.Voter.Id).OfType<int>()]
-        );
+            + "Without a quorum, no partition gets a new leader and no topic or config can be changed.";
+        return new QuorumOutage(summary, details, DownNodes: [.. down.Select(failed => failed.Voter.Id).OfType<int>()]);
     }
 
     /// <summary>Probes the voters concurrently, and returns those that are unreachable.</summary>
@@ -236,11 +245,16 @@ public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken canc
         var entries = (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         foreach (var entry in entries)
         {
-            var (at, colon) = (entry.IndexOf('@', StringComparison.Ordinal), entry.LastIndexOf(':'));
-            if (colon <= at || !int.TryParse(entry.AsSpan(colon + 1), out var port))
+            // Without an ID, "at" is -1, so the host begins at index 0.
+            var at = entry.IndexOf('@', StringComparison.Ordinal);
+            var portColon = entry.LastIndexOf(':');
+            if (portColon <= at || !int.TryParse(entry.AsSpan(portColon + 1), out var port))
                 return [];
             int? id = at > 0 && int.TryParse(entry.AsSpan(0, at), out var number) ? number : null;
-            nodes.Add(new Node(id, new NodeAddress(entry[(at + 1)..colon].Trim('[', ']'), port)));
+
+            // An IPv6 address is enclosed in brackets.
+            var host = entry[(at + 1)..portColon].Trim('[', ']');
+            nodes.Add(new Node(id, new NodeAddress(host, port)));
         }
 
         return [.. nodes.OrderBy(node => node.Id)];

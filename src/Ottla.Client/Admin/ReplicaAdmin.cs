@@ -128,23 +128,7 @@ public sealed class ReplicaAdmin
         {
             TimeoutMs = _calls.Options.RequestTimeoutMs,
             AllowReplicationFactorChange = mayChangeFactor,
-            Topics =
-            [
-                .. targets
-                    .GroupBy(t => t.Key.Topic)
-                    .Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
-                    {
-                        Name = topic.Key,
-                        Partitions =
-                        [
-                            .. topic.Select(t => new AlterPartitionReassignmentsRequest.ReassignablePartition
-                            {
-                                PartitionIndex = t.Key.Partition,
-                                Replicas = t.Value?.ToList(),
-                            }),
-                        ],
-                    }),
-            ],
+            Topics = ToReassignableTopics(targets),
         };
         var response = await _calls
             .Call(
@@ -258,6 +242,24 @@ public sealed class ReplicaAdmin
         }
 
         return results;
+    }
+
+    private static List<AlterPartitionReassignmentsRequest.ReassignableTopic> ToReassignableTopics(
+        IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>?> targets
+    )
+    {
+        var topics = new List<AlterPartitionReassignmentsRequest.ReassignableTopic>();
+        foreach (var topicTargets in targets.GroupBy(target => target.Key.Topic))
+        {
+            var partitions = topicTargets.Select(target => new AlterPartitionReassignmentsRequest.ReassignablePartition
+            {
+                PartitionIndex = target.Key.Partition,
+                Replicas = target.Value?.ToList(),
+            });
+            topics.Add(new() { Name = topicTargets.Key, Partitions = [.. partitions] });
+        }
+
+        return topics;
     }
 
     private static List<AlterReplicaLogDirsRequest.AlterReplicaLogDirTopic> ToRequestTopics(

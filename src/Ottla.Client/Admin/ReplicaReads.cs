@@ -71,25 +71,38 @@ internal static class ReplicaReads
             MaxBytes = int.MaxValue,
             SessionId = NoSession,
             SessionEpoch = NoSessionEpoch,
-            Topics =
-            [
-                .. from.GroupBy(f => f.Key.Topic)
-                    .Select(topic => new FetchRequest.FetchTopic
-                    {
-                        Topic = topic.Key,
-                        TopicId = metadata.Topic(topic.Key)?.Id ?? Uuid.Zero,
-                        Partitions =
-                        [
-                            .. topic.Select(f => new FetchRequest.FetchPartition
-                            {
-                                Partition = f.Key.Partition,
-                                FetchOffset = f.Value.Value,
-                                PartitionMaxBytes = bytesMax,
-                            }),
-                        ],
-                    }),
-            ],
+            Topics = ToFetchTopics(metadata, from, bytesMax),
         };
+
+    private static List<FetchRequest.FetchTopic> ToFetchTopics(
+        ClusterMetadata metadata,
+        IReadOnlyDictionary<TopicPartition, Offset> fetchOffsets,
+        int bytesMax
+    )
+    {
+        var topics = new List<FetchRequest.FetchTopic>();
+        foreach (var topicOffsets in fetchOffsets.GroupBy(entry => entry.Key.Topic))
+        {
+            var name = topicOffsets.Key;
+            var topicId = metadata.Topic(name)?.Id ?? Uuid.Zero;
+            var partitions = topicOffsets.Select(entry => new FetchRequest.FetchPartition
+            {
+                Partition = entry.Key.Partition,
+                FetchOffset = entry.Value.Value,
+                PartitionMaxBytes = bytesMax,
+            });
+            topics.Add(
+                new()
+                {
+                    Topic = name,
+                    TopicId = topicId,
+                    Partitions = [.. partitions],
+                }
+            );
+        }
+
+        return topics;
+    }
 
     private static List<BatchSummary> Batches(ReadOnlySpan<byte> bytes)
     {

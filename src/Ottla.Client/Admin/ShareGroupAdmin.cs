@@ -136,29 +136,7 @@ public sealed class ShareGroupAdmin
         CancellationToken cancellation = default
     )
     {
-        var request = new AlterShareGroupOffsetsRequest
-        {
-            GroupId = groupId,
-            Topics =
-            [
-                .. offsets
-                    .GroupBy(entry => entry.Key.Topic)
-                    .Select(topic => new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic
-                    {
-                        TopicName = topic.Key,
-                        Partitions =
-                        [
-                            .. topic.Select(
-                                entry => new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition
-                                {
-                                    PartitionIndex = entry.Key.Partition,
-                                    StartOffset = entry.Value.Value,
-                                }
-                            ),
-                        ],
-                    }),
-            ],
-        };
+        var request = new AlterShareGroupOffsetsRequest { GroupId = groupId, Topics = ToRequestTopics(offsets) };
         var response = await _calls
             .Call(
                 "alterShareGroupOffsets",
@@ -207,5 +185,25 @@ public sealed class ShareGroupAdmin
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
         return [.. response.Responses.Select(t => new Result(t.TopicName, t.ErrorCode, t.ErrorMessage))];
+    }
+
+    private static List<AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic> ToRequestTopics(
+        IReadOnlyDictionary<TopicPartition, Offset> offsets
+    )
+    {
+        var topics = new List<AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic>();
+        foreach (var topicOffsets in offsets.GroupBy(entry => entry.Key.Topic))
+        {
+            var topic = new AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic
+            {
+                TopicName = topicOffsets.Key,
+                Partitions = [],
+            };
+            foreach (var (partition, offset) in topicOffsets)
+                topic.Partitions.Add(new() { PartitionIndex = partition.Partition, StartOffset = offset.Value });
+            topics.Add(topic);
+        }
+
+        return topics;
     }
 }

@@ -5,7 +5,10 @@ using Ottla.Protocol.Wire;
 
 namespace Ottla.Client.Admin;
 
-/// <summary>A node's place among the nodes that want to stop. The lowest number goes first.</summary>
+/// <summary>
+/// A node's place in the queue of nodes that want to stop, in which they take turns. The lowest number goes first,
+/// and the node ID breaks a tie.
+/// </summary>
 internal sealed record StopTicket(int Node, int Number)
 {
     private const int Bytes = 2 * sizeof(int);

@@ -111,20 +111,20 @@ public sealed class TokenAdmin
         CancellationToken cancellation = default
     )
     {
-        var request = new DescribeDelegationTokenRequest
+        // Null requests the tokens of all owners.
+        var request = new DescribeDelegationTokenRequest { Owners = null };
+        if (owners.Count != 0)
         {
-            Owners =
-                owners.Count == 0
-                    ? null
-                    :
-                    [
-                        .. owners.Select(o => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner
-                        {
-                            PrincipalType = o.Type,
-                            PrincipalName = o.Name,
-                        }),
-                    ],
-        };
+            request.Owners =
+            [
+                .. owners.Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner
+                {
+                    PrincipalType = owner.Type,
+                    PrincipalName = owner.Name,
+                }),
+            ];
+        }
+
         var response = await _calls
             .Call(
                 "describeDelegationToken",

@@ -49,18 +49,27 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
 {
     private const sbyte ControllerEndpointType = 2;
 
+    private readonly LinkOptions _linkOptions = Validated(options).ToLinkOptions();
+    private readonly long _createdAt = platform.Time.GetTimestamp();
+
+    // The lock guards these fields, and the replacement of _metadata.
     private readonly Lock _lock = new();
     private readonly Dictionary<(int Node, ConnectionPurpose Purpose), NodeLink> _links = [];
     private readonly Dictionary<NodeAddress, NodeLink> _bootstrapLinks = [];
-    private readonly SemaphoreSlim _refreshLock = new(1, 1);
-    private readonly LinkOptions _linkOptions = Validated(options).ToLinkOptions();
-    private volatile ClusterMetadata _metadata = ClusterMetadata.Empty;
-    private volatile NodeLink? _lastUsedLink;
-    private readonly long _createdAt = platform.Time.GetTimestamp();
-    private long _refreshedAt;
-    private long? _refreshFailingSince;
     private UnresponsiveBrokerMonitor? _unresponsiveBrokerMonitor;
     private bool _disposed;
+
+    private volatile ClusterMetadata _metadata = ClusterMetadata.Empty;
+
+    /// <summary>The link that <see cref="ConnectToAny"/> reuses while it is open.</summary>
+    private volatile NodeLink? _lastUsedLink;
+
+    /// <summary>Lets only one <see cref="Refresh"/> run at a time.</summary>
+    private readonly SemaphoreSlim _refreshLock = new(1, 1);
+    private long _refreshedAt;
+
+    /// <summary>When the current series of failed refreshes began, or null. It triggers the rebootstrap.</summary>
+    private long? _refreshFailingSince;
 
     /// <summary>
     /// Counts the traffic to and from each node. Null for clients without metrics, such as most tools.

@@ -83,12 +83,17 @@ public sealed record ClusterMetadata(
     /// </summary>
     internal ClusterMetadata WithLeader(TopicPartition partition, NewLeader leader)
     {
-        if (Topic(partition.Topic) is not { } topic || topic.Partition(partition.Partition) is not { } known)
+        var topic = Topic(partition.Topic);
+        var known = topic?.Partition(partition.Partition);
+        if (topic is null || known is null)
             return this;
-        if (leader.Id < 0 || leader.Epoch <= known.LeaderEpoch)
+        var isNewerLeader = leader.Id >= 0 && leader.Epoch > known.LeaderEpoch;
+        if (!isNewerLeader)
             return this;
-        if (leader.Address is null && !Brokers.ContainsKey(leader.Id))
+        var isAddressKnown = leader.Address is not null || Brokers.ContainsKey(leader.Id);
+        if (!isAddressKnown)
             return this;
+
         var partitions = topic.Partitions.ToArray();
         partitions[partition.Partition] = known with
         {

@@ -131,15 +131,11 @@ internal static class LeaderCalls
                 .ConfigureAwait(false);
             // A cached leader may be stale, so its failure is retried with fresh metadata even if the caller does not
             // wait for leaders.
-            pending.RemoveAll(partition =>
-                !ShouldRetry(results[partition], metadata, waitsForLeaders || usesCachedMetadata)
-            );
+            var retriesUnreachableLeaders = waitsForLeaders || usesCachedMetadata;
+            pending.RemoveAll(partition => !ShouldRetry(results[partition], metadata, retriesUnreachableLeaders));
             if (pending.Count == 0)
                 return results;
-            var (first, error, _, message) = results[pending[0]];
-            var reason = message ?? (error == ErrorCode.LeaderNotAvailable ? "it has no leader" : error.ProtocolName());
-            // This retriable error makes Cluster.Retry back off and start the next attempt.
-            throw new BrokerException(ErrorCode.LeaderNotAvailable, $"Partition {first} is not available: {reason}");
+            throw CreateRetriableError(results[pending[0]]);
         }
 
         async Task SendAndStoreResults(
@@ -184,6 +180,14 @@ internal static class LeaderCalls
             result.Message ?? $"Partition {partition}: {result.Error.ProtocolName()}"
         );
         return result.Value!;
+    }
+
+    /// <summary>An error that makes <see cref="Cluster.Retry"/> back off and start the next attempt.</summary>
+    private static BrokerException CreateRetriableError<T>(PartitionResult<T> failed)
+    {
+        var (partition, error, _, message) = failed;
+        var reason = message ?? (error == ErrorCode.LeaderNotAvailable ? "it has no leader" : error.ProtocolName());
+        return new BrokerException(ErrorCode.LeaderNotAvailable, $"Partition {partition} is not available: {reason}");
     }
 
     private static ErrorCode NoLeaderError(TopicPartition partition, ClusterMetadata metadata)

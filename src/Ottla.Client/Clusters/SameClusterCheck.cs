@@ -33,8 +33,9 @@ internal sealed class SameClusterCheck(
                 $"One Kafka client is registered for both {servers} and {string.Join(',', options.BootstrapServers)}";
             try
             {
-                var own = await ClusterIdOf(options.BootstrapServers, cancellation).ConfigureAwait(false);
-                if (own == await ClusterIdOf(BootstrapServers.Parse(servers), cancellation).ConfigureAwait(false))
+                var ownId = await ClusterIdOf(options.BootstrapServers, cancellation).ConfigureAwait(false);
+                var otherId = await ClusterIdOf(BootstrapServers.Parse(servers), cancellation).ConfigureAwait(false);
+                if (ownId == otherId)
                     continue;
             }
             catch (BrokerException failed)

@@ -46,7 +46,8 @@ internal sealed class TopicChangeDetector(Cluster cluster)
         foreach (var name in missingNames)
         {
             _warningDeadlines.TryAdd(name, Deadline.In(cluster.Platform.Time, GraceMs));
-            if (_warningDeadlines[name] is not { Passed: true })
+            var isWarningDue = _warningDeadlines[name] is { Passed: true };
+            if (!isWarningDue)
                 continue;
             _warningDeadlines[name] = null;
             cluster.Options.Waiting?.Invoke(

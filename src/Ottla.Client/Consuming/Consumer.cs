@@ -10,8 +10,17 @@ namespace Ottla.Client.Consuming;
 
 /// <summary>Reads records from assigned partitions, or from subscribed topics as a member of a group.</summary>
 /// <remarks>
+/// <para>
 /// It is not thread-safe. Only fetches and heartbeats run outside <see cref="Poll"/>, which retries retriable errors.
 /// It buffers at most two responses for each leader, of up to <see cref="ConsumerOptions.FetchMaxBytes"/> each.
+/// </para>
+/// <para>A poll first moves back to any records of the previous poll that were not read. It then repeats:</para>
+/// <list type="number">
+/// <item>Refresh the metadata, take part in a rebalance, commit automatically and look up missing positions.</item>
+/// <item>Buffer the completed fetch responses, and take records from the buffer.</item>
+/// <item>Send new fetches.</item>
+/// <item>Return if there are records or the timeout has passed. Otherwise, wait for a response or a rebalance.</item>
+/// </list>
 /// </remarks>
 public sealed class Consumer : IAsyncDisposable
 {
@@ -37,6 +46,9 @@ public sealed class Consumer : IAsyncDisposable
 
     /// <summary>Null without a group ID.</summary>
     private readonly CoordinatorLocator? _coordinator;
+
+    // The partitions for which the application has called Seek or Commit since the last poll. Moving back to unread
+    // records must undo neither.
     private readonly HashSet<TopicPartition> _seekedSincePoll = [];
     private readonly HashSet<TopicPartition> _committedSincePoll = [];
 
@@ -51,6 +63,8 @@ public sealed class Consumer : IAsyncDisposable
     private IMembership? _membership;
     private IRebalanceListener? _listener;
     private Subscription? _subscription;
+
+    /// <summary>The join in progress, whose result is the new assignment. Null outside a rebalance.</summary>
     private Task<IReadOnlyCollection<TopicPartition>>? _pendingJoin;
     private long _joinStartedAt;
 
@@ -179,10 +193,13 @@ public sealed class Consumer : IAsyncDisposable
     }
 
     /// <summary>The offset of the next record; null while it is not known.</summary>
-    public Offset? Position(TopicPartition partition) =>
-        UnreadOffsets(_lastPoll.CountForNextPoll).TryGetValue(partition, out var unread)
-            ? unread
-            : GetAssignedState(partition).Position;
+    public Offset? Position(TopicPartition partition)
+    {
+        // The stored position is already past all records of the last poll, even those that were not read.
+        if (UnreadOffsets(_lastPoll.CountForNextPoll).TryGetValue(partition, out var firstUnread))
+            return firstUnread;
+        return GetAssignedState(partition).Position;
+    }
 
     /// <summary>
     /// Whether a topic was deleted and created again while this consumer read it, so that its offsets started over.
@@ -383,14 +400,13 @@ public sealed class Consumer : IAsyncDisposable
     /// </summary>
     private void RewindToUnreadRecords(int readCount)
     {
-        foreach (var (partition, unread) in UnreadOffsets(readCount))
+        foreach (var (partition, firstUnread) in UnreadOffsets(readCount))
         {
             var state = _assigned[partition];
-            var offset = unread;
-            if (_committedSincePoll.Contains(partition) && state.Committed is { } committed && committed > unread)
-                offset = committed;
-            if (offset < state.Position)
-                state.Seek(StartAt.At(offset));
+            var committedSincePoll = _committedSincePoll.Contains(partition) ? state.Committed : null;
+            var resumeOffset = Offset.Max(firstUnread, committedSincePoll ?? firstUnread);
+            if (resumeOffset < state.Position)
+                state.Seek(StartAt.At(resumeOffset));
         }
 
         _lastPoll = new([]);
@@ -474,10 +490,9 @@ public sealed class Consumer : IAsyncDisposable
     {
         var metadataAgeMs = _platform.Time.GetElapsedTime(_metadataRefreshedAt).TotalMilliseconds;
         var hasMissingTopics = _subscription?.Names is not null && SubscribedPartitionCounts().ContainsValue(0);
-        var isRefreshDue =
-            (_needsMetadataRefresh && metadataAgeMs > MetadataRefreshBackoffMs)
-            || (hasMissingTopics && metadataAgeMs > MissingTopicsRefreshIntervalMs);
-        if (!isRefreshDue && !_cluster.IsMetadataStale)
+        var isRequestedRefreshDue = _needsMetadataRefresh && metadataAgeMs > MetadataRefreshBackoffMs;
+        var isMissingTopicsCheckDue = hasMissingTopics && metadataAgeMs > MissingTopicsRefreshIntervalMs;
+        if (!isRequestedRefreshDue && !isMissingTopicsCheckDue && !_cluster.IsMetadataStale)
             return;
         // A predicate or pattern subscription has no names, and null requests all topics.
         var names = _subscription is not null
@@ -567,7 +582,7 @@ public sealed class Consumer : IAsyncDisposable
         _pendingJoin = null;
         var added = partitions.Where(p => !_assigned.ContainsKey(p)).ToList();
         foreach (var partition in added)
-            _assigned[partition] = new PartitionState(partition, null);
+            _assigned[partition] = new PartitionState(partition, start: null);
         if (added.Any(p => _cluster.Metadata.Partition(p) is null))
             _needsMetadataRefresh = true;
         _metrics.UpdateAssignment(_assigned.Keys);

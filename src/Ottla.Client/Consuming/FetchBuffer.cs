@@ -57,11 +57,8 @@ internal sealed class FetchBuffer(
         var records = new List<ConsumedRecord>();
 
         // Visit each entry at most once, because the loop queues some entries again.
-        for (
-            var remaining = _completedFetches.Count;
-            remaining > 0 && records.Count < options.MaxPollRecords;
-            remaining--
-        )
+        var entryCount = _completedFetches.Count;
+        for (var visited = 0; visited < entryCount && records.Count < options.MaxPollRecords; visited++)
         {
             var (state, fetched) = _completedFetches.Peek();
             // A partition can have two buffered responses, and only the older one may be read.
@@ -119,7 +116,8 @@ internal sealed class FetchBuffer(
             if (fetched.Next() is { } record)
             {
                 records.Add(record);
-                (state.Position, state.Epoch) = (record.Offset + 1, record.LeaderEpoch);
+                state.Position = record.Offset + 1;
+                state.Epoch = record.LeaderEpoch;
             }
             else
             {

@@ -31,9 +31,13 @@ internal sealed class FetchedRecords(
 )
 {
     private readonly Offset _fetchOffset = fetchOffset;
+
+    /// <summary>The aborted transactions that begin after the batches read so far, earliest first.</summary>
     private readonly Queue<FetchResponse.AbortedTransaction> _abortedTransactions = new(
         (aborted ?? []).OrderBy(a => a.FirstOffset)
     );
+
+    /// <summary>The producers whose aborted transaction has begun, and whose abort marker is still to come.</summary>
     private readonly HashSet<long> _abortedProducerIds = [];
     private readonly (Offset Offset, LeaderEpoch Epoch) _lastBatchEnd = FindLastBatchEnd(bytes.Span, fetchOffset);
     private readonly Queue<ConsumedRecord> _decodedRecords = new();
@@ -75,7 +79,10 @@ internal sealed class FetchedRecords(
         var epoch = LeaderEpoch.None;
         var end = from;
         while (reader.Next())
-            (end, epoch) = (Offset.Max(end, reader.Header.NextOffset), reader.Header.PartitionLeaderEpoch);
+        {
+            end = Offset.Max(end, reader.Header.NextOffset);
+            epoch = reader.Header.PartitionLeaderEpoch;
+        }
 
         return (end, epoch);
     }

@@ -327,23 +327,28 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
                 {
                     Topic = topic.Key,
                     TopicId = metadata.Topic(topic.Key)!.Id,
-                    Partitions =
-                    [
-                        .. topic.Select(state => new FetchRequest.FetchPartition
-                        {
-                            Partition = state.Partition.Partition,
-                            FetchOffset = state.NextFetchOffset!.Value.Value,
-                            CurrentLeaderEpoch = metadata.Partition(state.Partition)!.LeaderEpoch.Value,
-                            LastFetchedEpoch = (
-                                version < FirstVersionWithLastFetchedEpoch ? LeaderEpoch.None : state.LastFetchedEpoch
-                            ).Value,
-                            PartitionMaxBytes = options.MaxPartitionFetchBytes,
-                        }),
-                    ],
+                    Partitions = [.. topic.Select(state => BuildFetchPartition(state, metadata, version))],
                 }
             );
         }
 
         return request;
+    }
+
+    private FetchRequest.FetchPartition BuildFetchPartition(
+        PartitionState state,
+        ClusterMetadata metadata,
+        short version
+    )
+    {
+        var lastFetchedEpoch = version < FirstVersionWithLastFetchedEpoch ? LeaderEpoch.None : state.LastFetchedEpoch;
+        return new FetchRequest.FetchPartition
+        {
+            Partition = state.Partition.Partition,
+            FetchOffset = state.NextFetchOffset!.Value.Value,
+            CurrentLeaderEpoch = metadata.Partition(state.Partition)!.LeaderEpoch.Value,
+            LastFetchedEpoch = lastFetchedEpoch.Value,
+            PartitionMaxBytes = options.MaxPartitionFetchBytes,
+        };
     }
 }

@@ -37,8 +37,8 @@ internal sealed class OffsetCommitter(
             return;
         _committedAt = time.GetTimestamp();
         var uncommitted = assigned
-            .Values.Where(s => s.Position is { } at && at != s.Committed)
-            .ToDictionary(s => s.Partition, s => s.Position!.Value);
+            .Values.Where(state => state.Position is { } position && position != state.Committed)
+            .ToDictionary(state => state.Partition, state => state.Position!.Value);
         if (uncommitted.Count == 0)
             return;
         await CommitOnce(uncommitted, cancellation).ConfigureAwait(false);
@@ -63,8 +63,9 @@ internal sealed class OffsetCommitter(
             // committed.
             string[] topics = [.. offsets.Keys.Select(partition => partition.Topic).Distinct()];
             await cluster.Refresh(topics, autoCreate: false, cancellation).ConfigureAwait(false);
+            // A topic still exists if its current ID is the one for which the offset was read.
             var offsetsOfExistingTopics = offsets
-                .Where(o => topicChanges.ObserveTopicId(o.Key.Topic) == TopicIdOf(o.Key))
+                .Where(entry => topicChanges.ObserveTopicId(entry.Key.Topic) == TopicIdOf(entry.Key))
                 .ToDictionary();
             await Send(offsetsOfExistingTopics).ConfigureAwait(false);
         }

@@ -50,24 +50,7 @@ internal static class OffsetFinder
                 ReplicaId = -1,
                 IsolationLevel = (sbyte)isolation,
                 TimeoutMs = cluster.Options.RequestTimeoutMs,
-                Topics =
-                [
-                    .. partitions
-                        .GroupBy(p => p.Topic)
-                        .Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-                        {
-                            Name = topic.Key,
-                            Partitions =
-                            [
-                                .. topic.Select(p => new ListOffsetsRequest.ListOffsetsPartition
-                                {
-                                    PartitionIndex = p.Partition,
-                                    Timestamp = timestamps[p],
-                                    CurrentLeaderEpoch = metadata.Partition(p)!.LeaderEpoch.Value,
-                                }),
-                            ],
-                        }),
-                ],
+                Topics = BuildRequestTopics(partitions, timestamps, metadata),
             };
             var response = await leader.SendRequest(Apis.ListOffsets, request, cancellation).ConfigureAwait(false);
             return response.Topics.SelectMany(topic =>
@@ -89,4 +72,25 @@ internal static class OffsetFinder
                     ? result.Value
                     : new FoundOffset(result.Error, Offset.None, TimestampMs: -1, LeaderEpoch.None)
         );
+
+    private static List<ListOffsetsRequest.ListOffsetsTopic> BuildRequestTopics(
+        IReadOnlyList<TopicPartition> partitions,
+        IReadOnlyDictionary<TopicPartition, long> timestamps,
+        ClusterMetadata metadata
+    )
+    {
+        var topics = new List<ListOffsetsRequest.ListOffsetsTopic>();
+        foreach (var topic in partitions.GroupBy(partition => partition.Topic))
+        {
+            var lookups = topic.Select(partition => new ListOffsetsRequest.ListOffsetsPartition
+            {
+                PartitionIndex = partition.Partition,
+                Timestamp = timestamps[partition],
+                CurrentLeaderEpoch = metadata.Partition(partition)!.LeaderEpoch.Value,
+            });
+            topics.Add(new() { Name = topic.Key, Partitions = [.. lookups] });
+        }
+
+        return topics;
+    }
 }

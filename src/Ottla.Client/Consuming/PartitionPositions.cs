@@ -77,7 +77,7 @@ internal sealed class PartitionPositions(
             newStates ??= [];
             // A committed offset would belong to the old topic, so it must not be looked up.
             newStates.Add(
-                new PartitionState(state.Partition, null)
+                new PartitionState(state.Partition, start: null)
                 {
                     TopicId = id,
                     Paused = state.Paused,
@@ -109,10 +109,8 @@ internal sealed class PartitionPositions(
                 ErrorCode.OffsetOutOfRange,
                 $"{state.Partition} was read up to offset {fetchOffset}, but its log was truncated to {divergingEpoch.EndOffset}: an unclean election may have lost records"
             );
-        (state.Position, state.Epoch) = (
-            Offset.Min(fetchOffset, new Offset(divergingEpoch.EndOffset)),
-            new LeaderEpoch(divergingEpoch.Epoch)
-        );
+        state.Position = Offset.Min(fetchOffset, new Offset(divergingEpoch.EndOffset));
+        state.Epoch = new LeaderEpoch(divergingEpoch.Epoch);
     }
 
     public StartAt PositionFromResetPolicy(TopicPartition partition) =>
@@ -139,10 +137,15 @@ internal sealed class PartitionPositions(
             .ConfigureAwait(false);
         foreach (var state in toLoad)
         {
-            if (!committed.TryGetValue(state.Partition, out var offset))
+            if (!committed.TryGetValue(state.Partition, out var commit))
+            {
                 state.HasNoCommittedOffset = true;
-            else
-                (state.Position, state.Committed, state.Epoch) = (offset.Offset, offset.Offset, offset.LeaderEpoch);
+                continue;
+            }
+
+            state.Position = commit.Offset;
+            state.Committed = commit.Offset;
+            state.Epoch = commit.LeaderEpoch;
         }
     }
 

@@ -1,3 +1,5 @@
+using Ottla.Protocol.Primitives;
+
 namespace Ottla.Client.Consuming;
 
 /// <summary>
@@ -20,12 +22,11 @@ internal sealed class Subscription(IReadOnlyList<string>? names, Func<string, bo
             return names;
         if (predicate is null)
             return [];
-        return
-        [
-            .. metadata
-                .Topics.Values.Where(t => t.Error == 0 && !(excludeInternal && t.IsInternal) && predicate(t.Name))
-                .Select(t => t.Name)
-                .Order(StringComparer.Ordinal),
-        ];
+        var subscribed = metadata.Topics.Values.Where(topic =>
+        {
+            var isExcluded = excludeInternal && topic.IsInternal;
+            return topic.Error == ErrorCode.None && !isExcluded && predicate(topic.Name);
+        });
+        return [.. subscribed.Select(topic => topic.Name).Order(StringComparer.Ordinal)];
     }
 }

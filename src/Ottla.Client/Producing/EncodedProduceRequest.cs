@@ -158,11 +158,14 @@ internal sealed class EncodedProduceRequest : IDisposable
         if (partitionResponse.RecordErrors.Count == 0)
             return partitionResponse.ErrorMessage;
         var first = partitionResponse.RecordErrors[0];
-        if (
-            first.BatchIndexErrorMessage is { } reason
-            && partitionResponse.ErrorMessage?.Contains(reason, StringComparison.Ordinal) == true
-        )
-            return $"{partitionResponse.ErrorMessage} (record {first.BatchIndex} of the batch)";
-        return $"{partitionResponse.ErrorMessage ?? partitionResponse.ErrorCode.ProtocolName()} (record {first.BatchIndex} of the batch: {first.BatchIndexErrorMessage ?? "no reason given"})";
+        var message = partitionResponse.ErrorMessage;
+        var reason = first.BatchIndexErrorMessage;
+        var hasReasonInMessage =
+            message is not null && reason is not null && message.Contains(reason, StringComparison.Ordinal);
+        if (hasReasonInMessage)
+            return $"{message} (record {first.BatchIndex} of the batch)";
+
+        message ??= partitionResponse.ErrorCode.ProtocolName();
+        return $"{message} (record {first.BatchIndex} of the batch: {reason ?? "no reason given"})";
     }
 }

@@ -132,10 +132,15 @@ internal sealed class PartitionQueue(TopicPartition partition)
         if (HasSequence(batch) && !mustRenumber)
             return;
 
+        // Sequence numbers start at 0 for each producer ID and epoch.
         if (_sequenceIdentity != identity)
-            (_sequenceIdentity, _nextSequence) = (identity, 0);
+        {
+            _sequenceIdentity = identity;
+            _nextSequence = 0;
+        }
 
-        (batch.Identity, batch.BaseSequence) = (identity, _nextSequence);
+        batch.Identity = identity;
+        batch.BaseSequence = _nextSequence;
         _nextSequence = BatchHeader.AddToSequence(_nextSequence, batch.Records.Count);
     }
 

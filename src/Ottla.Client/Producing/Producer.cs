@@ -120,11 +120,10 @@ public sealed class Producer : IAsyncDisposable
     /// </summary>
     internal bool TryEnqueue(ProducerRecord record, IDeliveryObserver observer)
     {
-        if (
-            _transactions is not null
-            || _sender.FatalError is not null
-            || _blockedSends.LastPendingSend(record.Topic) is not null
-        )
+        if (_transactions is not null || _sender.FatalError is not null)
+            return false;
+        var mustWaitForEarlierSend = _blockedSends.LastPendingSend(record.Topic) is not null;
+        if (mustWaitForEarlierSend)
             return false;
         var size = record.SizeBytes;
         if (size > _options.MaxRequestSizeBytes)

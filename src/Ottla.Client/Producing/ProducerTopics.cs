@@ -111,8 +111,8 @@ internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, C
         {
             try
             {
-                await Task.Delay(failures == 0 ? refreshInterval : cluster.RetryBackoff(failures), _time, closed)
-                    .ConfigureAwait(false);
+                var delay = failures == 0 ? refreshInterval : cluster.RetryBackoff(failures);
+                await Task.Delay(delay, _time, closed).ConfigureAwait(false);
                 // The refresh does not auto-create topics, because only a send may recreate a deleted one.
                 var activeTopics = DropIdleTopics();
                 if (activeTopics.Count > 0)
@@ -137,9 +137,14 @@ internal sealed class ProducerTopics(Cluster cluster, ProducerOptions options, C
         foreach (var (name, usage) in _activeTopics)
         {
             if (usage.WasUsedSinceLastCheck)
-                (usage.WasUsedSinceLastCheck, usage.LastUsedAt) = (false, _time.GetTimestamp());
+            {
+                usage.WasUsedSinceLastCheck = false;
+                usage.LastUsedAt = _time.GetTimestamp();
+            }
             else if (_time.GetElapsedTime(usage.LastUsedAt).TotalMilliseconds > options.MetadataMaxIdleMs)
+            {
                 _activeTopics.TryRemove(name, out _);
+            }
         }
 
         return [.. _activeTopics.Keys.Order(StringComparer.Ordinal)];

@@ -169,9 +169,14 @@ internal sealed class RecordAccumulator
             var nextCheckAt = Never;
             foreach (var queue in _queues.Values)
             {
-                if (queue.MustWaitForInFlight(identity) || queue.OldestBatch is not { } oldest)
+                if (queue.MustWaitForInFlight(identity))
                     continue;
-                if (now - oldest.CreatedAt >= _deliveryTimeoutTicks)
+                var oldest = queue.OldestBatch;
+                if (oldest is null)
+                    continue;
+
+                var hasExpired = now - oldest.CreatedAt >= _deliveryTimeoutTicks;
+                if (hasExpired)
                 {
                     queue.Remove(oldest);
                     expired.Add(oldest);

@@ -22,7 +22,10 @@ internal sealed class RetriedErrors(Action<string>? warn, TimeProvider time)
     {
         var text = error.Message == error.ErrorName ? error.Message : $"{error.ErrorName}: {error.Message}";
         _lastFailures[batch.Partition] = new(text, time.GetTimestamp());
-        if (warn is null || time.GetElapsedTime(batch.CreatedAt) < _warningDelay || !TryClaimWarning(error.Code))
+        if (warn is null)
+            return;
+        var isRoutineRetry = time.GetElapsedTime(batch.CreatedAt) < _warningDelay;
+        if (isRoutineRetry || !TryClaimWarning(error.Code))
             return;
         try
         {
@@ -48,6 +51,7 @@ internal sealed class RetriedErrors(Action<string>? warn, TimeProvider time)
             ? last.Text
             : null;
 
+    /// <summary>Returns true, and records the time, unless this error was reported in the last minute.</summary>
     private bool TryClaimWarning(ErrorCode code)
     {
         lock (_warnedAt)

@@ -56,7 +56,13 @@ internal sealed class Sender(
 
     /// <summary>The producer ID and epoch of an idempotent producer without transactions.</summary>
     private ProducerIdAndEpoch _producerIdAndEpoch = ProducerIdAndEpoch.None;
+
+    /// <summary>
+    /// Whether InitProducerId must succeed before any batch is sent: at the start, and after a batch has failed.
+    /// </summary>
+    private volatile bool _needsProducerId = options.Idempotent && transactions is null;
     private BrokerException? _initProducerIdError;
+
     private volatile BrokerException? _fatalError;
 
     /// <summary>
@@ -64,7 +70,8 @@ internal sealed class Sender(
     /// records, it also fails the records that are queued or retried.
     /// </summary>
     private volatile BrokerException? _stopReason;
-    private volatile bool _needsProducerId = options.Idempotent && transactions is null;
+
+    // Background requests. A new one starts only when the previous one of its kind has completed.
     private volatile Task _metadataRefresh = Task.CompletedTask;
     private Task _addPartitionsTask = Task.CompletedTask;
 
@@ -195,7 +202,7 @@ internal sealed class Sender(
                 return false;
             // Before transaction version 2, a partition that is new in the transaction must wait for
             // AddPartitionsToTxn.
-            if (transactions?.TryAddPartition(partition) == false)
+            if (transactions is not null && !transactions.TryAddPartition(partition))
                 return false;
             bytesByLeader[partitionMetadata.Leader] = requestBytes;
             return true;
@@ -234,12 +241,15 @@ internal sealed class Sender(
         try
         {
             var outcomes = await request.ConfigureAwait(false);
-            // There are no outcomes with acks=0.
             if (outcomes is not null)
+            {
                 HandleOutcomes(batches, outcomes, metadataAtSend);
-            else
-                foreach (var batch in batches)
-                    CompleteBatch(batch, Offset.None, NoLogAppendTime);
+                return;
+            }
+
+            // With acks=0 there are no outcomes, so a batch counts as written once it was sent.
+            foreach (var batch in batches)
+                CompleteBatch(batch, Offset.None, NoLogAppendTime);
         }
         catch (BrokerException failed)
         {

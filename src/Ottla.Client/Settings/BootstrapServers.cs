@@ -21,18 +21,22 @@ public static class BootstrapServers
     private static NodeAddress ParseOne(string entry)
     {
         var colon = entry.LastIndexOf(':');
-        if (
-            colon <= 0
-            || !int.TryParse(entry.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            || port is < 1 or > 65535
-        )
+        if (colon <= 0 || !TryParsePort(entry.AsSpan(colon + 1), out var port))
             throw new SettingException($"Invalid url in bootstrap.servers: {entry} (expected HOST:PORT)");
         var host = entry[..colon];
+
         // As in Kafka's clients, a prefix such as PLAINTEXT:// is ignored.
-        if (host.Contains("://", StringComparison.Ordinal))
-            host = host[(host.IndexOf("://", StringComparison.Ordinal) + 3)..];
+        const string ProtocolSeparator = "://";
+        var separatorAt = host.IndexOf(ProtocolSeparator, StringComparison.Ordinal);
+        if (separatorAt >= 0)
+            host = host[(separatorAt + ProtocolSeparator.Length)..];
+
+        // An IPv6 address is enclosed in brackets.
         if (host.StartsWith('[') && host.EndsWith(']'))
             host = host[1..^1];
         return new NodeAddress(host, port);
     }
+
+    private static bool TryParsePort(ReadOnlySpan<char> text, out int port) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port is >= 1 and <= 65535;
 }

@@ -32,16 +32,10 @@ public sealed class ClientSettings(IReadOnlyDictionary<string, string> values)
     {
         if (!values.TryGetValue(name, out var text))
             return byDefault;
-        if (
-            !int.TryParse(
-                text.AsSpan().Trim(),
-                NumberStyles.AllowLeadingSign,
-                CultureInfo.InvariantCulture,
-                out var value
-            )
-        )
+        var trimmed = text.AsSpan().Trim();
+        if (!int.TryParse(trimmed, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value))
         {
-            var isOutOfRange = long.TryParse(text.AsSpan().Trim(), out _);
+            var isOutOfRange = long.TryParse(trimmed, out _);
             throw InvalidValueError(
                 name,
                 text,
@@ -60,14 +54,10 @@ public sealed class ClientSettings(IReadOnlyDictionary<string, string> values)
     {
         if (!values.TryGetValue(name, out var text))
             return byDefault;
-        return long.TryParse(
-            text.AsSpan().Trim(),
-            NumberStyles.AllowLeadingSign,
-            CultureInfo.InvariantCulture,
-            out var value
-        )
-            ? (int)Math.Clamp(value, least, int.MaxValue)
-            : throw InvalidValueError(name, text, "Not a number of type LONG");
+        var trimmed = text.AsSpan().Trim();
+        if (!long.TryParse(trimmed, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value))
+            throw InvalidValueError(name, text, "Not a number of type LONG");
+        return (int)Math.Clamp(value, least, int.MaxValue);
     }
 
     /// <summary>Returns a Boolean, or the default.</summary>

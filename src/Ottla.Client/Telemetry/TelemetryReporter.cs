@@ -160,11 +160,8 @@ internal sealed class TelemetryReporter(
         switch (response.ErrorCode)
         {
             case ErrorCode.None:
-                if (!subscription.DeltaTemporality)
-                    break;
-                foreach (var metric in metrics.Where(metric => metric.IsTotal))
-                    _lastPushedTotals[KeyOf(metric)] = metric.Value;
-                _counterStartTime = now;
+                if (subscription.DeltaTemporality)
+                    StartNewDeltaPeriod(metrics, now);
                 break;
             case ErrorCode.ThrottlingQuotaExceeded:
                 // The push came too early. The subscription is still valid.
@@ -184,6 +181,13 @@ internal sealed class TelemetryReporter(
         }
 
         return PushIntervalOf(subscription);
+    }
+
+    private void StartNewDeltaPeriod(List<ClientMetric> pushed, DateTimeOffset pushedAt)
+    {
+        foreach (var metric in pushed.Where(metric => metric.IsTotal))
+            _lastPushedTotals[KeyOf(metric)] = metric.Value;
+        _counterStartTime = pushedAt;
     }
 
     private ClientMetric ToDelta(ClientMetric metric) =>

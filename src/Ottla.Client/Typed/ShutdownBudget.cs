@@ -48,7 +48,7 @@ internal sealed class ShutdownBudget(TimeProvider time)
     {
         if (!_hasBegun && !isShutdown)
             return null;
-        UpdateSpentTime(1);
+        UpdateSpentTime(addedWaiters: 1);
         return new Waiter(this);
     }
 
@@ -70,6 +70,6 @@ internal sealed class ShutdownBudget(TimeProvider time)
 
     private sealed class Waiter(ShutdownBudget budget) : IDisposable
     {
-        public void Dispose() => budget.UpdateSpentTime(-1);
+        public void Dispose() => budget.UpdateSpentTime(addedWaiters: -1);
     }
 }

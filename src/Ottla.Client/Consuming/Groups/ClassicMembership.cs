@@ -32,14 +32,18 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private Task _heartbeatLoop = Task.CompletedTask;
     private string _memberId = "";
 
-    /// <summary>The current generation, or -1 before the first join and after the membership was lost.</summary>
-    private volatile int _generation = -1;
     private TaskCompletionSource _rejoinRequested = NewSignal();
 
     // The volatile fields are shared between the polling thread and the heartbeat loop.
+
+    /// <summary>The current generation, or -1 before the first join and after the membership was lost.</summary>
+    private volatile int _generation = -1;
     private volatile bool _needsJoin = true;
     private volatile bool _isJoining;
+
+    /// <summary>Set once another consumer has taken this <c>group.instance.id</c>. Later joins throw it.</summary>
     private volatile BrokerException? _fencedError;
+
     private IReadOnlyDictionary<string, int> _partitionCountsAtJoin = new Dictionary<string, int>();
     private List<TopicPartition> _lastAssignment = [];
 
@@ -252,7 +256,8 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
             if (closed.IsCancellationRequested)
                 return;
             var generation = _generation;
-            if (generation < 0 || _isJoining)
+            var isStableMember = generation >= 0 && !_isJoining;
+            if (!isStableMember)
                 continue;
             try
             {

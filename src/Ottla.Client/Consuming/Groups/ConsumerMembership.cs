@@ -54,11 +54,18 @@ internal sealed class ConsumerMembership : IMembership
     /// dropped its partitions. Null at all other times.
     /// </summary>
     private int? _epochOfLostMembership;
+
+    /// <summary>Whether the next heartbeat must have all fields, because the last one did not succeed.</summary>
     private bool _needsFullHeartbeat;
+
+    // Whether the coordinator has received the current _subscribedTopics and _ownedPartitions.
     private bool _isSubscriptionSent;
     private bool _areOwnedPartitionsSent;
+
     private HashSet<string> _subscribedTopics = [];
     private IReadOnlyCollection<TopicPartition> _ownedPartitions = [];
+
+    /// <summary>The coordinator's latest assignment: the partition indexes by topic ID.</summary>
     private Dictionary<Uuid, List<int>> _targetAssignment = [];
     private BrokerException? _fatalError;
 
@@ -139,7 +146,11 @@ internal sealed class ConsumerMembership : IMembership
         lock (_lock)
         {
             if (!_subscribedTopics.SetEquals(topics.Keys))
-                (_subscribedTopics, _isSubscriptionSent) = ([.. topics.Keys], false);
+            {
+                _subscribedTopics = [.. topics.Keys];
+                _isSubscriptionSent = false;
+            }
+
             if (!_isSubscriptionSent)
                 _heartbeats.RequestHeartbeat();
             // The consumer has dropped the partitions of a lost membership.
@@ -171,7 +182,8 @@ internal sealed class ConsumerMembership : IMembership
     {
         lock (_lock)
         {
-            (_ownedPartitions, _areOwnedPartitionsSent) = ([.. owned], false);
+            _ownedPartitions = [.. owned];
+            _areOwnedPartitionsSent = false;
             _heartbeats.RequestHeartbeat();
         }
     }
@@ -261,7 +273,9 @@ internal sealed class ConsumerMembership : IMembership
         );
         lock (_lock)
         {
-            (_memberEpoch, _needsFullHeartbeat) = (response.MemberEpoch, false);
+            _memberEpoch = response.MemberEpoch;
+            _needsFullHeartbeat = false;
+
             // A collection that was replaced while the request was in flight still has to be sent.
             if (ReferenceEquals(topics, _subscribedTopics))
                 _isSubscriptionSent = true;
@@ -298,7 +312,11 @@ internal sealed class ConsumerMembership : IMembership
             ServerAssignor = isFull ? _options.RemoteAssignor : null,
         };
         if (isFull || !_isSubscriptionSent)
-            (request.SubscribedTopicNames, request.SubscribedTopicRegex) = ([.. _subscribedTopics], Pattern);
+        {
+            request.SubscribedTopicNames = [.. _subscribedTopics];
+            request.SubscribedTopicRegex = Pattern;
+        }
+
         if (isJoining)
             request.TopicPartitions = [];
         else if (isFull || !_areOwnedPartitionsSent)

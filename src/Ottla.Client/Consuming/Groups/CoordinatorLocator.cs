@@ -72,12 +72,11 @@ internal sealed class CoordinatorLocator(Cluster cluster, string key, Coordinato
                 ? ("Group", "__consumer_offsets", "offsets.topic.replication.factor")
                 : ("Transactional id", "__transaction_state", "transaction.state.log.replication.factor");
         var brokers = cluster.Metadata.Brokers.Count;
-        return $"{keyKind} {key} has no coordinator: {topic} does not exist yet or has no leader"
-            + (
-                brokers > 0
-                    ? $" (the cluster has {brokers} broker(s); it cannot be created if {replicationFactorConfig} is higher)"
-                    : ""
-            );
+        var usualCause =
+            brokers > 0
+                ? $" (the cluster has {brokers} broker(s); it cannot be created if {replicationFactorConfig} is higher)"
+                : "";
+        return $"{keyKind} {key} has no coordinator: {topic} does not exist yet or has no leader" + usualCause;
     }
 
     /// <summary>

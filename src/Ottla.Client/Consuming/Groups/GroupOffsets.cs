@@ -60,9 +60,8 @@ internal sealed class GroupOffsets(CoordinatorLocator coordinator, string groupI
             UnknownTags = CommitTags,
             Topics = BuildCommitTopics(offsets, topicIdOf, metadata),
         };
-        var api = request.Topics.TrueForAll(topic => topic.TopicId != default)
-            ? Apis.OffsetCommitById
-            : Apis.OffsetCommit;
+        var areAllTopicIdsKnown = request.Topics.TrueForAll(topic => topic.TopicId != default);
+        var api = areAllTopicIdsKnown ? Apis.OffsetCommitById : Apis.OffsetCommit;
         var response = await connection.SendRequest(api, request, cancellation).ConfigureAwait(false);
         foreach (var topic in response.Topics)
         {

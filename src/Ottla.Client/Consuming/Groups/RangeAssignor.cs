@@ -21,13 +21,14 @@ internal sealed class RangeAssignor : IAssignor
             var subscribers = Assignors.SortMembers(members.Where(m => m.Topics.Contains(topic)));
             if (subscribers.Count == 0)
                 continue;
-            var (perMember, extra) = Math.DivRem(partitions, subscribers.Count);
-            var next = 0;
+            var (perMember, remainder) = Math.DivRem(partitions, subscribers.Count);
+            var rangeStart = 0;
             for (var i = 0; i < subscribers.Count; i++)
             {
-                var count = perMember + (i < extra ? 1 : 0);
-                for (var end = next + count; next < end; next++)
-                    assignments[subscribers[i].MemberId].Add(new TopicPartition(topic, next));
+                var rangeEnd = rangeStart + perMember + (i < remainder ? 1 : 0);
+                for (var partition = rangeStart; partition < rangeEnd; partition++)
+                    assignments[subscribers[i].MemberId].Add(new TopicPartition(topic, partition));
+                rangeStart = rangeEnd;
             }
         }
 

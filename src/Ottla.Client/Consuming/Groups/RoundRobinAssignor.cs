@@ -25,8 +25,9 @@ internal sealed class RoundRobinAssignor : IAssignor
             {
                 while (!sortedMembers[next % sortedMembers.Count].Topics.Contains(topic))
                     next++;
-                assignments[sortedMembers[next++ % sortedMembers.Count].MemberId]
-                    .Add(new TopicPartition(topic, partition));
+                var member = sortedMembers[next % sortedMembers.Count];
+                assignments[member.MemberId].Add(new TopicPartition(topic, partition));
+                next++;
             }
         }
 

@@ -140,22 +140,29 @@ internal sealed class StickyAssignor(bool cooperative) : IAssignor
         {
             foreach (var (count, _, source) in _membersByLoad.Reverse())
             {
-                if (count <= _membersByLoad.Min.Count + 1)
+                // The remaining members have no more partitions than this one, so none of them can give one away.
+                var isBalanced = count <= _membersByLoad.Min.Count + 1;
+                if (isBalanced)
                     return false;
                 foreach (var topic in ByMember[source].Select(p => p.Topic).Distinct())
                 {
                     if (FindLeastLoaded(topic, below: count - 1) is not { } target)
                         continue;
                     var partition = ByMember[source].FindLast(p => p.Topic == topic);
-                    _membersByLoad.Remove(SortKey(source));
-                    ByMember[source].Remove(partition);
-                    _membersByLoad.Add(SortKey(source));
+                    Remove(partition, source);
                     Add(partition, target);
                     return true;
                 }
             }
 
             return false;
+        }
+
+        private void Remove(TopicPartition partition, string member)
+        {
+            _membersByLoad.Remove(SortKey(member));
+            ByMember[member].Remove(partition);
+            _membersByLoad.Add(SortKey(member));
         }
 
         private (int, int, string) SortKey(string member) => (ByMember[member].Count, _memberIndexes[member], member);

@@ -28,10 +28,14 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
     private readonly RetryNotifier _retryNotifier = new(cluster.Options.Waiting, cluster.Platform.Time);
     private readonly Dictionary<int, ShareSession> _sessionsByLeader = [];
     private readonly CancellationTokenSource _closed = new();
+    private IReadOnlyList<string> _topics = [];
+    private List<(Uuid Topic, int Partition)> _assigned = [];
+
+    // The state behind FirstFetch.
     private readonly TaskCompletionSource _firstFetch = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HashSet<(Uuid Topic, int Partition)> _fetchedOnce = [];
-    private List<(Uuid Topic, int Partition)> _assigned = [];
-    private IReadOnlyList<string> _topics = [];
+
+    /// <summary>A non-retriable fetch error. It is thrown only after the acquired records have been returned.</summary>
     private BrokerException? _deferredFailure;
 
     public bool IsClosed => _closed.IsCancellationRequested;
@@ -178,10 +182,10 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             }
 
             var metadata = cluster.Metadata;
-            _assigned = [.. assignedByTopic.SelectMany(t => t.Value.Select(p => (t.Key, p)))];
-            var partitionsByLeader = _assigned
-                .GroupBy(p => metadata.Topic(p.Topic)?.Partition(p.Partition)?.Leader ?? NoLeader)
-                .ToDictionary(g => g.Key, g => g.ToList());
+            _assigned = [.. assignedByTopic.SelectMany(topic => topic.Value.Select(index => (topic.Key, index)))];
+            var partitionsByLeader = GroupAssignedByLeader(metadata);
+
+            // The refreshed metadata is used by the next call. This one fetches only from the known leaders.
             if (partitionsByLeader.ContainsKey(NoLeader))
                 await cluster.Refresh(_topics, autoCreate: false, cancellation).ConfigureAwait(false);
             StartFetches(partitionsByLeader, recordsMax);
@@ -193,6 +197,11 @@ internal sealed class ShareFetcher(Cluster cluster, ShareConsumerOptions options
             _retryNotifier.OnFailure(failure);
         }
     }
+
+    private Dictionary<int, List<(Uuid Topic, int Partition)>> GroupAssignedByLeader(ClusterMetadata metadata) =>
+        _assigned
+            .GroupBy(assigned => metadata.Topic(assigned.Topic)?.Partition(assigned.Partition)?.Leader ?? NoLeader)
+            .ToDictionary(partitions => partitions.Key, partitions => partitions.ToList());
 
     private void StartFetches(Dictionary<int, List<(Uuid Topic, int Partition)>> partitionsByLeader, int? recordsMax)
     {

@@ -95,8 +95,9 @@ internal sealed class ShareMembership : IDisposable
         {
             topics = _subscribedTopics;
             request.MemberEpoch = _memberEpoch;
-            request.RackId = _memberEpoch == JoinEpoch && _options.RackId.Length > 0 ? _options.RackId : null;
-            if (_memberEpoch == JoinEpoch || !_isSubscriptionSent)
+            var isJoining = _memberEpoch == JoinEpoch;
+            request.RackId = isJoining && _options.RackId.Length > 0 ? _options.RackId : null;
+            if (isJoining || !_isSubscriptionSent)
                 request.SubscribedTopicNames = [.. topics];
         }
 

@@ -162,16 +162,7 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
             MemberId = memberId,
             ShareSessionEpoch = closesSession ? FinalEpoch : _sessionEpoch,
             IsRenewAck = isRenewal,
-            Topics =
-            [
-                .. DrainAcknowledgements()
-                    .GroupBy(p => p.Topic)
-                    .Select(topic => new ShareAcknowledgeRequest.AcknowledgeTopic
-                    {
-                        TopicId = topic.Key,
-                        Partitions = [.. topic.Select(p => ToAcknowledgePartition(p.Partition, p.Ranges))],
-                    }),
-            ],
+            Topics = DrainIntoAcknowledgeTopics(),
         };
         try
         {
@@ -181,7 +172,8 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
             var api = isRenewal ? Apis.ShareRenew : Apis.ShareAcknowledge;
             var response = await connection.SendRequest(api, request, cancellation).ConfigureAwait(false);
             BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
-            (_sessionEpoch, _renewedLockTimeoutMs) = (NextEpoch(_sessionEpoch), response.AcquisitionLockTimeoutMs);
+            _sessionEpoch = NextEpoch(_sessionEpoch);
+            _renewedLockTimeoutMs = response.AcquisitionLockTimeoutMs;
             foreach (var topic in response.Responses)
             {
                 var name = cluster.Metadata.Topic(topic.TopicId)?.Name ?? $"{topic.TopicId}";
@@ -196,6 +188,19 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
             Restart();
             throw;
         }
+    }
+
+    /// <summary>Removes the pending acknowledgements, and returns them in the form of a ShareAcknowledge.</summary>
+    private List<ShareAcknowledgeRequest.AcknowledgeTopic> DrainIntoAcknowledgeTopics()
+    {
+        var topics = new List<ShareAcknowledgeRequest.AcknowledgeTopic>();
+        foreach (var topic in DrainAcknowledgements().GroupBy(drained => drained.Topic))
+        {
+            var partitions = topic.Select(drained => ToAcknowledgePartition(drained.Partition, drained.Ranges));
+            topics.Add(new() { TopicId = topic.Key, Partitions = [.. partitions] });
+        }
+
+        return topics;
     }
 
     private static ShareAcknowledgeRequest.AcknowledgePartition ToAcknowledgePartition(
@@ -240,7 +245,9 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
                 .ConfigureAwait(false);
             var response = pooledResponse.Message;
             BrokerException.ThrowIf(response.ErrorCode, response.ErrorMessage);
-            (_sessionEpoch, _sessionPartitions) = (NextEpoch(_sessionEpoch), partitions);
+            _sessionEpoch = NextEpoch(_sessionEpoch);
+            _sessionPartitions = partitions;
+
             // The broker took the locks no later than the end of the fetch's maximum wait. If the response was delayed
             // beyond that, count the lock time from there.
             var lockedAt = Math.Min(time.GetTimestamp(), waitEnd);
@@ -277,9 +284,11 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
     private ShareFetchRequest BuildFetchRequest(HashSet<(Uuid Topic, int Partition)> partitions, int recordsMax)
     {
         var acknowledgements = DrainAcknowledgements().ToDictionary(p => (p.Topic, p.Partition), p => p.Ranges);
+        var opensSession = _sessionEpoch == InitialEpoch;
+
         // An incremental request lists only new partitions and those with acknowledgements.
         var included = partitions
-            .Where(p => _sessionEpoch == InitialEpoch || !_sessionPartitions.Contains(p))
+            .Where(partition => opensSession || !_sessionPartitions.Contains(partition))
             .Union(acknowledgements.Keys);
         return new ShareFetchRequest
         {
@@ -292,24 +301,26 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
             MaxRecords = recordsMax,
             BatchSize = recordsMax,
             ShareAcquireMode = options.LimitsRecords ? RecordLimitAcquireMode : BatchOptimizedAcquireMode,
-            Topics =
-            [
-                .. included
-                    .GroupBy(p => p.Topic)
-                    .Select(topic => new ShareFetchRequest.FetchTopic
-                    {
-                        TopicId = topic.Key,
-                        Partitions =
-                        [
-                            .. topic.Select(p =>
-                                ToFetchPartition(p.Partition, acknowledgements.GetValueOrDefault(p, []))
-                            ),
-                        ],
-                    }),
-            ],
-            ForgottenTopicsData =
-                _sessionEpoch == InitialEpoch ? [] : [.. ToForgottenTopics(_sessionPartitions.Except(partitions))],
+            Topics = ToFetchTopics(included, acknowledgements),
+            ForgottenTopicsData = opensSession ? [] : [.. ToForgottenTopics(_sessionPartitions.Except(partitions))],
         };
+    }
+
+    private static List<ShareFetchRequest.FetchTopic> ToFetchTopics(
+        IEnumerable<(Uuid Topic, int Partition)> included,
+        Dictionary<(Uuid Topic, int Partition), List<AcknowledgedRange>> acknowledgements
+    )
+    {
+        var topics = new List<ShareFetchRequest.FetchTopic>();
+        foreach (var topic in included.GroupBy(key => key.Topic))
+        {
+            var partitions = topic.Select(key =>
+                ToFetchPartition(key.Partition, acknowledgements.GetValueOrDefault(key, []))
+            );
+            topics.Add(new() { TopicId = topic.Key, Partitions = [.. partitions] });
+        }
+
+        return topics;
     }
 
     private static ShareFetchRequest.FetchPartition ToFetchPartition(int partition, List<AcknowledgedRange> ranges)

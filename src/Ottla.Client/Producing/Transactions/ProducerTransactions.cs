@@ -287,9 +287,13 @@ internal sealed class ProducerTransactions(Cluster cluster, ProducerOptions opti
             isEmpty = _partitionsInTransaction.Count == 0 && !_hasOffsets;
         }
 
-        // A failed transaction cannot be committed. After a fatal error, it cannot be aborted either.
-        if (failure is not null && (commit || failure.Code.IsFatalToProducer()))
-            throw FailedTransactionError(failure);
+        if (failure is not null)
+        {
+            // A failed transaction cannot be committed. After a fatal error, it cannot be aborted either.
+            if (commit || failure.Code.IsFatalToProducer())
+                throw FailedTransactionError(failure);
+        }
+
         // The coordinator does not know of a transaction without partitions or offsets, so there is nothing to end.
         if (!isEmpty)
             await SendEndTxn(commit, cancellation).ConfigureAwait(false);

@@ -6,10 +6,12 @@ namespace Ottla.Client.Producing.Transactions;
 internal static class TransactionErrors
 {
     /// <summary>Classifies the error of a call that had no effect.</summary>
-    public static TransactionFault ToTransactionFault(this ErrorCode code) =>
-        code.IsFatalToProducer() ? TransactionFault.Fatal
-        : code.IsRetriable() ? TransactionFault.Retriable
-        : TransactionFault.Abortable;
+    public static TransactionFault ToTransactionFault(this ErrorCode code)
+    {
+        if (code.IsFatalToProducer())
+            return TransactionFault.Fatal;
+        return code.IsRetriable() ? TransactionFault.Retriable : TransactionFault.Abortable;
+    }
 
     /// <summary>
     /// Whether the producer cannot continue, for example because it is fenced or not authorized. An abort recovers from

@@ -25,24 +25,7 @@ internal sealed class TransactionOffsets(Cluster cluster, ProducerTransactions t
             GenerationIdOrMemberEpoch = group.Generation,
             MemberId = group.MemberId,
             GroupInstanceId = group.InstanceId,
-            Topics =
-            [
-                .. offsets
-                    .GroupBy(o => o.Key.Topic)
-                    .Select(topic => new TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic
-                    {
-                        Name = topic.Key,
-                        Partitions =
-                        [
-                            .. topic.Select(o => new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
-                            {
-                                PartitionIndex = o.Key.Partition,
-                                CommittedOffset = o.Value.Value,
-                                CommittedMetadata = "",
-                            }),
-                        ],
-                    }),
-            ],
+            Topics = BuildTopics(offsets),
         };
         try
         {
@@ -65,5 +48,24 @@ internal sealed class TransactionOffsets(Cluster cluster, ProducerTransactions t
             _coordinator.InvalidateOnError(refused.Code);
             throw;
         }
+    }
+
+    private static List<TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic> BuildTopics(
+        IReadOnlyDictionary<TopicPartition, Offset> offsets
+    )
+    {
+        var topics = new List<TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic>();
+        foreach (var topicOffsets in offsets.GroupBy(entry => entry.Key.Topic))
+        {
+            var partitions = topicOffsets.Select(entry => new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
+            {
+                PartitionIndex = entry.Key.Partition,
+                CommittedOffset = entry.Value.Value,
+                CommittedMetadata = "",
+            });
+            topics.Add(new() { Name = topicOffsets.Key, Partitions = [.. partitions] });
+        }
+
+        return topics;
     }
 }

@@ -15,9 +15,13 @@ internal sealed class AcquireLimit(int recordsMax)
     private static readonly TimeSpan Target = TimeSpan.FromSeconds(1);
 
     private int _limit = 1;
+
+    // The records finished since the last fetch, and the time that they took together.
     private int _finished;
-    private int _released;
     private TimeSpan _processingTime;
+
+    /// <summary>How many more records are acquired one at a time. See <see cref="RecordReleased"/>.</summary>
+    private int _released;
 
     /// <summary>
     /// Counts records that were released unprocessed because the application's consume loop ended. Each release uses up
@@ -38,8 +42,14 @@ internal sealed class AcquireLimit(int recordsMax)
     public int Next()
     {
         if (_finished > 0)
-            _limit = (int)Math.Clamp(_finished * Math.Min(GrowthMax, Target / _processingTime), 1, recordsMax);
-        (_finished, _processingTime) = (0, TimeSpan.Zero);
+        {
+            // If 4 records took 0.4 s, then 2.5 times as many fit into the target time.
+            var growth = Math.Min(GrowthMax, Target / _processingTime);
+            _limit = (int)Math.Clamp(_finished * growth, 1, recordsMax);
+        }
+
+        _finished = 0;
+        _processingTime = TimeSpan.Zero;
         return _released > 0 ? 1 : _limit;
     }
 }

@@ -31,7 +31,8 @@ internal sealed class AutoCommitter(ConsumerState state, ConsumerOptions options
             throw failure;
     }
 
-    /// <summary>Commits the positions that have changed. A failure is logged and returned.</summary>
+    /// <summary>Commits the positions that have changed.</summary>
+    /// <returns>The failure, or null if the commit has succeeded or was not needed.</returns>
     public async Task<BrokerException?> TryCommitPositions(bool withRetries, CancellationToken cancellationToken)
     {
         if (!options.AutoCommit || options.GroupId is null || state.Consumer.HasLostPartitions)

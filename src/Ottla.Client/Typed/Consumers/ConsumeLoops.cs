@@ -137,24 +137,24 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                     endOffsets = await assignAndListEndOffsets(cancellationToken).ConfigureAwait(false);
                 }
 
-                for (
-                    var record = state.BeginNextRecord();
-                    record is not null;
-                    record = BeginNextRecordWithoutPoll(stop)
-                )
+                var record = state.BeginNextRecord();
+                while (record is not null)
                 {
                     var partition = new TopicPartition(record.Topic, record.Partition);
                     if (record.Offset < endOffsets.GetValueOrDefault(partition))
                     {
                         yield return await decoder.DecodeAsync(record, cancellationToken).ConfigureAwait(false);
                         state.MarkFinished(record);
-                        continue;
+                    }
+                    else
+                    {
+                        // This record is beyond the end offset. Leave it unfinished, and pause its partition.
+                        pausedAtEnd.Add(partition);
+                        state.ClearCurrent();
+                        state.SetPaused([partition], isPaused: true);
                     }
 
-                    // This record is beyond the end offset. Leave it unfinished, and pause its partition.
-                    pausedAtEnd.Add(partition);
-                    state.ClearCurrent();
-                    state.SetPaused([partition], isPaused: true);
+                    record = BeginNextRecordWithoutPoll(stop);
                 }
 
                 var positions = await state.CollectPositionsExclusively(cancellationToken).ConfigureAwait(false);

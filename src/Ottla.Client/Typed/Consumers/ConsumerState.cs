@@ -221,7 +221,8 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     public void ClearCurrent() =>
         RunOrDefer(() =>
         {
-            (_currentRecord, _currentBatch) = (null, []);
+            _currentRecord = null;
+            _currentBatch = [];
             ApplyPauses();
         });
 
@@ -300,8 +301,8 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
                 DropAll();
                 // A partition that stays assigned continues at its first unfinished record.
                 var starts = partitions.ToDictionary(
-                    p => p,
-                    p => positions.TryGetValue(p, out var kept) ? StartAt.At(kept) : (StartAt?)null
+                    partition => partition,
+                    StartAt? (partition) => positions.TryGetValue(partition, out var kept) ? StartAt.At(kept) : null
                 );
                 Consumer.Assign(starts);
                 ApplyPauses();
@@ -368,7 +369,9 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
         {
             DropAll();
             _deferredChanges.Clear();
-            (_subscribedTopicFilter, IsAssignedManually, Assignment) = (null, false, []);
+            _subscribedTopicFilter = null;
+            IsAssignedManually = false;
+            Assignment = [];
             if (createsNewConsumer)
                 Consumer = createConsumer();
         }
@@ -415,22 +418,30 @@ internal sealed class ConsumerState(Func<Consumer> createConsumer)
     /// </summary>
     private void ApplyPauses()
     {
-        var paused = Consumer.Assignment.Where(p => _paused.Contains(p) || IsUnsubscribed(p.Topic)).ToHashSet();
+        var paused = Consumer
+            .Assignment.Where(partition => _paused.Contains(partition) || IsUnsubscribed(partition.Topic))
+            .ToHashSet();
         foreach (var partition in Consumer.Assignment)
             Consumer.Pause(partition, paused.Contains(partition));
-        if (paused.Count == 0)
-            return;
-        // Drop the queued records of paused partitions, except those that the application holds, and seek back to
-        // refetch them on resume.
-        var current = new HashSet<ConsumedRecord?>(_currentBatch, ReferenceEqualityComparer.Instance)
+        if (paused.Count > 0)
+            DropQueuedRecordsAndSeekBack(paused);
+    }
+
+    /// <summary>
+    /// Drops the queued records of paused partitions, except those that the application holds. The consumer seeks back
+    /// to the first dropped record, so that it fetches them again when the partition is resumed.
+    /// </summary>
+    private void DropQueuedRecordsAndSeekBack(HashSet<TopicPartition> paused)
+    {
+        var heldByApplication = new HashSet<ConsumedRecord?>(_currentBatch, ReferenceEqualityComparer.Instance)
         {
             _currentRecord,
         };
         var dropped = RemoveUnfinishedWhere(record =>
-            !current.Contains(record) && paused.Contains(PartitionOf(record))
+            !heldByApplication.Contains(record) && paused.Contains(PartitionOf(record))
         );
-        foreach (var first in dropped.DistinctBy(PartitionOf))
-            Consumer.Seek(PartitionOf(first), StartAt.At(first.Offset));
+        foreach (var firstOfPartition in dropped.DistinctBy(PartitionOf))
+            Consumer.Seek(PartitionOf(firstOfPartition), StartAt.At(firstOfPartition.Offset));
     }
 
     private void DropRecordsOf(HashSet<TopicPartition> partitions)

@@ -7,12 +7,16 @@ namespace Ottla.Client;
 /// for the next retry of a failed handler.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Such a wait can exceed <c>max.poll.interval.ms</c>. Only resetting the poll timer would block a rebalance until the
 /// group removes the member, so the consumer polls during the wait. A rebalance may then revoke a record's partition,
 /// and the caller must check <see cref="Owns"/> afterwards.
+/// </para>
+/// <para>
 /// A consumer runs in one of two modes. Sequentially, one loop both polls and calls the application's handler, so the
 /// wait itself must poll. In parallel mode, handlers run on the thread pool while the loop keeps polling. This class
 /// may be called from the loop or from a handler in either mode.
+/// </para>
 /// </remarks>
 internal sealed class CurrentRecords(IConsumerPoller poller, ConsumerState state)
 {

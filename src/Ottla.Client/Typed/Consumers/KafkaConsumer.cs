@@ -35,6 +35,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     private readonly ConsumerState _state;
     private readonly AutoCommitter _committer;
     private readonly ConsumerLifetime _lifetime = new();
+
+    /// <summary>The longest time that the consume loop passes queued records on without polling.</summary>
     private readonly long _pollIntervalTicks;
     private long _lastPolledAt;
 
@@ -245,8 +247,9 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         ThrowIfClosing();
         using var cancellation = ClientContext.CreateTimeoutSource(_context.CloseTimeout, cancellationToken);
         await _state.EnterExclusive(cancellationToken).ConfigureAwait(false);
-        if (await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false) is { } failure)
-            throw failure;
+        var commitFailure = await CloseUnderlyingAndExitExclusive(cancellation.Token).ConfigureAwait(false);
+        if (commitFailure is not null)
+            throw commitFailure;
     }
 
     public Task CloseAsync(CancellationToken cancellationToken = default) =>
@@ -254,8 +257,9 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
 
     public async Task CloseAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        if (await Close(timeout, cancellationToken).ConfigureAwait(false) is { } failure)
-            throw failure;
+        var commitFailure = await Close(timeout, cancellationToken).ConfigureAwait(false);
+        if (commitFailure is not null)
+            throw commitFailure;
     }
 
     public async ValueTask DisposeAsync() =>
@@ -279,6 +283,10 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         await InvokeRebalanceCallback("assigned", _callbacks.OnPartitionsAssigned, partitions).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Gives up partitions in four steps: waits for their parallel handlers, runs the application's callback, commits
+    /// the finished records, and drops the unfinished ones.
+    /// </summary>
     async ValueTask IRebalanceListener.Revoked(IReadOnlyCollection<TopicPartition> partitions)
     {
         var isLost = _state.Consumer.HasLostPartitions;
@@ -286,6 +294,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         if (isLost)
             ClientLog.MembershipLost(_context.Log, _groupId);
         await DrainParallelHandlers(partitions, isLost).ConfigureAwait(false);
+
         // During a poll, the token is the one that stops the consume loop. A stop must not abort the commit below at
         // once, so the commit uses a token that is cancelled a grace period later. A closing consumer gets no grace
         // period.
@@ -295,12 +304,14 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
         );
         // During an unsubscribe or close, the token is that call's timeout, which applies directly.
         var commitToken = _isClosingUnderlyingConsumer ? cancellation : gracePeriod.Token;
+
         // Lost partitions go to OnPartitionsRevoked too, unless the application has set OnPartitionsLost.
         var callback = _callbacks.OnPartitionsRevoked;
         if (isLost && _callbacks.OnPartitionsLost is { } onLost)
             callback = onLost;
         var callbackSucceeded = await InvokeRebalanceCallback(isLost ? "lost" : "revoked", callback, partitions)
             .ConfigureAwait(false);
+
         // Do not commit after a failed callback, which may not have stored the results of the finished records.
         if (callbackSucceeded)
             _commitFailure = await _committer.TryCommitPositions(withRetries: true, commitToken).ConfigureAwait(false);

@@ -131,9 +131,11 @@ internal sealed class KafkaShareConsumer<TKey, TValue> : IKafkaShareConsumer<TKe
             _fetcher.Subscribe(topics);
             while (!stop.IsCancellationRequested && !renewalLoop.IsFaulted)
             {
-                if (await AcknowledgeAndGetNext(stop.Token).ConfigureAwait(false) is not { } record)
+                var record = await AcknowledgeAndGetNext(stop.Token).ConfigureAwait(false);
+                if (record is null)
                     continue;
-                if (await DecodeWithRetries(record, stop.Token).ConfigureAwait(false) is not { } decoded)
+                var decoded = await DecodeWithRetries(record, stop.Token).ConfigureAwait(false);
+                if (decoded is null)
                     continue;
                 // Only a custom deserializer can have waited, during which the lock may have expired.
                 if (_decoder.HasCustomDeserializer && !await ConfirmAcquisitionLock().ConfigureAwait(false))

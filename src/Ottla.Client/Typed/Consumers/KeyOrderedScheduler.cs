@@ -53,8 +53,8 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
 
     public void Add(ConsumedRecord record, Func<Task> run)
     {
-        var job = GetOrCreateWindow(new TopicPartition(record.Topic, record.Partition))
-            .Add(record, _nextArrivalSequence++, run);
+        var window = GetOrCreateWindow(new TopicPartition(record.Topic, record.Partition));
+        var job = window.Add(record, _nextArrivalSequence++, run);
         var previous = AppendToKeyQueue(job);
         if (previous is null)
             _runnable.Enqueue(job, job.Sequence);

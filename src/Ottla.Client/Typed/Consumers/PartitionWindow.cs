@@ -136,8 +136,8 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
         // Concurrent handlers may each seek back to their own record, say to 11 and to 13. The earlier target wins, so
         // that both are delivered again.
         // A previous seek that no longer waits for any handler is simply replaced.
-        if (_pendingSeek is { } pending && ReadySeek is null)
-            target = EarlierTarget(pending.Target, target);
+        if (_pendingSeek is not null && ReadySeek is null)
+            target = EarlierTarget(_pendingSeek.Target, target);
 
         // Wait for the records up to the last started one.
         var lastIndexToFinish = _pendingSeek?.LastIndexToFinish ?? _highestStartedIndex;
@@ -170,12 +170,13 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
             return StartAt.At(Offset.Min(first, second));
         // If neither is an offset, both are timestamps.
         var onlyOffset = left.Offset ?? right.Offset;
-        if (onlyOffset is not { } offset)
+        if (onlyOffset is null)
             return left.Timestamp <= right.Timestamp ? left : right;
 
         // One is an offset and the other a timestamp, which only the broker could compare. Seek to the offset or the
         // commit position, whichever is earlier. The commit position is at or before every running record, so both
         // handlers get their records again.
+        var offset = onlyOffset.Value;
         return StartAt.At(Offset.Min(offset, CommitPosition ?? offset));
     }
 

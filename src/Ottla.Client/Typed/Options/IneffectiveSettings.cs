@@ -118,7 +118,9 @@ internal static class IneffectiveSettings
     }
 
     private static bool HasRebalanceCallbacks<TKey, TValue>(KafkaConsumerOptions<TKey, TValue> options) =>
-        (options.OnPartitionsAssigned ?? options.OnPartitionsRevoked ?? options.OnPartitionsLost) is not null;
+        options.OnPartitionsAssigned is not null
+        || options.OnPartitionsRevoked is not null
+        || options.OnPartitionsLost is not null;
 
     /// <summary>
     /// Returns what to do instead of setting a property, or null if the property does have an effect.

@@ -21,9 +21,13 @@ internal sealed class DeliveryFailures(ILogger log)
     {
         lock (_lock)
         {
-            if (AreExpected || _count++ > 0)
+            if (AreExpected)
                 return;
-            (_first, _topic) = (error, topic);
+            _count++;
+            if (_count > 1)
+                return;
+            _first = error;
+            _topic = topic;
         }
 
         ClientLog.DeliveryFailed(log, error, topic);

@@ -6,7 +6,9 @@ namespace Ottla.Client;
 
 /// <summary>Serializes messages and hands them to a <see cref="Producer"/>. Thread-safe.</summary>
 /// <remarks>
-/// With the built-in serializers and no telemetry, an enqueued record allocates no task and no byte array.
+/// A send takes one of two paths. With the built-in serializers and no telemetry, it is serialized at once, and an
+/// enqueued record allocates no task and no byte array. Otherwise it first goes through "preparation": the steps that
+/// may have to wait, such as a serializer that registers a schema, or a partitioner that needs the partition count.
 /// </remarks>
 internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>, IDisposable
 {

@@ -35,7 +35,17 @@ internal sealed class KafkaTransaction(
     /// Whether a commit was sent and has not been refused. A commit that timed out counts, because it may have
     /// succeeded.
     /// </summary>
-    private bool MayHaveCommitted => _commitTask is { } commit && (!commit.IsFaulted || HasUnknownOutcome(commit));
+    private bool MayHaveCommitted
+    {
+        get
+        {
+            var commit = _commitTask;
+            if (commit is null)
+                return false;
+            var wasRefused = commit.IsFaulted && !HasUnknownOutcome(commit);
+            return !wasRefused;
+        }
+    }
 
     public Task SendOffsetsAsync(
         GroupMetadata group,
