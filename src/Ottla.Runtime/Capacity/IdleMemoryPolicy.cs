@@ -55,15 +55,22 @@ internal sealed class IdleMemoryPolicy
 
         // After each collection, even a light load pages parts of the executable back in. That must not trigger the
         // next collection, so file-backed pages count as growth only if there has been a busy period.
-        var grown = _wasBusy
+        var grownBytes = _wasBusy
             ? usage.ResidentBytes - _afterLastCollection.ResidentBytes
             : usage.PrivateBytes - _afterLastCollection.PrivateBytes;
+
         // Connections that have closed since the last collection have left garbage without any growth in memory.
-        var ofClosedConnections = Math.Max(0, _afterLastCollection.OpenFiles - usage.OpenFiles) * ConnectionBytes;
-        return grown + ofClosedConnections >= Math.Max(GainBytesMin, _afterLastCollection.ResidentBytes / 4);
+        var closedConnections = Math.Max(0, _afterLastCollection.OpenFiles - usage.OpenFiles);
+        var expectedGainBytes = grownBytes + (closedConnections * ConnectionBytes);
+        var requiredGainBytes = Math.Max(GainBytesMin, _afterLastCollection.ResidentBytes / 4);
+        return expectedGainBytes >= requiredGainBytes;
     }
 
     /// <summary>Stores the usage after a collection as the new baseline.</summary>
-    public void RecordCollection(MemoryUsage usage) =>
-        (_afterLastCollection, _idlePeriods, _wasBusy) = (usage, 0, false);
+    public void RecordCollection(MemoryUsage usage)
+    {
+        _afterLastCollection = usage;
+        _idlePeriods = 0;
+        _wasBusy = false;
+    }
 }

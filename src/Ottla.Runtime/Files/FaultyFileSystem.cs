@@ -7,6 +7,7 @@ public readonly record struct FileCall(FileOperation Operation, string Path)
     public long End { get; init; }
 }
 
+/// <summary>The kinds of file system call into which a test can inject a fault.</summary>
 public enum FileOperation
 {
     Open,

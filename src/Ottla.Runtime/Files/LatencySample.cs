@@ -9,12 +9,12 @@ internal readonly record struct LatencySample(long? CompletedMs, long PendingMs,
     public long LongestMs => Math.Max(CompletedMs ?? 0, PendingMs);
 
     public LatencySample Merge(LatencySample other) =>
-        new(
-            // The larger of the two values, or the only value that is not null.
-            CompletedMs > other.CompletedMs
-                ? CompletedMs
-                : other.CompletedMs ?? CompletedMs,
-            Math.Max(PendingMs, other.PendingMs),
-            Bytes + other.Bytes
-        );
+        new(LongerOf(CompletedMs, other.CompletedMs), Math.Max(PendingMs, other.PendingMs), Bytes + other.Bytes);
+
+    private static long? LongerOf(long? left, long? right)
+    {
+        if (left is null || right is null)
+            return left ?? right;
+        return Math.Max(left.Value, right.Value);
+    }
 }
