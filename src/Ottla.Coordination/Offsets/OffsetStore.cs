@@ -26,6 +26,11 @@ internal sealed class OffsetStore
         string,
         Dictionary<(string Topic, int Partition), OffsetAndMetadata>
     > _committedByGroup = [];
+
+    /// <summary>
+    /// The offsets that each producer has sent with TxnOffsetCommit in its open transaction. The next two fields index
+    /// them by group, so that no lookup has to scan all producers.
+    /// </summary>
     private readonly Dictionary<
         ProducerId,
         Dictionary<(string Group, string Topic, int Partition), OffsetAndMetadata>
@@ -33,6 +38,8 @@ internal sealed class OffsetStore
 
     /// <summary>For each group and partition, the number of open transactions with a pending offset.</summary>
     private readonly Dictionary<string, Dictionary<(string Topic, int Partition), int>> _openTransactionCounts = [];
+
+    /// <summary>For each group, the number of pending offsets in all open transactions.</summary>
     private readonly Dictionary<string, int> _pendingCountByGroup = [];
 
     private static readonly Dictionary<(string Topic, int Partition), OffsetAndMetadata> _noOffsets = [];

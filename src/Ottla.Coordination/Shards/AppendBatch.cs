@@ -66,16 +66,23 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
         if (scope.Key is null || _affectsAllKeys)
             return true;
 
-        // A null member stands for the whole key, and so overlaps with every member.
-        var first = _parts[0].ChangedScope;
-        var overlapsFirst =
-            first.Key == scope.Key && (scope.Member is null || first.Member is null || first.Member == scope.Member);
-        if (overlapsFirst)
+        if (OverlapsFirstPart(scope))
             return true;
-        if (_changedMembersByKey is null || !_changedMembersByKey.TryGetValue(scope.Key, out var members))
+        if (_changedMembersByKey is null || !_changedMembersByKey.TryGetValue(scope.Key, out var changedMembers))
             return false;
 
-        return scope.Member is null || members is null || members.Contains(scope.Member);
+        // Another part changes this key. The two are independent only if they concern different single members.
+        return scope.Member is null || changedMembers is null || changedMembers.Contains(scope.Member);
+    }
+
+    private bool OverlapsFirstPart(StepScope scope)
+    {
+        var changed = _parts[0].ChangedScope;
+        if (changed.Key != scope.Key)
+            return false;
+
+        // A null member stands for the whole key, and so overlaps with every member.
+        return scope.Member is null || changed.Member is null || changed.Member == scope.Member;
     }
 
     /// <summary>

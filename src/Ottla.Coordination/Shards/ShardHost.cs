@@ -6,34 +6,35 @@ namespace Ottla.Broker.Coordination.Shards;
 
 /// <summary>
 /// Runs a shard, the state machine of one partition of a coordinator's topic, while this node leads the partition in
-/// one epoch. After loading the log, it handles each request or timeout as a step, which produces a
-/// <see cref="Decision"/>: records and responses. The host appends the records, replays them into the shard's state,
-/// and sends the responses.
+/// one epoch. It corresponds to one partition's context in Kafka's `CoordinatorRuntime`.
 /// </summary>
 /// <remarks>
 /// <para>
-/// The partition's event loop owns all state, and requests are posted to it. Queued steps share one append
-/// (<see cref="AppendBatch"/>). Further steps wait while an append is in flight, so each sees the state that the log
-/// holds.
+/// The partition's event loop owns all state. Once the log is loaded, each request or timeout is handled as a step:
 /// </para>
-/// <para>
-/// Records are replayed once they are in the local log, and responses are sent once the high watermark has passed the
-/// records. A response without records waits for the earlier records, so that no client sees state that may still be
-/// lost.
-/// </para>
-/// <para>
+/// <list type="number">
+/// <item>The step is queued. It waits while an append is in flight, so that it sees the state in the log.</item>
+/// <item>The step runs and produces a <see cref="Decision"/>: records and responses.</item>
+/// <item>The records of several steps are appended together (<see cref="AppendBatch"/>).</item>
+/// <item>Once they are in the local log, they are replayed, which means applied to the shard's state.</item>
+/// <item>
+/// Once the high watermark has passed them, the responses are sent. A response without records waits for the earlier
+/// records, so that no client sees state that may still be lost.
+/// </item>
+/// </list>
+/// <para>Failures are handled as follows:</para>
+/// <list type="bullet">
+/// <item>
 /// If a step throws or its records cannot be serialized, its request gets UNKNOWN_SERVER_ERROR. If the log rejects an
 /// append, the batch's requests fail. Neither changes the state.
-/// </para>
-/// <para>
+/// </item>
+/// <item>
 /// If appended records are not committed, they have already changed the state. The host then discards the state, fails
-/// the pending requests with NOT_COORDINATOR, and reloads the log. Each such load starts a new incarnation of the
-/// shard.
-/// </para>
-/// <para>
-/// If the log cannot be read, requests get NOT_COORDINATOR. Only an exception during append or replay ends the process,
-/// because it cannot be undone.
-/// </para>
+/// the pending requests with NOT_COORDINATOR, and reloads the log. Each load starts a new incarnation of the shard.
+/// </item>
+/// <item>If the log cannot be read, requests get NOT_COORDINATOR.</item>
+/// <item>Only an exception during append or replay ends the process, because it cannot be undone.</item>
+/// </list>
 /// </remarks>
 internal sealed class ShardHost<TShard>
     where TShard : class, IShard
@@ -43,9 +44,6 @@ internal sealed class ShardHost<TShard>
 
     private static readonly TimeSpan LoadRetryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly List<Action<string, TShard, Decision>> _stepsAwaitingLoad = [];
-    private readonly ShardLoader _loader;
     private readonly int _partition;
     private readonly LeaderEpoch _epoch;
     private readonly EventLoop _loop;
@@ -55,26 +53,11 @@ internal sealed class ShardHost<TShard>
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly StepFaultLogger _faultLogger;
-    private readonly Queue<Step> _queuedSteps = new();
 
-    /// <summary>Steps that follow from an append or a load. They run before the queued requests.</summary>
-    private readonly Queue<Step> _followUpSteps = new();
-
-    /// <summary>
-    /// Serialized decisions that are in no batch yet. A decision is one part, unless it is too large for a batch and
-    /// may be split.
-    /// </summary>
-    private readonly Queue<DecisionPart> _partsAwaitingAppend = new();
-    private readonly DeferredResponses _responsesAwaitingCommit = new();
-    private readonly Queue<(Task<ErrorCode> Committed, Action Callback)> _callbacksAwaitingCommit = new();
-
-    /// <summary>
-    /// Fires at the earliest deadline of the shard or of a waiting response. It also retries a paused load.
-    /// </summary>
-    private readonly ITimer _deadlineTimer;
-
-    /// <summary>Delays an append so that more steps share it. Null if no linger time is configured.</summary>
-    private readonly ITimer? _lingerTimer;
+    // The shard and its loading.
+    private readonly ShardLoader _loader;
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly List<Action<string, TShard, Decision>> _stepsAwaitingLoad = [];
     private TShard _shard;
     private State _state = State.Loading;
 
@@ -82,15 +65,43 @@ internal sealed class ShardHost<TShard>
     /// Increases whenever the state is discarded, so that completions of earlier appends and commits are ignored.
     /// </summary>
     private int _incarnation;
-    private AppendBatch? _appendInFlight;
+
+    // Steps that wait to run.
+    private readonly Queue<Step> _queuedSteps = new();
+
+    /// <summary>Steps that follow from an append or a load. They run before the queued requests.</summary>
+    private readonly Queue<Step> _followUpSteps = new();
     private bool _isDrainScheduled;
+
+    /// <summary>Delays an append so that more steps share it. Null if no linger time is configured.</summary>
+    private readonly ITimer? _lingerTimer;
+
+    // Records on their way to the log.
+
+    /// <summary>
+    /// Serialized decisions that are in no batch yet. A decision is one part, unless it is too large for a batch and
+    /// may be split.
+    /// </summary>
+    private readonly Queue<DecisionPart> _partsAwaitingAppend = new();
+    private AppendBatch? _appendInFlight;
     private bool _hasLoggedAppendFailure;
-    private long? _deadlineTimerDueMs;
+
+    // Effects that wait for the high watermark.
+    private readonly DeferredResponses _responsesAwaitingCommit = new();
+    private readonly Queue<(Task<ErrorCode> Committed, Action Callback)> _callbacksAwaitingCommit = new();
 
     /// <summary>
     /// Completes when the high watermark has passed the latest append, or with the error that prevents this.
     /// </summary>
     private Task<ErrorCode> _lastAppendCommit = Task.FromResult(ErrorCode.None);
+
+    // Timeouts.
+
+    /// <summary>
+    /// Fires at the earliest deadline of the shard or of a waiting response. It also retries a paused load.
+    /// </summary>
+    private readonly ITimer _deadlineTimer;
+    private long? _deadlineTimerDueMs;
 
     public ShardHost(
         int partition,
@@ -132,9 +143,14 @@ internal sealed class ShardHost<TShard>
 
     private enum State
     {
+        /// <summary>The log is being replayed. Requests get COORDINATOR_LOAD_IN_PROGRESS.</summary>
         Loading,
         Active,
+
+        /// <summary>The log is unreadable, or has reported that this node no longer leads in this epoch.</summary>
         Failed,
+
+        /// <summary>The coordinator has stopped this host with <see cref="Resign"/>.</summary>
         Resigned,
     }
 
@@ -457,12 +473,7 @@ internal sealed class ShardHost<TShard>
         catch (Exception fault)
 #pragma warning restore CA1031
         {
-            _faultLogger.Report(_partition, step.Scope.Key, step.Caller, fault);
-            step.Reply?.Fail(ErrorCode.UnknownServerError);
-            decision.Fail(ErrorCode.UnknownServerError);
-            if (step.Scope.Key is { } key)
-                _shard.OnStepFailed(key);
-            _shard.UpdateMemoryUsage(step.Scope.Key, decision);
+            OnStepThrew(step, decision, fault);
             return;
         }
         if (!decision.HasWrites)
@@ -483,6 +494,18 @@ internal sealed class ShardHost<TShard>
             _faultLogger.Report(_partition, step.Scope.Key, step.Caller, fault);
             FailDecision(step.Scope.Key, decision, ErrorCode.UnknownServerError);
         }
+    }
+
+    private void OnStepThrew(Step step, Decision decision, Exception fault)
+    {
+        _faultLogger.Report(_partition, step.Scope.Key, step.Caller, fault);
+
+        // The step may have thrown before it added its own response to the decision, so fail both.
+        step.Reply?.Fail(ErrorCode.UnknownServerError);
+        decision.Fail(ErrorCode.UnknownServerError);
+        if (step.Scope.Key is { } key)
+            _shard.OnStepFailed(key);
+        _shard.UpdateMemoryUsage(step.Scope.Key, decision);
     }
 
     private async Task AwaitAppend(ValueTask<LogAppend> append, AppendBatch batch)
@@ -524,13 +547,7 @@ internal sealed class ShardHost<TShard>
             return;
         }
         _hasLoggedAppendFailure = false;
-        var offset = result.Base;
-        foreach (var part in batch.Parts)
-        {
-            part.Replay(_shard, offset);
-            _shard.UpdateMemoryUsage(part.Scope.Key, part.Decision);
-            offset += part.Records.Count;
-        }
+        ReplayIntoShard(batch, result.Base);
         TrackCommit(result.Committed);
         foreach (var part in batch.Parts)
         {
@@ -541,26 +558,20 @@ internal sealed class ShardHost<TShard>
         }
     }
 
+    private void ReplayIntoShard(AppendBatch batch, Offset baseOffset)
+    {
+        var offset = baseOffset;
+        foreach (var part in batch.Parts)
+        {
+            part.Replay(_shard, offset);
+            _shard.UpdateMemoryUsage(part.Scope.Key, part.Decision);
+            offset += part.Records.Count;
+        }
+    }
+
     private void OnAppendFailed(AppendBatch batch, ErrorCode error)
     {
-        // An error of one producer's transaction is not a problem of the log.
-        var isLogError =
-            error
-            is not (
-                ErrorCode.InvalidProducerEpoch
-                or ErrorCode.TransactionCoordinatorFenced
-                or ErrorCode.InvalidTxnState
-            );
-        if (isLogError && !_hasLoggedAppendFailure)
-            ShardMessages.AppendRefused(
-                _logger,
-                _options.Topic,
-                _partition,
-                _options.KeysDescription,
-                batch.Records.Count,
-                error
-            );
-        _hasLoggedAppendFailure |= isLogError;
+        LogFirstAppendFailure(batch, error);
         foreach (var part in batch.Parts)
         {
             if (!part.IsLast)
@@ -571,6 +582,29 @@ internal sealed class ShardHost<TShard>
         // host if this node leads again.
         if (error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)
             EnterFailedState();
+    }
+
+    /// <summary>Logs a rejected append, unless one has been logged since the last successful append.</summary>
+    private void LogFirstAppendFailure(AppendBatch batch, ErrorCode error)
+    {
+        // An error of one producer's transaction is not a problem of the log.
+        var isProducerError =
+            error
+            is ErrorCode.InvalidProducerEpoch
+                or ErrorCode.TransactionCoordinatorFenced
+                or ErrorCode.InvalidTxnState;
+        if (isProducerError || _hasLoggedAppendFailure)
+            return;
+
+        ShardMessages.AppendRefused(
+            _logger,
+            _options.Topic,
+            _partition,
+            _options.KeysDescription,
+            batch.Records.Count,
+            error
+        );
+        _hasLoggedAppendFailure = true;
     }
 
     private void DropRemainingParts(Decision splitDecision)
@@ -630,17 +664,26 @@ internal sealed class ShardHost<TShard>
         if (incarnation != _incarnation)
             return;
         if (DeferredResponses.IsCommitted(committed))
-        {
-            _responsesAwaitingCommit.SendCommitted();
-            while (_callbacksAwaitingCommit.TryPeek(out var next) && DeferredResponses.IsCommitted(next.Committed))
-            {
-                _callbacksAwaitingCommit.Dequeue();
-                next.Callback();
-            }
+            CompleteCommittedWaits();
+        else
+            DiscardStateAndReload(committed);
+    }
 
-            return;
+    private void CompleteCommittedWaits()
+    {
+        _responsesAwaitingCommit.SendCommitted();
+        while (_callbacksAwaitingCommit.TryPeek(out var next) && DeferredResponses.IsCommitted(next.Committed))
+        {
+            _callbacksAwaitingCommit.Dequeue();
+            next.Callback();
         }
-        // The replayed records may be lost, so the state in memory cannot be trusted. Discard it and reload the log.
+    }
+
+    /// <summary>
+    /// Handles a commit that failed. The replayed records may be lost, so the state in memory cannot be trusted.
+    /// </summary>
+    private void DiscardStateAndReload(Task<ErrorCode> committed)
+    {
         ShardMessages.NotCommitted(
             _logger,
             _options.Topic,

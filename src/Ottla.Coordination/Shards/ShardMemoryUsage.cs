@@ -7,8 +7,14 @@ namespace Ottla.Broker.Coordination.Shards;
 /// on client-created state. Only the shard's event loop may use it.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A <see cref="Decision"/> holds the records of one request. Many decisions share an append, and the state changes
 /// only afterwards, so each decision reserves the memory of what it will create.
+/// </para>
+/// <para>
+/// Each limit has some headroom above it that new groups may not use. At the limit, new groups are therefore refused,
+/// while existing groups keep working.
+/// </para>
 /// </remarks>
 /// <param name="limits">The node's limits, or null if it has none.</param>
 internal sealed class ShardMemoryUsage(StateLimits? limits)
@@ -21,13 +27,12 @@ internal sealed class ShardMemoryUsage(StateLimits? limits)
     /// </summary>
     private StateLimits? _limits = limits;
 
-    /// <summary>Reserves memory for new state, or returns the error message if the limit is reached.</summary>
+    /// <summary>Reserves memory for new state. Returns null on success, or the error message at the limit.</summary>
     /// <param name="kind">What is created.</param>
     /// <param name="bytes">Its size.</param>
     /// <param name="decision">The decision that creates it.</param>
     /// <param name="heldBytes">
-    /// What the existing group already holds of this kind. Existing groups may use some headroom above the limit, so
-    /// that they keep working. Null for a new group, which may not.
+    /// The bytes of this kind that the group already holds, which lets it use the headroom. Null for a new group.
     /// </param>
     public string? Reserve(StateKind kind, long bytes, Decision decision, long? heldBytes = null)
     {
@@ -60,10 +65,12 @@ internal sealed class ShardMemoryUsage(StateLimits? limits)
 
     /// <summary>
     /// Returns the error message if more than half of the headroom above a kind's limit is in use, otherwise null.
-    /// `IsReserveLow` refers to that headroom, not to the reservations of decisions.
     /// </summary>
-    public string? CheckHeadroom(StateKind kind, Decision decision) =>
-        _limits?[kind].IsReserveLow == true ? CheckCapacity(kind, items: 1, decision) : null;
+    public string? CheckHeadroom(StateKind kind, Decision decision)
+    {
+        var isHeadroomLow = _limits is not null && _limits[kind].IsReserveLow;
+        return isHeadroomLow ? CheckCapacity(kind, items: 1, decision) : null;
+    }
 
     /// <summary>Releases what the decision has reserved. The caller then adds the actual usage.</summary>
     public void Release(Decision decision)

@@ -13,8 +13,15 @@ namespace Ottla.Broker.Coordination.Share;
 /// </summary>
 /// <remarks>
 /// It runs only on the shard's event loop. A heartbeat returns its response and adds records to a
-/// <see cref="Decision"/>. After they are appended, <see cref="ShareReplay"/> applies them to the group. A partition is
-/// assigned only after its state is initialized (<see cref="SharePartitionLifecycle"/>).
+/// <see cref="Decision"/>. After they are appended, <see cref="ShareReplay"/> applies them to the group.
+/// <para>A change reaches the members in three stages, each with its own epoch:</para>
+/// <list type="number">
+/// <item>The group epoch increases when the members, their subscriptions or the assignable partitions change.</item>
+/// <item>A new target assignment is computed for that epoch, at most once per assignment interval.</item>
+/// <item>Each member receives its target, and the target's epoch, in its next heartbeat response.</item>
+/// </list>
+/// A partition is assignable only after the share coordinators have initialized its delivery state
+/// (<see cref="SharePartitionLifecycle"/>).
 /// </remarks>
 internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycle partitionLifecycle)
 {
@@ -208,7 +215,9 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
             decision.Append(ShareRecords.MemberMetadata(group.Id, member));
         var hasNewSubscription =
             existing is null || !member.SubscribedTopicNames.AsSpan().SequenceEqual(existing.SubscribedTopicNames);
-        // The group remembers the metadata version against which its target was last found to be current.
+
+        // The target was last checked against a certain version of the topic metadata. Skip the expensive check unless
+        // that version or the subscription has changed.
         var mayBeOutdated = group.UpToDateAtImageVersion != table.Topics.Version;
         var (epoch, target) =
             hasNewSubscription || mayBeOutdated
@@ -217,16 +226,21 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         if (member.Epoch == epoch && !hasNewSubscription)
             return member;
 
+        var reconciled = WithTargetAssigned(member, epoch, target);
+        decision.Append(ShareRecords.CurrentAssignment(group.Id, reconciled));
+        return reconciled;
+    }
+
+    private ShareMember WithTargetAssigned(ShareMember member, int targetEpoch, PartitionSet target)
+    {
         // The target can be older than the subscription, so partitions of unsubscribed topics are filtered out.
         var subscribed = SubscribedTopicsOf([member]).Select(static topic => topic.Id).ToHashSet();
-        member = member with
+        return member with
         {
-            Epoch = epoch,
+            Epoch = targetEpoch,
             PreviousEpoch = member.Epoch,
             Assigned = [.. target.Where(partition => subscribed.Contains(partition.Topic))],
         };
-        decision.Append(ShareRecords.CurrentAssignment(group.Id, member));
-        return member;
     }
 
     /// <summary>
@@ -246,19 +260,10 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         List<ShareMember> members = [.. group.Members.Values.Where(other => other.Id != member.Id), member];
         var topics = SubscribedTopicsOf(members);
         var hash = MetadataHash.Of(topics.Select(static topic => topic.Name), table.Topics);
-        var initialized = group.Partitions.Initialized.ToLookup(static partition => partition.Topic);
-        var assignableByTopic = topics.ToDictionary(
-            static topic => topic.Name,
-            topic => initialized[topic.Id].ToList()
-        );
+        var assignableByTopic = InitializedPartitionsByTopicName(group, topics);
+
         var epoch = group.Epoch;
-        // Even with unchanged members and topics, a current target is outdated once more partitions have been
-        // initialized.
-        var needsNewEpoch =
-            hasNewSubscription
-            || hash != group.MetadataHash
-            || (group.AssignmentEpoch >= epoch && !IsFullyAssigned(group, assignableByTopic));
-        if (needsNewEpoch)
+        if (hasNewSubscription || hash != group.MetadataHash || MissesPartitionChanges(group, assignableByTopic))
         {
             epoch++;
             decision.Append(ShareRecords.GroupEpoch(group.Id, epoch, hash));
@@ -267,19 +272,42 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
 
         // This is false if the node's limit keeps some partitions from being initialized.
         var fitsMemoryLimit = partitionLifecycle.InitializeMissing(group, topics, decision);
+
         var isTargetCurrent = group.AssignmentEpoch >= epoch;
-        if (isTargetCurrent || group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs))
+        if (isTargetCurrent)
         {
             // With nothing left to do, later heartbeats skip this method until the topics or the group change.
-            if (isTargetCurrent && !decision.HasWrites && fitsMemoryLimit)
+            if (!decision.HasWrites && fitsMemoryLimit)
                 group.UpToDateAtImageVersion = imageVersion;
             return (group.AssignmentEpoch, group.TargetOf(member.Id));
         }
+
+        // The previous assignment is too recent, so a later heartbeat computes the new one.
+        if (group.IsWithinAssignmentInterval(decision.NowMs, settings.AssignmentIntervalMs))
+            return (group.AssignmentEpoch, group.TargetOf(member.Id));
 
         var target = SimpleAssignor.Assign(members, assignableByTopic, group.TargetOf);
         AppendTargetRecords(group, target, epoch, decision);
         return (epoch, target[member.Id]);
     }
+
+    private static Dictionary<string, List<TopicIdPartition>> InitializedPartitionsByTopicName(
+        ShareGroup group,
+        List<TopicInfo> topics
+    )
+    {
+        var initialized = group.Partitions.Initialized.ToLookup(static partition => partition.Topic);
+        return topics.ToDictionary(static topic => topic.Name, topic => initialized[topic.Id].ToList());
+    }
+
+    /// <summary>
+    /// Whether the target assignment has the current group epoch, but not the current set of assignable partitions.
+    /// This happens when the share coordinators initialize more partitions after the target was computed.
+    /// </summary>
+    private static bool MissesPartitionChanges(
+        ShareGroup group,
+        Dictionary<string, List<TopicIdPartition>> assignableByTopic
+    ) => group.AssignmentEpoch >= group.Epoch && !IsFullyAssigned(group, assignableByTopic);
 
     private void AppendTargetRecords(
         ShareGroup group,

@@ -126,19 +126,24 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
     {
         if (!table.TryGet<ShareGroup>(groupId, out var group))
             return;
-        var byAction = succeeded.ToLookup(
+        var partitionsByAction = succeeded.ToLookup(
             static operation => operation.Action,
             static operation => new TopicIdPartition(operation.Key.TopicId, operation.Key.Partition)
         );
+
+        // The group stops tracking a topic once its state is deleted, or if the topic itself no longer exists.
         var deletedFromCluster = group.Partitions.Topics.Where(topic => !table.Topics.TryGet(topic, out _));
-        var withDeletedState = byAction[ShareStateAction.Delete].Select(static partition => partition.Topic);
+        var withDeletedState = partitionsByAction[ShareStateAction.Delete].Select(static partition => partition.Topic);
         var droppedTopics = deletedFromCluster.Concat(withDeletedState).ToHashSet();
-        var withInitialized = group.Partitions.WithInitialized([.. byAction[ShareStateAction.Initialize]]);
-        AppendIfChanged(group, withInitialized.Without(droppedTopics), decision);
+
+        PartitionSet newlyInitialized = [.. partitionsByAction[ShareStateAction.Initialize]];
+        var updated = group.Partitions.WithInitialized(newlyInitialized).Without(droppedTopics);
+        AppendIfChanged(group, updated, decision);
     }
 
     /// <summary>
-    /// Begins to set the start offsets of a group without members. The group is created if it does not exist.
+    /// Begins AlterShareGroupOffsets, which sets the start offsets of a group without members. The group is created if
+    /// it does not exist.
     /// </summary>
     public ShareStateWork BeginAlter(
         string groupId,
@@ -162,7 +167,8 @@ internal sealed class SharePartitionLifecycle(GroupTable table, Action<string> s
 
         // Setting an offset cancels a pending deletion of the topic's state.
         var alteredTopics = offsets.Keys.Select(static partition => partition.Topic);
-        AppendIfChanged(group, partitions with { Deleting = [.. partitions.Deleting.Except(alteredTopics)] }, decision);
+        var stillDeleting = partitions.Deleting.Except(alteredTopics);
+        AppendIfChanged(group, partitions with { Deleting = [.. stillDeleting] }, decision);
         return new ShareStateWork([
             .. offsets.Select(offset => InitializeOperation(groupId, offset.Key, epoch, offset.Value)),
         ]);

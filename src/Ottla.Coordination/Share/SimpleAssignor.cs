@@ -27,13 +27,9 @@ internal static class SimpleAssignor
     {
         var sortedMembers = members.OrderBy(static member => member.Id, StringComparer.Ordinal).ToArray();
         var assigned = sortedMembers.ToDictionary(static member => member.Id, static _ => new List<TopicIdPartition>());
-        var subscriptions =
-            from memberIndex in Enumerable.Range(0, sortedMembers.Length)
-            from topic in sortedMembers[memberIndex].SubscribedTopicNames
-            select (Topic: topic, MemberIndex: memberIndex);
-        var memberIndexesByTopic = subscriptions.ToLookup(static pair => pair.Topic, static pair => pair.MemberIndex);
+        var memberIndexesByTopic = SubscriberIndexesByTopic(sortedMembers);
 
-        // The joined member indexes identify a topic's set of subscribers.
+        // A string such as "0,2,3" identifies a topic's set of subscribers.
         var topicsWithSameSubscribers = assignable
             .Keys.Order(StringComparer.Ordinal)
             .GroupBy(topic => string.Join(',', memberIndexesByTopic[topic]));
@@ -51,28 +47,42 @@ internal static class SimpleAssignor
         return assigned.ToDictionary(static pair => pair.Key, static pair => PartitionSet.Of([.. pair.Value]));
     }
 
+    /// <summary>For each topic name, the indexes in <paramref name="members"/> of its subscribers.</summary>
+    private static ILookup<string, int> SubscriberIndexesByTopic(ShareMember[] members)
+    {
+        var subscriptions =
+            from memberIndex in Enumerable.Range(0, members.Length)
+            from topic in members[memberIndex].SubscribedTopicNames
+            select (Topic: topic, MemberIndex: memberIndex);
+        return subscriptions.ToLookup(static pair => pair.Topic, static pair => pair.MemberIndex);
+    }
+
     /// <summary>
     /// Distributes partitions over members with equal subscriptions. The previous targets and the result are indexed by
     /// member.
     /// </summary>
     private static HashSet<TopicIdPartition>[] Spread(PartitionSet partitions, PartitionSet[] previousTargets)
     {
+        var memberCount = previousTargets.Length;
         var partitionsByMember = Array.ConvertAll(previousTargets, static _ => new HashSet<TopicIdPartition>());
-        if (partitions.Count == 0 || previousTargets.Length == 0)
+        if (partitions.Count == 0 || memberCount == 0)
             return partitionsByMember;
-        // The member count divided by the partition count, rounded up.
-        var membersPerPartition = (previousTargets.Length + partitions.Count - 1) / partitions.Count;
-        // Each member's fair share is `quota` partitions, and `remainder` members get one more.
-        var (quota, remainder) = Math.DivRem(membersPerPartition * partitions.Count, previousTargets.Length);
+
+        // With 5 members and 2 partitions, each partition needs 3 members (5 / 2, rounded up). That makes 6 slots to
+        // fill, so each member has a quota of 1, and 1 extra slot remains.
+        var membersPerPartition = (memberCount + partitions.Count - 1) / partitions.Count;
+        var slotCount = membersPerPartition * partitions.Count;
+        var (quota, extraSlotsLeft) = Math.DivRem(slotCount, memberCount);
         var memberCountByPartition = new int[partitions.Count];
-        // Members keep previous partitions up to the quota, and then one more each while the remainder lasts.
-        for (var member = 0; member < partitionsByMember.Length; member++)
-            KeepPrevious(member, quota);
-        for (var member = 0; member < partitionsByMember.Length && remainder > 0; member++)
+
+        // Members keep previous partitions up to the quota, and then one more each while extra slots are left.
+        for (var member = 0; member < memberCount; member++)
+            KeepPrevious(member, limit: quota);
+        for (var member = 0; member < memberCount && extraSlotsLeft > 0; member++)
         {
-            KeepPrevious(member, quota + 1);
+            KeepPrevious(member, limit: quota + 1);
             if (partitionsByMember[member].Count > quota)
-                remainder--;
+                extraSlotsLeft--;
         }
 
         AssignRemaining(partitions, partitionsByMember, memberCountByPartition, membersPerPartition);

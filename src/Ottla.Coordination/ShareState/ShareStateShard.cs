@@ -137,12 +137,15 @@ internal sealed class ShareStateShard(
     /// Returns the share partitions that a periodic task (a sweep) must visit: those that need a cold snapshot, or
     /// whose partition no longer exists. Pruning visits none.
     /// </summary>
-    public IEnumerable<string> KeysToSweep(DeadlineKind kind, long nowMs) =>
-        kind == DeadlineKind.SharePruning
-            ? []
-            : _states
-                .Values.Where(stored => NeedsColdSnapshot(stored, nowMs) || !PartitionExists(stored.Key))
-                .Select(static stored => stored.Key.Text);
+    public IEnumerable<string> KeysToSweep(DeadlineKind kind, long nowMs)
+    {
+        if (kind == DeadlineKind.SharePruning)
+            return [];
+
+        return _states
+            .Values.Where(stored => NeedsColdSnapshot(stored, nowMs) || !PartitionExists(stored.Key))
+            .Select(static stored => stored.Key.Text);
+    }
 
     /// <summary>Writes a cold snapshot, or a tombstone if the partition no longer exists.</summary>
     public void Sweep(DeadlineKind kind, string key, Decision decision)
@@ -213,6 +216,7 @@ internal sealed class ShareStateShard(
     private bool PartitionExists(SharePartitionKey key) =>
         topics.TryGet(key.TopicId, out var topic) && key.Partition < topic.Partitions;
 
+    /// <summary>Returns the failure for an invalid or fenced operation, or null if the operation may run.</summary>
     private ShareStateResult? Validate(ShareStateOperation operation, StoredShareState? stored)
     {
         var action = operation.Action;
@@ -242,13 +246,15 @@ internal sealed class ShareStateShard(
         // not erase what was acknowledged since the first attempt.
         if (operation.StartOffset < 0 && operation.StateEpoch == stored?.StateEpoch)
             return;
-        // A start offset of -1 is left for the partition leader to choose. The count of records whose delivery is
-        // complete is then unknown (-1).
+
+        // Without a start offset (-1), the partition leader chooses one later. Until then, the number of records whose
+        // delivery is complete is unknown (-1).
+        var hasStartOffset = operation.StartOffset >= 0;
         var state = operation with
         {
             LeaderEpoch = stored?.LeaderEpoch ?? 0,
-            StartOffset = Math.Max(-1, operation.StartOffset),
-            DeliveryCompleteCount = operation.StartOffset < 0 ? -1 : 0,
+            StartOffset = hasStartOffset ? operation.StartOffset : -1,
+            DeliveryCompleteCount = hasStartOffset ? 0 : -1,
         };
         var snapshotEpoch = stored is null ? 0 : stored.SnapshotEpoch + 1;
         decision.Append(ShareStateRecords.Snapshot(state, snapshotEpoch, decision.NowMs, decision.NowMs));

@@ -11,9 +11,20 @@ namespace Ottla.Broker.Coordination.Streams;
 /// Immutable.
 /// </summary>
 /// <remarks>
-/// A subtopology has one task for each partition of its largest input topic, and its changelogs have as many
-/// partitions. A repartition topic without a partition count of its own takes that of the topics it is copartitioned
-/// with, or else the task count of the largest subtopology that writes to it.
+/// The constructor derives the partition count (the size) of every topic, in this order:
+/// <list type="number">
+/// <item>A source topic must exist, and has its actual size.</item>
+/// <item>
+/// A repartition topic has the size that the topology sets, or else the size of the largest input topic of the
+/// subtopologies that write to it.
+/// </item>
+/// <item>Copartitioned topics must have equal sizes, so repartition topics without a set size are adjusted.</item>
+/// <item>
+/// A subtopology has one task for each partition of its largest input topic, and its changelog topics have as many
+/// partitions.
+/// </item>
+/// </list>
+/// Finally, it compares these sizes with the internal topics that exist, and lists those that must be created.
 /// </remarks>
 internal sealed class ConfiguredTopology
 {
@@ -32,8 +43,7 @@ internal sealed class ConfiguredTopology
         Topology = topology;
         CatalogVersion = topics.Version;
         MetadataHash = Consumer.MetadataHash.Of(topology.RequiredTopics(), topics);
-        // To size a topic is to determine its partition count. Each step returns false after it has set
-        // InvalidTopologyError or TopicProblem, which ends the check.
+        // Each step returns false after it has set InvalidTopologyError or TopicProblem, which ends the check.
         if (!TrySizeSourceTopics(topics))
             return;
         if (!TrySizeRepartitionTopics())
@@ -175,13 +185,7 @@ internal sealed class ConfiguredTopology
         StreamsGroupTopologyValue.CopartitionGroup group
     )
     {
-        // A copartition group refers to its topics by their indexes in the subtopology's lists.
-        var hasInvalidIndex =
-            group.SourceTopics.Exists(index => index < 0 || index >= subtopology.SourceTopics.Count)
-            || group.RepartitionSourceTopics.Exists(index =>
-                index < 0 || index >= subtopology.RepartitionSourceTopics.Count
-            );
-        if (hasInvalidIndex)
+        if (HasInvalidTopicIndex(subtopology, group))
             return FailAsInvalid(
                 $"A copartition group of subtopology {Quote.Of(subtopology.SubtopologyId)} refers to an unknown topic."
             );
@@ -216,6 +220,18 @@ internal sealed class ConfiguredTopology
         return true;
     }
 
+    /// <summary>A copartition group refers to its topics by their indexes in the subtopology's lists.</summary>
+    private static bool HasInvalidTopicIndex(
+        StreamsGroupTopologyValue.Subtopology subtopology,
+        StreamsGroupTopologyValue.CopartitionGroup group
+    )
+    {
+        var sourceCount = subtopology.SourceTopics.Count;
+        var repartitionCount = subtopology.RepartitionSourceTopics.Count;
+        return group.SourceTopics.Exists(index => index < 0 || index >= sourceCount)
+            || group.RepartitionSourceTopics.Exists(index => index < 0 || index >= repartitionCount);
+    }
+
     private bool TryCountTasksAndSizeChangelogs()
     {
         var total = 0L;
@@ -229,23 +245,29 @@ internal sealed class ConfiguredTopology
             total += tasks;
         }
 
-        // A source topic can serve as a changelog, and keeps its size then.
-        var inputTopics = _partitionCounts.Keys.ToHashSet();
-        foreach (var subtopology in Topology.Subtopologies)
-        {
-            foreach (
-                var changelog in subtopology.StateChangelogTopics.Where(topic => !inputTopics.Contains(topic.Name))
-            )
-                _partitionCounts[changelog.Name] = Math.Max(
-                    PartitionCountOf(changelog.Name),
-                    _taskCounts[subtopology.SubtopologyId]
-                );
-        }
-
+        SizeChangelogs();
         if (total > TasksMax)
             return FailAsInvalid($"The topology has {total} tasks; at most {TasksMax} are supported.");
 
         return true;
+    }
+
+    /// <summary>Gives each changelog topic one partition per task of the largest subtopology that uses it.</summary>
+    private void SizeChangelogs()
+    {
+        var inputTopics = _partitionCounts.Keys.ToHashSet();
+        foreach (var subtopology in Topology.Subtopologies)
+        {
+            foreach (var changelog in subtopology.StateChangelogTopics)
+            {
+                // A source topic can serve as a changelog, and keeps its size then.
+                if (inputTopics.Contains(changelog.Name))
+                    continue;
+
+                var taskCount = _taskCounts[subtopology.SubtopologyId];
+                _partitionCounts[changelog.Name] = Math.Max(PartitionCountOf(changelog.Name), taskCount);
+            }
+        }
     }
 
     /// <summary>
@@ -301,11 +323,14 @@ internal sealed class ConfiguredTopology
             ],
         };
 
-    private static string Summarize(List<string> names) =>
-        string.Join(", ", names.Order(StringComparer.Ordinal).Take(TopicNamesInMessageMax))
-        + (
-            names.Count > TopicNamesInMessageMax ? $" and {names.Count - TopicNamesInMessageMax} additional topics" : ""
-        );
+    private static string Summarize(List<string> names)
+    {
+        var shown = string.Join(", ", names.Order(StringComparer.Ordinal).Take(TopicNamesInMessageMax));
+        if (names.Count <= TopicNamesInMessageMax)
+            return shown;
+
+        return shown + $" and {names.Count - TopicNamesInMessageMax} additional topics";
+    }
 
     private bool FailWithTopicProblem(StreamsStatus status, string detail)
     {

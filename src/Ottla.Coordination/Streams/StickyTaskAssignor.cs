@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Ottla.Configuration.Settings;
+using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Streams;
@@ -16,9 +17,17 @@ internal sealed record AssignorInput(
 
 /// <summary>The `sticky` assignor of streams groups. One instance computes one assignment.</summary>
 /// <remarks>
-/// Active tasks are balanced to within one per member: first the stateful ones among themselves, then all. Within that
-/// balance a task stays where it is, or else moves to a process that already has its state. Each standby goes to a
-/// process that does not have the task yet, preferring other values of the rack-aware tags.
+/// A member is one stream thread, and a process is an application instance whose members share local state.
+/// <list type="number">
+/// <item>
+/// The stateful active tasks are placed, and then the stateless ones. After each round, the members' task counts differ
+/// by at most one. Within that balance a task stays where it is, or else moves to a process that has its state.
+/// </item>
+/// <item>
+/// Each standby goes to a process that does not have the task yet. Members whose rack-aware tags differ from those of
+/// the task's other holders are preferred.
+/// </item>
+/// </list>
 /// </remarks>
 internal sealed class StickyTaskAssignor
 {
@@ -36,28 +45,38 @@ internal sealed class StickyTaskAssignor
     private StickyTaskAssignor(IEnumerable<AssignorInput> members)
     {
         _assignees = CreateAssignees(members);
-        var previous = _assignees
+        var previousTasks = _assignees
             .SelectMany(
                 static assignee => assignee.Input.PreviousTarget.Tasks,
                 static (assignee, task) => (Owner: assignee, Task: task)
             )
             .ToList();
-        _previousActiveOwners = previous
-            .Where(static p => p.Task.Role == TaskRole.Active)
-            .ToLookup(static p => p.Task.Id, static p => p.Owner);
-        _previousStandbyOwners = previous
-            .Where(static p => p.Task.Role != TaskRole.Active)
-            .ToLookup(static p => p.Task.Id, static p => p.Owner);
-        // A process has a task's state if one of its members had the task before, or has reported its state on disk.
-        var fromPreviousTasks = previous.Select(static p => (p.Task.Id, p.Owner.Process));
-        var fromReportedState = _assignees.SelectMany(
+        _previousActiveOwners = previousTasks
+            .Where(static previous => previous.Task.Role == TaskRole.Active)
+            .ToLookup(static previous => previous.Task.Id, static previous => previous.Owner);
+        _previousStandbyOwners = previousTasks
+            .Where(static previous => previous.Task.Role != TaskRole.Active)
+            .ToLookup(static previous => previous.Task.Id, static previous => previous.Owner);
+        _processesWithState = FindProcessesWithState(_assignees, previousTasks);
+    }
+
+    /// <summary>
+    /// A process has a task's state if one of its members had the task before, or has reported its state on disk.
+    /// </summary>
+    private static ILookup<TaskId, Process> FindProcessesWithState(
+        Assignee[] assignees,
+        List<(Assignee Owner, AssignedTask Task)> previousTasks
+    )
+    {
+        var fromPreviousTasks = previousTasks.Select(static previous => (previous.Task.Id, previous.Owner.Process));
+        var fromReportedState = assignees.SelectMany(
             static assignee => assignee.Input.TasksWithLocalState,
             static (assignee, id) => (Id: id, assignee.Process)
         );
-        _processesWithState = fromPreviousTasks
+        return fromPreviousTasks
             .Concat(fromReportedState)
             .Distinct()
-            .ToLookup(static p => p.Id, static p => p.Process);
+            .ToLookup(static state => state.Id, static state => state.Process);
     }
 
     /// <summary>Returns the target of every member. A topology that is not ready has no tasks.</summary>
@@ -110,17 +129,25 @@ internal sealed class StickyTaskAssignor
     /// <summary>
     /// Lists the stateful or the stateless tasks. A task is stateful if its subtopology has a changelog.
     /// </summary>
-    private static List<TaskId> TasksOf(ConfiguredTopology topology, bool isStateful) =>
-        [
-            .. topology
-                .Topology.Subtopologies.Where(subtopology => (subtopology.StateChangelogTopics.Count > 0) == isStateful)
-                .Select(static subtopology => subtopology.SubtopologyId)
-                .Order(StringComparer.Ordinal)
-                .SelectMany(
-                    id => Enumerable.Range(0, topology.TaskCounts[id]),
-                    static (id, partition) => new TaskId(id, partition)
-                ),
-        ];
+    private static List<TaskId> TasksOf(ConfiguredTopology topology, bool isStateful)
+    {
+        var subtopologyIds = topology
+            .Topology.Subtopologies.Where(subtopology => HasChangelog(subtopology) == isStateful)
+            .Select(static subtopology => subtopology.SubtopologyId)
+            .Order(StringComparer.Ordinal);
+
+        List<TaskId> tasks = [];
+        foreach (var id in subtopologyIds)
+        {
+            for (var partition = 0; partition < topology.TaskCounts[id]; partition++)
+                tasks.Add(new TaskId(id, partition));
+        }
+
+        return tasks;
+
+        static bool HasChangelog(StreamsGroupTopologyValue.Subtopology subtopology) =>
+            subtopology.StateChangelogTopics.Count > 0;
+    }
 
     private void AssignActive(List<TaskId> tasks)
     {
@@ -132,12 +159,17 @@ internal sealed class StickyTaskAssignor
 
         // Go in partition order, so that a member that gives up tasks keeps some of every subtopology.
         var unassigned = tasks.OrderBy(static task => task.Partition).ToList();
-        // Try the candidates in order of preference: the previous owner within the quota, that owner with an extra
-        // task, a previous standby, and a process that has the task's state.
+
+        // First choice: the task's previous owner, while it is below the quota.
         PlaceWherePossible(task => _previousActiveOwners[task].Where(assignee => assignee.Tasks.Count < quota));
+
+        // Second choice: the previous owner, as its extra task.
         PlaceWherePossible(task => _previousActiveOwners[task]);
+
+        // Then a member that has the task's state: a previous standby, or else any member of a process with the state.
         PlaceWherePossible(task => _previousStandbyOwners[task]);
         PlaceWherePossible(task => _processesWithState[task].SelectMany(static process => process.Members));
+
         // The remaining tasks can go to any member. Intersect restores the original order, by subtopology.
         foreach (var task in tasks.Intersect(unassigned))
         {

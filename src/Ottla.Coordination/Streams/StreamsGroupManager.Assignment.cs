@@ -54,44 +54,61 @@ internal sealed partial class StreamsGroupManager
             Statuses.Add(new() { StatusCode = (sbyte)status, StatusDetail = detail });
     }
 
+    /// <summary>
+    /// Runs the stages of a heartbeat in order: store the member's metadata, bump the group epoch if needed, compute
+    /// the target assignment of that epoch, move the member towards its target, and respond.
+    /// </summary>
     private StreamsGroupHeartbeatResponse UpdateAndReconcile(ValidHeartbeat heartbeat, short version, Decision decision)
     {
         var group = heartbeat.Group;
-        var member = heartbeat.UpdatedMember;
-        var request = heartbeat.Request;
         AppendMemberChanges(heartbeat, decision);
         if (group.Topology is null)
             decision.Append(StreamsRecords.Topology(group.Id, heartbeat.Configured.Topology));
 
         var groupEpoch = UpdateGroupEpoch(heartbeat, decision);
         var (targetEpoch, target) = UpdateTarget(heartbeat, groupEpoch, decision);
-        var reconciled = TaskReconciliation.ComputeNextState(
-            group,
-            member,
-            heartbeat.StoredMemberId,
-            targetEpoch,
-            target,
-            heartbeat.OwnedTasks
-        );
-        // Reconciliation returns the same instance if the member's assignment is unchanged.
-        if (!ReferenceEquals(reconciled, member))
-        {
-            decision.Append(StreamsRecords.CurrentAssignment(group.Id, reconciled));
-            UpdateRevocationTimer(group, reconciled, decision);
-        }
+        var reconciled = Reconcile(heartbeat, targetEpoch, target, decision);
 
         table.Deadlines.Set(
             SessionTimerKey(group.Id, reconciled.Id),
             decision.MonotonicMs + heartbeat.Settings.SessionTimeoutMs
         );
-        // Task offsets and a shutdown request are kept only in memory, and only for members of the group. A new member
-        // is in the group only after its records are replayed, so wait for the append if there is one.
+        ApplyInMemoryStateAfterAppend(heartbeat.Request, decision);
+        AddStatuses(heartbeat, version);
+        return BuildResponse(heartbeat, reconciled);
+    }
+
+    /// <summary>Moves the member one step towards its target, and stores its new assignment if that differs.</summary>
+    private StreamsMember Reconcile(ValidHeartbeat heartbeat, int targetEpoch, TaskSet target, Decision decision)
+    {
+        var group = heartbeat.Group;
+        var reconciled = TaskReconciliation.ComputeNextState(
+            group,
+            heartbeat.UpdatedMember,
+            heartbeat.StoredMemberId,
+            targetEpoch,
+            target,
+            heartbeat.OwnedTasks
+        );
+        var isUnchanged = ReferenceEquals(reconciled, heartbeat.UpdatedMember);
+        if (isUnchanged)
+            return reconciled;
+
+        decision.Append(StreamsRecords.CurrentAssignment(group.Id, reconciled));
+        UpdateRevocationTimer(group, reconciled, decision);
+        return reconciled;
+    }
+
+    /// <summary>
+    /// Task offsets and a shutdown request are kept only in memory, and only for members of the group. A new member is
+    /// in the group only after its records are replayed, so this waits for the append if there is one.
+    /// </summary>
+    private void ApplyInMemoryStateAfterAppend(StreamsGroupHeartbeatRequest request, Decision decision)
+    {
         if (decision.HasWrites)
             decision.WhenAppended((_, _) => ApplyInMemoryState(request));
         else
             ApplyInMemoryState(request);
-        AddStatuses(heartbeat, version);
-        return BuildResponse(heartbeat, reconciled);
     }
 
     private void AppendMemberChanges(ValidHeartbeat heartbeat, Decision decision)

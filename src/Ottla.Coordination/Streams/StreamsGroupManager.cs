@@ -45,21 +45,25 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
         var group = isNewGroup ? new StreamsGroup(request.GroupId, table.Topics) : existingGroup as StreamsGroup;
         if (group is null)
             return StreamsHeartbeatResult.Failed(GroupError.NotFound(table, request.GroupId, GroupKind.Streams));
+
         var settings = table.Settings.StreamsSettingsOf(group.Id);
         var owned = OwnedTasks(request);
         var staticMember = request.InstanceId is null ? null : group.FindStaticMember(request.InstanceId);
         var existingMember = staticMember ?? group.FindMember(request.MemberId);
         if (CheckMember(group, existingMember, request, owned, settings) is { } memberError)
             return StreamsHeartbeatResult.Failed(memberError);
+
         // A negative epoch means that the member leaves: -1 for good, or -2 for a static member that will return.
         if (request.MemberEpoch < 0)
             return Leave(group, existingMember!, request, decision);
 
         if (ResolveTopology(group, request, owned, out var configured) is { } topologyError)
             return StreamsHeartbeatResult.Failed(topologyError);
+
         // A new member must also fit into the coordinator's memory limit.
         if (existingMember is null && table.MemoryUsage.AdmitMember(group.Id, decision) is { } limitError)
             return StreamsHeartbeatResult.Failed(new GroupError(ErrorCode.GroupMaxSizeReached, limitError));
+
         // Delete the empty classic group that had this ID, if there is one.
         if (isNewGroup)
             existingGroup?.AppendTombstones(decision);
@@ -110,11 +114,11 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
     /// <summary>Removes a member whose session has expired, or that has not revoked its tasks in time.</summary>
     public void OnMemberTimeout(DeadlineKey deadline, Decision decision)
     {
-        if (
-            !table.TryGet<StreamsGroup>(deadline.Key, out var group)
-            || group.FindMember(deadline.Member) is not { } member
-        )
+        if (!table.TryGet<StreamsGroup>(deadline.Key, out var group))
             return;
+        if (group.FindMember(deadline.Member) is not { } member)
+            return;
+
         var isSessionExpired = deadline.Kind == DeadlineKind.StreamsSession;
         if (isSessionExpired)
             RemoveMember(group, member, MembershipChange.SessionExpired, decision);
@@ -182,6 +186,7 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
             : null;
     }
 
+    /// <summary>Checks the sender's member ID, instance ID and epoch. Returns null if they are valid.</summary>
     private static GroupError? CheckMember(
         StreamsGroup group,
         StreamsMember? existingMember,
@@ -204,17 +209,23 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
             );
         }
 
-        // A member with the previous epoch has missed a response, which is harmless if it runs no task that it has
-        // lost.
-        var missedResponse =
-            request.MemberEpoch == existingMember.PreviousEpoch
-            && request.MemberEpoch < existingMember.Epoch
-            && owned is not null
-            && owned.Tasks.All(existingMember.Assigned.Contains);
         var isLeaving = request.MemberEpoch < 0;
-        return isLeaving || request.MemberEpoch == existingMember.Epoch || missedResponse
-            ? null
-            : GroupError.FencedEpoch(GroupKind.Streams, request.MemberEpoch, existingMember.Epoch);
+        if (isLeaving || request.MemberEpoch == existingMember.Epoch)
+            return null;
+        if (HasOnlyMissedResponse(existingMember, request.MemberEpoch, owned))
+            return null;
+
+        return GroupError.FencedEpoch(GroupKind.Streams, request.MemberEpoch, existingMember.Epoch);
+    }
+
+    /// <summary>
+    /// A member that sends its previous epoch has missed a response. It need not be fenced if all the tasks that it
+    /// reports are still assigned to it.
+    /// </summary>
+    private static bool HasOnlyMissedResponse(StreamsMember member, int requestEpoch, TaskSet? owned)
+    {
+        var hasPreviousEpoch = requestEpoch == member.PreviousEpoch && requestEpoch < member.Epoch;
+        return hasPreviousEpoch && owned is not null && owned.Tasks.All(member.Assigned.Contains);
     }
 
     private static GroupError? CheckJoiningMember(

@@ -49,17 +49,27 @@ internal sealed class StreamsReplay(GroupTable table)
         var before = group.FindMember(memberId);
         ReplayMember(group, before ?? new StreamsMember(memberId), record);
         var after = group.FindMember(memberId);
-        // The endpoint information lists which tasks each member serves at its endpoint for interactive queries. It
-        // changes with the endpoint, or with the tasks of a member that has one.
-        var hasEndpointInfoChanged =
-            before?.Endpoint != after?.Endpoint
-            || (after?.Endpoint is not null && !after.Assigned.IsSameAs(before!.Assigned));
-        // Members compare this epoch to detect new endpoint information. It is not stored, so it is derived from the
-        // log offset, which gives the next coordinator the same values. The result is always a positive int, so it
-        // differs from the initial epoch 0.
-        if (hasEndpointInfoChanged)
-            group.EndpointEpoch = (int)(offset.Value % int.MaxValue) + 1;
+        if (ChangesEndpointInformation(before, after))
+            group.EndpointEpoch = EndpointEpochAt(offset);
     }
+
+    /// <summary>
+    /// The endpoint information lists which tasks each member serves at its endpoint for interactive queries. It
+    /// changes with the endpoint, or with the tasks of a member that has one.
+    /// </summary>
+    private static bool ChangesEndpointInformation(StreamsMember? before, StreamsMember? after)
+    {
+        if (before?.Endpoint != after?.Endpoint)
+            return true;
+
+        return after?.Endpoint is not null && !after.Assigned.IsSameAs(before!.Assigned);
+    }
+
+    /// <summary>
+    /// Members compare this epoch to detect new endpoint information. It is not stored, so it is derived from the log
+    /// offset, which gives the next coordinator the same values. It is always positive, unlike the initial epoch 0.
+    /// </summary>
+    private static int EndpointEpochAt(Offset offset) => (int)(offset.Value % int.MaxValue) + 1;
 
     /// <summary>
     /// Applies a record about the whole group. A tombstone has a null value, so it is recognized by the type of its
@@ -92,65 +102,19 @@ internal sealed class StreamsReplay(GroupTable table)
         switch (record.Key, record.Value)
         {
             case (_, StreamsGroupMemberMetadataValue value):
-                group.PutMember(
-                    member with
-                    {
-                        InstanceId = value.InstanceId,
-                        RackId = value.RackId,
-                        ClientId = value.ClientId,
-                        ClientHost = value.ClientHost,
-                        RebalanceTimeoutMs = value.RebalanceTimeoutMs,
-                        TopologyEpoch = value.TopologyEpoch,
-                        ProcessId = value.ProcessId,
-                        Endpoint = value.UserEndpoint is { } endpoint
-                            ? new UserEndpoint(endpoint.Host, endpoint.Port)
-                            : null,
-                        Tags = StreamsMember.SortTags(
-                            value.ClientTags.Select(static tag => KeyValuePair.Create(tag.Key, tag.Value))
-                        ),
-                    }
-                );
+                group.PutMember(WithMetadata(member, value));
                 break;
             case (StreamsGroupMemberMetadataKey, null):
                 group.RemoveMember(member.Id);
                 break;
             case (_, StreamsGroupTargetAssignmentMemberValue value):
-                group.TargetAssignment[member.Id] = new TaskSet([
-                    .. value.ActiveTasks.SelectMany(static t =>
-                        TaskSet.Expand(TaskRole.Active, t.SubtopologyId, t.Partitions)
-                    ),
-                    .. value.StandbyTasks.SelectMany(static t =>
-                        TaskSet.Expand(TaskRole.Standby, t.SubtopologyId, t.Partitions)
-                    ),
-                    .. value.WarmupTasks.SelectMany(static t =>
-                        TaskSet.Expand(TaskRole.Warmup, t.SubtopologyId, t.Partitions)
-                    ),
-                ]);
+                group.TargetAssignment[member.Id] = ToTaskSet(value);
                 break;
             case (StreamsGroupTargetAssignmentMemberKey, null):
                 group.TargetAssignment.Remove(member.Id);
                 break;
             case (_, StreamsGroupCurrentMemberAssignmentValue value):
-                group.PutMember(
-                    member with
-                    {
-                        Epoch = value.MemberEpoch,
-                        PreviousEpoch = value.PreviousMemberEpoch,
-                        State = (StreamsMemberState)value.State,
-                        Assigned = ToTaskSet(
-                            value.MemberEpoch,
-                            value.ActiveTasks,
-                            value.StandbyTasks,
-                            value.WarmupTasks
-                        ),
-                        PendingRevocation = ToTaskSet(
-                            value.MemberEpoch,
-                            value.ActiveTasksPendingRevocation,
-                            value.StandbyTasksPendingRevocation,
-                            value.WarmupTasksPendingRevocation
-                        ),
-                    }
-                );
+                group.PutMember(WithCurrentAssignment(member, value));
                 break;
             case (StreamsGroupCurrentMemberAssignmentKey, null) when group.Members.ContainsKey(member.Id):
                 // Release the member's tasks. The tombstone of its metadata record removes the member itself.
@@ -165,6 +129,53 @@ internal sealed class StreamsReplay(GroupTable table)
                 break;
         }
     }
+
+    private static StreamsMember WithMetadata(StreamsMember member, StreamsGroupMemberMetadataValue value) =>
+        member with
+        {
+            InstanceId = value.InstanceId,
+            RackId = value.RackId,
+            ClientId = value.ClientId,
+            ClientHost = value.ClientHost,
+            RebalanceTimeoutMs = value.RebalanceTimeoutMs,
+            TopologyEpoch = value.TopologyEpoch,
+            ProcessId = value.ProcessId,
+            Endpoint = value.UserEndpoint is { } endpoint ? new UserEndpoint(endpoint.Host, endpoint.Port) : null,
+            Tags = StreamsMember.SortTags(
+                value.ClientTags.Select(static tag => KeyValuePair.Create(tag.Key, tag.Value))
+            ),
+        };
+
+    private static StreamsMember WithCurrentAssignment(
+        StreamsMember member,
+        StreamsGroupCurrentMemberAssignmentValue value
+    ) =>
+        member with
+        {
+            Epoch = value.MemberEpoch,
+            PreviousEpoch = value.PreviousMemberEpoch,
+            State = (StreamsMemberState)value.State,
+            Assigned = ToTaskSet(value.MemberEpoch, value.ActiveTasks, value.StandbyTasks, value.WarmupTasks),
+            PendingRevocation = ToTaskSet(
+                value.MemberEpoch,
+                value.ActiveTasksPendingRevocation,
+                value.StandbyTasksPendingRevocation,
+                value.WarmupTasksPendingRevocation
+            ),
+        };
+
+    private static TaskSet ToTaskSet(StreamsGroupTargetAssignmentMemberValue target) =>
+        new([
+            .. target.ActiveTasks.SelectMany(static t =>
+                TaskSet.Expand(TaskRole.Active, t.SubtopologyId, t.Partitions)
+            ),
+            .. target.StandbyTasks.SelectMany(static t =>
+                TaskSet.Expand(TaskRole.Standby, t.SubtopologyId, t.Partitions)
+            ),
+            .. target.WarmupTasks.SelectMany(static t =>
+                TaskSet.Expand(TaskRole.Warmup, t.SubtopologyId, t.Partitions)
+            ),
+        ]);
 
     /// <summary>
     /// Converts a record's task lists. Older coordinators did not store the epoch of each active task, so the member

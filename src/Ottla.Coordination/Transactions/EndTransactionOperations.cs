@@ -81,8 +81,8 @@ internal sealed class EndTransactionOperations(
             return;
         }
 
-        // A successful response tells the producer its next epoch, which must not be the one that is reserved for
-        // fencing.
+        // A successful response tells the producer its next epoch. If the coordinator itself has aborted the
+        // transaction, as after a timeout, that may be the reserved epoch 32767, which no producer may use.
         var hasUnusableEpoch = response is { Error: ErrorCode.None, Epoch: Transaction.ReservedFencingEpoch };
         if (hasUnusableEpoch)
             ReplaceProducerId(transaction, newProducerId, reply, decision);
@@ -165,10 +165,12 @@ internal sealed class EndTransactionOperations(
             return;
         if (transaction.IsTimedOut(decision.NowMs))
             Abort(transaction, decision);
-        // The start time is in the future, so restart the timeout. Otherwise a dead producer would block read_committed
-        // consumers until this clock catches up with the one that set the start time.
         else if (transaction.StartsInFuture(decision.NowMs))
+        {
+            // Restart the timeout. Otherwise a dead producer would block read_committed consumers until this clock
+            // catches up with the one that set the start time.
             decision.Append(new CoordinatorRecord(id, transaction with { StartMs = decision.NowMs }));
+        }
     }
 
     /// <summary>Resends the markers of a prepared transaction after the log has been loaded.</summary>
@@ -181,9 +183,11 @@ internal sealed class EndTransactionOperations(
     /// <summary>Completes the transaction after all its partitions have the marker.</summary>
     public void Complete(MarkerCommand command, Decision decision)
     {
-        // The transaction is already complete.
-        if (table.Find(command.Id) is not { } transaction || !transaction.Status.IsPrepared())
+        // A transaction that is no longer prepared is already complete.
+        var transaction = table.Find(command.Id);
+        if (transaction is null || !transaction.Status.IsPrepared())
             return;
+
         // The markers may be those of an earlier transaction. Without epoch bumps, the producer's next transaction can
         // have equal values, so the partition set is compared by reference.
         var isSameTransaction =
@@ -226,26 +230,29 @@ internal sealed class EndTransactionOperations(
         {
             case TransactionStatus.Ongoing:
                 return null;
-            case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort when isNextTransaction:
-                return ProducerIdResult.Failure(ErrorCode.ConcurrentTransactions);
             case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort:
                 // The markers are still being written. CONCURRENT_TRANSACTIONS makes the client retry until they are.
-                var matchesPreparedOutcome =
-                    request.IsCommit == (transaction.Status == TransactionStatus.PrepareCommit);
-                return ProducerIdResult.Failure(
-                    matchesPreparedOutcome ? ErrorCode.ConcurrentTransactions : ErrorCode.InvalidTxnState
-                );
+                if (isNextTransaction || RequestsSameOutcome(request, transaction))
+                    return ProducerIdResult.Failure(ErrorCode.ConcurrentTransactions);
+                return ProducerIdResult.Failure(ErrorCode.InvalidTxnState);
             case TransactionStatus.CompleteCommit or TransactionStatus.CompleteAbort when !isNextTransaction:
-                var matchesOutcome = request.IsCommit == (transaction.Status == TransactionStatus.CompleteCommit);
-                return matchesOutcome
-                    ? ProducerIdResult.Of(transaction)
-                    : ProducerIdResult.Failure(ErrorCode.InvalidTxnState);
+                // The request is for the transaction that has already ended.
+                if (RequestsSameOutcome(request, transaction))
+                    return ProducerIdResult.Of(transaction);
+                return ProducerIdResult.Failure(ErrorCode.InvalidTxnState);
             default:
                 // No transaction is open. With epoch bumps a client may abort anyway, since it may not know whether one
                 // began.
                 var abortsEmptyTransaction = !request.IsCommit && request.BumpsEpoch;
                 return abortsEmptyTransaction ? null : ProducerIdResult.Failure(ErrorCode.InvalidTxnState);
         }
+    }
+
+    /// <summary>Whether the request agrees with the commit or abort that is already prepared or complete.</summary>
+    private static bool RequestsSameOutcome(in Request request, Transaction decided)
+    {
+        var isCommitted = decided.Status is TransactionStatus.PrepareCommit or TransactionStatus.CompleteCommit;
+        return request.IsCommit == isCommitted;
     }
 
     private void PrepareAndRespond(
@@ -312,7 +319,7 @@ internal sealed class EndTransactionOperations(
             prepared.Id,
             prepared.Producer,
             prepared.Epoch,
-            prepared.Status == TransactionStatus.PrepareCommit,
+            Commits: prepared.Status == TransactionStatus.PrepareCommit,
             coordinatorEpoch,
             (sbyte)prepared.ClientTransactionVersion,
             prepared.Partitions

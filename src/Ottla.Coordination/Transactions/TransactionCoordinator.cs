@@ -202,25 +202,9 @@ internal sealed class TransactionCoordinator(
             && unknownStates.Count == request.StateFilters.Distinct(StringComparer.Ordinal).Count();
         if (areAllStatesUnknown)
             return new ListTransactionsResponse { UnknownStateFilters = unknownStates };
-        void ListOnShard(TransactionShard shard, Reply<ListTransactionsResponse> reply, Decision decision) =>
-            decision.Respond(
-                reply,
-                new ListTransactionsResponse
-                {
-                    TransactionStates = shard.Listing.List(request, ParsePattern(pattern), decision.NowMs),
-                }
-            );
 
-        // A step's scope names the transactional IDs that it uses. A listing reads all of them.
-        var shardRequests = OrderedShardHosts.Select(host =>
-            host.Submit<ListTransactionsResponse>(
-                StepScope.All,
-                caller,
-                static error => new() { ErrorCode = error },
-                ListOnShard
-            )
-        );
-        var shardResponses = await Task.WhenAll(shardRequests).ConfigureAwait(false);
+        var shardResponses = await ListOnAllShards(request, pattern, caller).ConfigureAwait(false);
+
         // Find the first error; without one, the default is None. NOT_COORDINATOR does not count, because a partition
         // that this node has just given up simply contributes no transactions.
         var error = shardResponses
@@ -236,6 +220,30 @@ internal sealed class TransactionCoordinator(
         };
     }
 
+    private Task<ListTransactionsResponse[]> ListOnAllShards(
+        ListTransactionsRequest request,
+        string? pattern,
+        Caller caller
+    )
+    {
+        // A step's scope names the transactional IDs that it uses. A listing reads all of them.
+        var shardRequests = OrderedShardHosts.Select(host =>
+            host.Submit<ListTransactionsResponse>(
+                StepScope.All,
+                caller,
+                static error => new() { ErrorCode = error },
+                ListOnShard
+            )
+        );
+        return Task.WhenAll(shardRequests);
+
+        void ListOnShard(TransactionShard shard, Reply<ListTransactionsResponse> reply, Decision decision)
+        {
+            var states = shard.Listing.List(request, ParsePattern(pattern), decision.NowMs);
+            decision.Respond(reply, new ListTransactionsResponse { TransactionStates = states });
+        }
+    }
+
     /// <summary>
     /// Writes the completion record of a transaction whose markers are all written, and retries until that succeeds.
     /// After a coordinator change or a reload, the new shard finds the transaction in the log instead.
@@ -244,23 +252,13 @@ internal sealed class TransactionCoordinator(
     {
         for (var failures = 1; !_isStopped; failures++)
         {
-            if (
-                !_shardHosts.TryGetValue(command.StatePartition, out var host)
-                || host.Epoch != command.CoordinatorEpoch
-            )
+            if (!_shardHosts.TryGetValue(command.StatePartition, out var host))
                 return;
-            var result = await host.Submit<CompletionResult>(
-                    new StepScope(command.Id),
-                    // No client request is behind this step.
-                    caller: default,
-                    static error => new CompletionResult(error),
-                    (shard, reply, decision) =>
-                    {
-                        shard.EndTransaction.Complete(command, decision);
-                        decision.Respond(reply, CompletionResult.Success);
-                    }
-                )
-                .ConfigureAwait(false);
+            if (host.Epoch != command.CoordinatorEpoch)
+                return;
+
+            var result = await SubmitCompletion(host, command).ConfigureAwait(false);
+
             // A loading shard resumes the transaction itself. Retry after every other error, even NOT_COORDINATOR,
             // because a coordinator with a full disk returns it and stays the coordinator.
             if (result.Error is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress)
@@ -271,6 +269,19 @@ internal sealed class TransactionCoordinator(
             Interlocked.Decrement(ref _pendingCompletionRetries);
         }
     }
+
+    private static Task<CompletionResult> SubmitCompletion(ShardHost<TransactionShard> host, MarkerCommand command) =>
+        host.Submit<CompletionResult>(
+            new StepScope(command.Id),
+            // No client request is behind this step.
+            caller: default,
+            static error => new CompletionResult(error),
+            (shard, reply, decision) =>
+            {
+                shard.EndTransaction.Complete(command, decision);
+                decision.Respond(reply, CompletionResult.Success);
+            }
+        );
 
     /// <summary>Wraps the error code, because the response of a step must be a reference type.</summary>
     private sealed record CompletionResult(ErrorCode Error)

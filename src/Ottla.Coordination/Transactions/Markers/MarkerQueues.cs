@@ -21,8 +21,18 @@ internal readonly record struct MarkerDestination(bool Exists, BrokerId Leader)
 /// partition receives its markers in order.
 /// </para>
 /// <para>
-/// Each broker has at most one request in flight, and markers that arrive meanwhile go into the next. A marker without
-/// a leader or with a retriable error is parked until the next metadata change or retry.
+/// A marker passes through these states:
+/// </para>
+/// <list type="number">
+/// <item>Waiting: it is in the queue of its partition's leader.</item>
+/// <item>In flight: it is part of a <see cref="Batch"/>. A broker has at most one such request at a time.</item>
+/// <item>
+/// Parked: its partition has no leader, or the write has failed. At the next metadata change or retry, its leader is
+/// looked up again, and it returns to the first state.
+/// </item>
+/// </list>
+/// <para>
+/// A transaction is complete once each of its partitions has the marker, or no longer needs it.
 /// </para>
 /// <para>
 /// Only the sender's event loop uses this class. No method blocks, reads a clock or sends anything. The size is bounded
@@ -169,25 +179,31 @@ internal sealed class MarkerQueues(Func<TopicPartition, MarkerDestination> findD
         {
             while (brokerQueue.Waiting.TryDequeue(out var marker))
                 _parked.Enqueue(marker);
-            if (brokerQueue.InFlight is not { } batch)
-                continue;
-
-            var leadsAllPartitions = batch.Markers.All(marker =>
-                marker.Partitions.All(partition => findDestination(partition).Leader == batch.Node)
-            );
-            if (leadsAllPartitions)
-                continue;
-            // Do not wait for the former leader's response: send the whole batch's markers again.
-            batch.IsAbandoned = true;
-            brokerQueue.InFlight = null;
-            foreach (var (transaction, partitions) in batch.PartitionsByTransaction)
-            {
-                foreach (var partition in partitions)
-                    _parked.Enqueue(new Marker(transaction, partition));
-            }
+            if (brokerQueue.InFlight is { } batch && !IsStillLeaderOfAll(batch))
+                Abandon(brokerQueue, batch);
         }
 
         Unpark(completed);
+    }
+
+    private bool IsStillLeaderOfAll(Batch batch) =>
+        batch.Markers.All(marker =>
+            marker.Partitions.All(partition => findDestination(partition).Leader == batch.Node)
+        );
+
+    /// <summary>
+    /// Stops waiting for the response of a former leader, and parks all markers of its batch so that they are sent
+    /// again.
+    /// </summary>
+    private void Abandon(BrokerQueue brokerQueue, Batch batch)
+    {
+        batch.IsAbandoned = true;
+        brokerQueue.InFlight = null;
+        foreach (var (transaction, partitions) in batch.PartitionsByTransaction)
+        {
+            foreach (var partition in partitions)
+                _parked.Enqueue(new Marker(transaction, partition));
+        }
     }
 
     /// <summary>Looks up the leaders of the parked markers again.</summary>
