@@ -11,8 +11,10 @@ namespace Ottla.Mirroring;
 /// the source and its background loops. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A mirror copies topics from another cluster. The partition leaders copy the records. The active broker with the
-/// lowest ID is the coordinator: it copies topics, group offsets, ACLs and schemas, and runs the commands.
+/// A mirror copies topics from another cluster (the source) into read-only topics of this one. It serves the purpose of
+/// MirrorMaker 2, but runs inside the brokers and preserves offsets. The partition leaders copy the records. The active
+/// broker with the lowest ID is the coordinator: it periodically copies (syncs) topics, group offsets, ACLs and
+/// schemas, and runs the commands. A promotion is the command that ends copying and makes the topics writable.
 /// </remarks>
 internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
 {
@@ -50,10 +52,8 @@ internal sealed class MirrorManager(MirrorHost host) : IAsyncDisposable
             {
                 // A session ends if its mirror was deleted or its source settings have changed. In the latter case, the
                 // second foreach below starts a new one.
-                var hasSameSource =
-                    mirrors.GetValueOrDefault(name)?.Definition.HasSameSourceAs(session.InitialMirror.Definition)
-                    == true;
-                if (hasSameSource)
+                var current = mirrors.GetValueOrDefault(name);
+                if (current is not null && current.Definition.HasSameSourceAs(session.InitialMirror.Definition))
                     continue;
                 _sessions.Remove(name);
                 _sessionsDisposed = Task.WhenAll(_sessionsDisposed, session.DisposeAsync().AsTask());

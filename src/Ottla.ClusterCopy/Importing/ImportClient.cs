@@ -182,16 +182,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     )
     {
         var states = await ReadStates(topics, cancellation).ConfigureAwait(false);
-        foreach (var topic in topics)
-        {
-            if (!states.TryGetValue(topic, out var state))
-                throw new BrokerException(ErrorCode.UnknownTopicOrPartition, $"The topic {topic} does not exist.");
-            if (state.IsImporting && state.Owner != owner)
-                throw new BrokerException(
-                    ErrorCode.PolicyViolation,
-                    $"The topic {topic} belongs to another import ({state.Owner})."
-                );
-        }
+        ThrowIfMissingOrForeign(topics, states);
 
         string[] importing = [.. topics.Where(topic => states[topic].IsImporting)];
         await AlterTopicConfigs(
@@ -208,6 +199,20 @@ internal sealed class ImportClient(AdminClient admin, string owner)
         );
         var chunks = partitions.Select(EmptyChunk);
         return await SendStepToLeaders(step, chunks, cancellation).ConfigureAwait(false);
+    }
+
+    private void ThrowIfMissingOrForeign(IReadOnlyCollection<string> topics, Dictionary<string, ImportState> states)
+    {
+        foreach (var topic in topics)
+        {
+            if (!states.TryGetValue(topic, out var state))
+                throw new BrokerException(ErrorCode.UnknownTopicOrPartition, $"The topic {topic} does not exist.");
+            if (state.IsImporting && state.Owner != owner)
+                throw new BrokerException(
+                    ErrorCode.PolicyViolation,
+                    $"The topic {topic} belongs to another import ({state.Owner})."
+                );
+        }
     }
 
     /// <summary>
@@ -311,13 +316,8 @@ internal sealed class ImportClient(AdminClient admin, string owner)
 
             if (pending.Count == 0)
                 return positions;
-            // Report a non-retriable error if there is one, so that the retry loop ends.
-            var failures = results.Where(result => result.Error != ErrorCode.None);
-            var nonRetriableFailures = failures.Where(result => !IsRetried(result.Error));
-            var (partition, error, _, message) = nonRetriableFailures.Concat(failures).First();
-            // An unreachable leader is reported with a retriable code, so that the step is retried.
-            var code = error == ErrorCode.BrokerNotAvailable ? ErrorCode.LeaderNotAvailable : error;
-            throw new BrokerException(code, $"Partition {partition}: {message ?? error.ProtocolName()}");
+
+            throw ToException(results.Where(result => result.Error != ErrorCode.None));
         }
 
         async Task<IEnumerable<PartitionResult<ImportPosition>>> SendToLeader(
@@ -333,6 +333,19 @@ internal sealed class ImportClient(AdminClient admin, string owner)
                 new PartitionResult<ImportPosition>(partition, result.Error, result.Position, result.Message)
             );
         }
+    }
+
+    /// <summary>
+    /// Chooses the failure to report. A non-retriable one is preferred, because it ends the caller's retry loop.
+    /// </summary>
+    private static BrokerException ToException(IEnumerable<PartitionResult<ImportPosition>> failures)
+    {
+        var nonRetriableFailures = failures.Where(result => !IsRetried(result.Error));
+        var (partition, error, _, message) = nonRetriableFailures.Concat(failures).First();
+
+        // An unreachable leader is reported with a retriable code, so that the step is retried.
+        var code = error == ErrorCode.BrokerNotAvailable ? ErrorCode.LeaderNotAvailable : error;
+        return new BrokerException(code, $"Partition {partition}: {message ?? error.ProtocolName()}");
     }
 
     private static bool IsRetried(ErrorCode error) => error.IsRetriable() || error == ErrorCode.BrokerNotAvailable;

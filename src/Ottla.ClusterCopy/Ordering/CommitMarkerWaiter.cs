@@ -72,14 +72,8 @@ internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
                     )
                     .ConfigureAwait(false);
 
-                // A partition may be committing if one of its open transactions is not ongoing, or if it shows none at
-                // all. The latter happens when a marker is written but not yet replicated: it closes its transaction
-                // while it is still above the high watermark.
                 committing.AddRange(
-                    leaderPartitions.Where(partition =>
-                        !openProducerIds.Contains(partition)
-                        || !ongoingProducerIds.IsSupersetOf(openProducerIds[partition])
-                    )
+                    leaderPartitions.Where(partition => MayBeCommitting(partition, openProducerIds, ongoingProducerIds))
                 );
             }
 
@@ -93,6 +87,22 @@ internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
             // Kafka before 3.0 cannot list transactions.
             return unstable;
         }
+    }
+
+    /// <summary>Whether an unstable partition may lack the marker of a transaction that is committing.</summary>
+    private static bool MayBeCommitting(
+        TopicPartition partition,
+        ILookup<TopicPartition, long> openProducerIds,
+        HashSet<long> ongoingProducerIds
+    )
+    {
+        // An unstable partition shows no open transaction while a marker is written but not yet replicated. The marker
+        // closes its transaction although it is still above the high watermark.
+        if (!openProducerIds.Contains(partition))
+            return true;
+
+        // An open transaction that is no longer ongoing has been decided, and its marker has not arrived yet.
+        return !ongoingProducerIds.IsSupersetOf(openProducerIds[partition]);
     }
 
     /// <summary>

@@ -22,8 +22,10 @@ internal static class SafePosition
     public static GroupOffset Of(GroupOffset latest, GroupOffset? covered, long logStart)
     {
         Invariant.That(covered is null || covered.Value.Partition == latest.Partition);
-        var safe =
-            covered?.Offset >= logStart ? covered.Value : new GroupOffset(latest.Partition, logStart, Metadata: "");
+        var safe = new GroupOffset(latest.Partition, logStart, Metadata: "");
+        if (covered is { } coveredOffset && coveredOffset.Offset >= logStart)
+            safe = coveredOffset;
+
         return latest.Offset <= safe.Offset ? latest : safe;
     }
 }

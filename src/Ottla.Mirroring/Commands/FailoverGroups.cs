@@ -94,7 +94,8 @@ internal sealed class FailoverGroups(
     /// </summary>
     private IEnumerable<(string Group, GroupOffset Offset)> OffsetCorrections(DestinationGroups localGroups)
     {
-        // An import is open while the topic still accepts copied batches. A promotion ends that by sealing the topic.
+        // Correct only the topics that still accept copied batches (IsOpen). An interrupted promotion may already have
+        // closed (sealed) some of them.
         var unsealedTopics = _readOnlyTopics
             .Where(topic => topic.Import.IsOpen)
             .Select(topic => topic.Name)
@@ -108,25 +109,34 @@ internal sealed class FailoverGroups(
             if (localOffset is { HasLeaderEpoch: true })
                 continue;
             var logStartOffset = localGroups.LogStartOffsets.GetValueOrDefault(key.Partition);
-            GroupOffset corrected;
-            if (sourceOffsets.TryGetValue(key, out var sourceOffset))
-            {
-                // The source's offset may cover input whose output was not copied, so it is only an upper bound. For
-                // example, with the local offset 80, the log start offset 90 and the source's offset 100, the result is
-                // 90.
-                corrected = SafePosition.Of(sourceOffset, localOffset, logStartOffset);
-            }
-            else
-            {
-                // A key that the source lacks comes from the local offsets.
-                corrected = localOffset!.Value;
-            }
-            // Even the source's offset can be below the log start offset.
-            if (corrected.Offset < logStartOffset)
-                corrected = new GroupOffset(key.Partition, logStartOffset, Metadata: "");
+            GroupOffset? sourceOffset = sourceOffsets.TryGetValue(key, out var found) ? found : null;
+            var corrected = CorrectOffset(key.Partition, localOffset, sourceOffset, logStartOffset);
             if (corrected != localOffset)
                 yield return (key.Group, corrected);
         }
+    }
+
+    /// <summary>
+    /// Returns the offset at which a group should continue here. At least one of the two offsets is not null.
+    /// </summary>
+    private static GroupOffset CorrectOffset(
+        TopicPartition partition,
+        GroupOffset? localOffset,
+        GroupOffset? sourceOffset,
+        long logStartOffset
+    )
+    {
+        // The source's offset may cover input whose output was not copied, so it is only an upper bound. For example,
+        // with the local offset 80, the log start offset 90 and the source's offset 100, the result is 90.
+        var corrected = sourceOffset is { } upperBound
+            ? SafePosition.Of(upperBound, localOffset, logStartOffset)
+            : localOffset!.Value;
+
+        // Even the source's offset can be below the log start offset.
+        if (corrected.Offset < logStartOffset)
+            return new GroupOffset(partition, logStartOffset, Metadata: "");
+
+        return corrected;
     }
 
     /// <summary>

@@ -28,7 +28,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
 
     public async Task<MirrorResponse> Pause(CancellationToken cancellation)
     {
-        var topicCount = await SetPaused(true, cancellation).ConfigureAwait(false);
+        var topicCount = await SetPaused(isPaused: true, cancellation).ConfigureAwait(false);
         var unconfirmed = await WaitForState(state => state is MirrorState.Paused or MirrorState.Stopped, cancellation)
             .ConfigureAwait(false);
         return MirrorResponse.Done(
@@ -51,7 +51,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         );
         if (!selection.IsWholeMirror)
             await ReAddExcludedTopics(session, cancellation).ConfigureAwait(false);
-        var topicCount = await SetPaused(false, cancellation).ConfigureAwait(false);
+        var topicCount = await SetPaused(isPaused: false, cancellation).ConfigureAwait(false);
 
         // Give the leaders time to resume. A timeout is not an error, because the statuses below report what is still
         // waiting.
@@ -88,29 +88,38 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
             topics.Where(topic => topic.Import.IsSealed).Select(topic => topic.Name),
             "A promotion was interrupted. Repeat it first for:"
         );
-        // Let the schema registry accept new schemas again. Some of the source's schemas may not have been copied, so
-        // the registry skips a range of IDs that copied records may use.
+
+        // While a mirror copies schemas, the registry accepts no others (import mode), so end that. Some of the
+        // source's schemas may not have been copied, so the registry skips a range of IDs that copied records may use.
         if (selection.IsWholeMirror && definition is { CopiesSchemas: true, IsPromoted: false })
             await SchemaSync.EndImportMode(host.Registry(), isComplete: false, cancellation).ConfigureAwait(false);
+
+        // Promoted topics become ordinary topics: a null state removes the mirror's bookkeeping from them.
         var promoted = topics.Where(topic => !topic.Import.IsImporting);
-        // A null state removes the mirror's bookkeeping from a topic.
         await destination
-            .ChangeTopics(promoted.Select(topic => new TopicChange(topic, null)), cancellation)
+            .ChangeTopics(promoted.Select(topic => new TopicChange(topic, State: null)), cancellation)
             .ConfigureAwait(false);
+
+        // Storing a null definition deletes the mirror.
         var remainingDefinition = selection.IsWholeMirror
             ? null
             : definition?.Excluding(selection.Pattern, isPromotion: false);
         await destination
             .StoreDefinition(selection.MirrorName, remainingDefinition, cancellation)
             .ConfigureAwait(false);
+        return BuildDeleteResponse(topics);
+    }
+
+    /// <summary>Reports the deletion or removal, with a warning for each topic that stays read-only.</summary>
+    private MirrorResponse BuildDeleteResponse(List<MirroredTopic> topics)
+    {
         var result = selection.IsWholeMirror
             ? $"Deleted mirror {selection.MirrorName}."
             : $"Removed {topics.Count} topic(s) from mirror {selection.MirrorName}. It no longer copies topics that match {selection.Pattern}.";
+        var stillReadOnly = topics.Where(topic => topic.Import.IsImporting);
         return MirrorResponse.Done(
             result,
-            topics
-                .Where(topic => topic.Import.IsImporting)
-                .Select(topic => $"{topic.Name}: {MirrorDescription.DetachedMessage}")
+            stillReadOnly.Select(topic => $"{topic.Name}: {MirrorDescription.DetachedMessage}")
         );
     }
 
@@ -127,7 +136,7 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         if (!canReAddTopics)
             return;
         var metadata = await AwaitSourceOrRefuse(
-                session.Source.FetchMetadata(null, cancellation),
+                session.Source.FetchMetadata(topics: null, cancellation),
                 "Nothing was changed."
             )
             .ConfigureAwait(false);

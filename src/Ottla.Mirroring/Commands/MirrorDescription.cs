@@ -48,29 +48,45 @@ internal static class MirrorDescription
         }
 
         var definition = mirror?.Definition;
-        var states = partitions.Select(partition => partition.State);
-        // The mirror's own state counts too, so that a mirror without partitions is not reported as promoted.
-        if (definition is { IsPromoted: false })
-            states = states.Append(definition.IsPaused ? MirrorState.Paused : MirrorState.Copying);
-        // The age of the copied group offsets. The time is 0 until they have been copied for the first time.
-        long? groupsAgeMs = null;
-        if (sync is { GroupOffsets.AppliedCheckpointTimeMs: > 0 } && definition is { IsPromoted: false })
-            groupsAgeMs = reports.RequestedMs - sync.GroupOffsets.AppliedCheckpointTimeMs;
-
-        // The mirror shows one state for all partitions. MirrorState is declared in order of precedence, so the lowest
-        // wins.
-        var overallState = states.DefaultIfEmpty(MirrorState.Promoted).Min();
         return new MirrorStatus(
             name,
-            overallState,
+            OverallState(definition, partitions),
             definition?.Source.GetValueOrDefault("bootstrap.servers"),
             definition?.Topics,
             definition?.Groups,
             definition?.ThrottleBytesPerSecond ?? 0,
-            groupsAgeMs,
+            GroupOffsetsAgeMs(definition, sync, reports),
             problems,
             partitions
         );
+    }
+
+    /// <summary>
+    /// The one state that the mirror shows for all of its partitions. <see cref="MirrorState"/> is declared in order of
+    /// precedence, so the lowest wins.
+    /// </summary>
+    private static MirrorState OverallState(MirrorDefinition? definition, List<PartitionStatus> partitions)
+    {
+        var states = partitions.Select(partition => partition.State);
+
+        // The mirror's own state counts too, so that a mirror without partitions is not reported as promoted.
+        if (definition is { IsPromoted: false })
+            states = states.Append(definition.IsPaused ? MirrorState.Paused : MirrorState.Copying);
+
+        return states.DefaultIfEmpty(MirrorState.Promoted).Min();
+    }
+
+    /// <summary>
+    /// The age of the copied group offsets. Null until they are first copied, and for a deleted or promoted mirror.
+    /// </summary>
+    private static long? GroupOffsetsAgeMs(MirrorDefinition? definition, MirrorSync? sync, LeaderReports reports)
+    {
+        if (sync is not { GroupOffsets.AppliedCheckpointTimeMs: > 0 })
+            return null;
+        if (definition is null || definition.IsPromoted)
+            return null;
+
+        return reports.RequestedMs - sync.GroupOffsets.AppliedCheckpointTimeMs;
     }
 
     /// <summary>For each promoted topic, how many offsets only the source has.</summary>

@@ -27,24 +27,8 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
         ValidateName(name);
         var mirrors = host.CurrentView().Mirrors;
         var existing = mirrors.GetValueOrDefault(name);
-        // The request has neither the source's cluster ID (CheckSource reads it below) nor a SourceVersion (which
-        // counts the changes of the source's properties). Take both from an existing mirror of this name, so that a
-        // repeated request yields an equal definition.
-        var definition = WithSettings(
-            request,
-            new MirrorDefinition(
-                request.Source,
-                existing?.Definition.SourceClusterId ?? "",
-                request.Topics,
-                Excluded: []
-            )
-            {
-                ReplicationFactor = host.DefaultReplicationFactor(),
-                SourceVersion = existing?.Definition.SourceVersion ?? 0,
-                CopiesAcls = request.CopiesAcls,
-                CopiesSchemas = request.CopiesSchemas,
-            }
-        );
+        var definition = BuildDefinition(request, request.Source, request.Topics, existing);
+
         // Repeating an identical create request succeeds without a change.
         if (existing?.DefinitionJson == new Mirror(name, definition).DefinitionJson)
             return;
@@ -52,19 +36,46 @@ internal sealed class MirrorSetup(Destination destination, MirrorHost host)
             throw Refusal($"The mirror '{name}' already exists. Change it with --alter, or use another name.");
         if (mirrors.Count >= MirrorsMax)
             throw Refusal($"A cluster can have at most {MirrorsMax} mirrors.");
-        var schemaConflicts = mirrors.Values.Where(other =>
-            request.CopiesSchemas && other.Definition is { CopiesSchemas: true, IsPromoted: false }
-        );
-        RefuseIfAny(
-            schemaConflicts.Select(other => other.Name),
-            "The schema IDs of two sources would collide, and this mirror already copies schemas:"
-        );
+        if (request.CopiesSchemas)
+            RefuseIfSchemasAreAlreadyCopied(mirrors.Values);
+
         await CheckDestinationBrokers(name, definition, cancellation).ConfigureAwait(false);
         var clusterId = await CheckSource(new Mirror(name, definition), checksTopics: true, cancellation)
             .ConfigureAwait(false);
         await destination
             .StoreDefinition(name, definition with { SourceClusterId = clusterId }, cancellation)
             .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Builds the definition for a create request. The request has neither the source's cluster ID, which is read from
+    /// the source later, nor a `SourceVersion`, which counts the changes of the source's properties. Both are taken
+    /// from an existing mirror of the same name, so that a repeated request yields an equal definition.
+    /// </summary>
+    private MirrorDefinition BuildDefinition(
+        MirrorRequest request,
+        Dictionary<string, string> source,
+        string topics,
+        Mirror? existing
+    )
+    {
+        var defaults = new MirrorDefinition(source, existing?.Definition.SourceClusterId ?? "", topics, Excluded: [])
+        {
+            ReplicationFactor = host.DefaultReplicationFactor(),
+            SourceVersion = existing?.Definition.SourceVersion ?? 0,
+            CopiesAcls = request.CopiesAcls,
+            CopiesSchemas = request.CopiesSchemas,
+        };
+        return WithSettings(request, defaults);
+    }
+
+    private static void RefuseIfSchemasAreAlreadyCopied(IEnumerable<Mirror> mirrors)
+    {
+        var copyingSchemas = mirrors.Where(other => other.Definition is { CopiesSchemas: true, IsPromoted: false });
+        RefuseIfAny(
+            copyingSchemas.Select(other => other.Name),
+            "The schema IDs of two sources would collide, and this mirror already copies schemas:"
+        );
     }
 
     public async Task<MirrorResponse> Alter(MirrorRequest request, CancellationToken cancellation)

@@ -19,10 +19,19 @@ namespace Ottla.Mirroring.Commands;
 /// nothing. In both states it is "importing", and read-only for clients. Finishing aborts its open transactions and
 /// makes it writable.
 /// </para>
+/// <para>The steps are:</para>
+/// <list type="number">
+/// <item>
+/// Prepare. An unforced promotion verifies that the copy is complete. A forced one does not contact the source, and
+/// warns about what may be lost.
+/// </item>
+/// <item>Seal the topics. This cannot be undone.</item>
+/// <item>Store their end offsets, and finish them.</item>
+/// <item>Exclude them from the mirror's definition.</item>
+/// </list>
 /// <para>
-/// Sealing cannot be undone. If the promotion is interrupted after it, repeating the command completes the remaining
-/// steps, even on another broker. An unforced promotion first verifies that the copy is complete. A forced one does not
-/// contact the source, and warns about what may be lost.
+/// If the promotion is interrupted after sealing, repeating the command completes the remaining steps, even on another
+/// broker.
 /// </para>
 /// </remarks>
 /// <param name="selection">The topics to promote.</param>
@@ -56,22 +65,15 @@ internal sealed class Promotion(
             if (pendingReason is not null)
                 return MirrorResponse.Pending(pendingReason);
         }
+
         // Read the leaders' status while they are still copying. DataLossWarnings needs their last contact with the
         // source.
         var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
-        // A forced promotion also includes the read-only topics that the mirror no longer copies.
-        var topicsToSeal = isForced
-            ? selection.Topics().FindAll(topic => topic.Import.IsOpen)
-            : selection.CopiedTopics();
-        // Include the topics that an interrupted promotion has already sealed.
-        var namesToFinish = selection
-            .Topics()
-            .Where(topic => topic.Import.IsSealed)
-            .Concat(topicsToSeal)
-            .Select(topic => topic.Name)
-            .ToHashSet();
+        var topicsToSeal = SelectTopicsToSeal(isForced);
+        var namesToFinish = NamesIncludingAlreadySealed(topicsToSeal);
         if (isForced)
             await PrepareForcedPromotion(topicsToSeal, cancellation).ConfigureAwait(false);
+
         // This config change seals the topics. It is the point of no return.
         await destination
             .ChangeTopics(topicsToSeal.Select(topic => SealChange(topic, isForced)), cancellation)
@@ -87,6 +89,17 @@ internal sealed class Promotion(
             $"Promoted {promoted.Count} topic(s) of mirror {selection.MirrorName}. They are writable now.",
             _warnings
         );
+    }
+
+    /// <summary>A forced promotion also seals the read-only topics that the mirror no longer copies.</summary>
+    private List<MirroredTopic> SelectTopicsToSeal(bool isForced) =>
+        isForced ? selection.Topics().FindAll(topic => topic.Import.IsOpen) : selection.CopiedTopics();
+
+    /// <summary>The names of these topics, and of those that an interrupted promotion has already sealed.</summary>
+    private HashSet<string> NamesIncludingAlreadySealed(List<MirroredTopic> topicsToSeal)
+    {
+        var alreadySealed = selection.Topics().Where(topic => topic.Import.IsSealed);
+        return alreadySealed.Concat(topicsToSeal).Select(topic => topic.Name).ToHashSet();
     }
 
     /// <summary>Warns about gaps, newly enabled deletion protection and aborted transactions.</summary>
@@ -191,14 +204,7 @@ internal sealed class Promotion(
     {
         var topics = selection.Topics();
         var mirror = selection.Mirror;
-        // A detached topic is still read-only, but no longer copied. Promoting a whole mirror leaves it out with a
-        // warning.
-        var detached = topics
-            .Where(topic => topic.Import.IsOpen && mirror?.CopiesInto(topic) != true)
-            .Select(topic => topic.Name);
-        if (mirror is null || !selection.IsWholeMirror)
-            Refusals.RefuseIfAny(detached, "These topics are no longer copied, so promoting them needs --force:");
-        _warnings.AddRange(detached.Select(topic => $"{topic}: {MirrorDescription.DetachedMessage}"));
+        RefuseOrWarnOfDetachedTopics(topics, mirror);
         _warnings.AddRange(
             await UnfinishedPromotion.Check(selection, session?.Source, destination, cancellation).ConfigureAwait(false)
         );
@@ -213,6 +219,20 @@ internal sealed class Promotion(
         _warnings.AddRange(check.Warnings);
         _hasFinalSync = pendingReason is null;
         return pendingReason;
+    }
+
+    /// <summary>
+    /// A detached topic is still read-only, but no longer copied, so an unforced promotion cannot verify it. Promoting
+    /// a whole existing mirror leaves such topics out with a warning. In all other cases, the command is refused.
+    /// </summary>
+    private void RefuseOrWarnOfDetachedTopics(List<MirroredTopic> topics, Mirror? mirror)
+    {
+        var detached = topics.Where(IsDetached).Select(topic => topic.Name);
+        if (mirror is null || !selection.IsWholeMirror)
+            Refusals.RefuseIfAny(detached, "These topics are no longer copied, so promoting them needs --force:");
+        _warnings.AddRange(detached.Select(topic => $"{topic}: {MirrorDescription.DetachedMessage}"));
+
+        bool IsDetached(MirroredTopic topic) => topic.Import.IsOpen && (mirror is null || !mirror.CopiesInto(topic));
     }
 
     /// <summary>
@@ -251,20 +271,9 @@ internal sealed class Promotion(
         {
             foreach (var partition in topic.Partitions)
             {
-                // Each aborted transaction has added a marker after the copied records.
-                long? endBeforeMarkers = positions.TryGetValue(partition, out var position)
-                    ? position.End.Value - position.AbortedTransactions
-                    : null;
-
-                // Prefer the stored end offset. A topic with very many partitions has none, because only their sum is
-                // stored.
-                var copiedEnd = MirrorDescription.EndOffsetAtPromotion(topic, partition.Partition) ?? endBeforeMarkers;
-                if (copiedEnd is not { } end)
+                if (CopiedEndOffset(topic, partition, positions) is not { } end)
                     continue;
-                var status = reports.Partitions.GetValueOrDefault(partition);
-                var contact = status is { SourceEndOffset: { } sourceEnd, VerifiedAgoMs: { } agoMs }
-                    ? $"The source ended at {sourceEnd} at the last contact, {agoMs / 1_000} s ago."
-                    : "The source's end offset is unknown.";
+                var contact = DescribeLastContact(reports.Partitions.GetValueOrDefault(partition));
                 yield return $"{partition}: records from offset {end} on may be missing. {contact}";
             }
         }
@@ -276,4 +285,27 @@ internal sealed class Promotion(
         yield return $"Group offsets are {age}, so consumers may process records again. "
             + "Newer topics, groups, schemas and ACLs are missing.";
     }
+
+    /// <summary>The end offset of the records that were copied into a partition, or null if it is unknown.</summary>
+    private static long? CopiedEndOffset(
+        MirroredTopic topic,
+        TopicPartition partition,
+        Dictionary<TopicPartition, ImportPosition> finishedPositions
+    )
+    {
+        if (MirrorDescription.EndOffsetAtPromotion(topic, partition.Partition) is { } storedEnd)
+            return storedEnd;
+
+        // A topic with very many partitions stores only the sum of its end offsets. Derive the offset from the log
+        // instead, where each aborted transaction has added one marker after the copied records.
+        if (finishedPositions.TryGetValue(partition, out var position))
+            return position.End.Value - position.AbortedTransactions;
+
+        return null;
+    }
+
+    private static string DescribeLastContact(PartitionStatus? status) =>
+        status is { SourceEndOffset: { } sourceEnd, VerifiedAgoMs: { } agoMs }
+            ? $"The source ended at {sourceEnd} at the last contact, {agoMs / 1_000} s ago."
+            : "The source's end offset is unknown.";
 }

@@ -15,9 +15,16 @@ namespace Ottla.Mirroring.Commands;
 /// check does not stop the mirror, so copying continues if the check fails.
 /// </summary>
 /// <remarks>
-/// The source must be idle and have no open transactions. The check then takes a checkpoint (a snapshot of the source's
-/// group offsets and end offsets), waits until the copy reaches it, and copies schemas, ACLs and group offsets a last
-/// time.
+/// A mirror copies topics from another cluster (the source) into this one (the destination). The check has these steps:
+/// <list type="number">
+/// <item>Create the topics and partitions that are new at the source.</item>
+/// <item>Verify that the source is idle and has no open transactions.</item>
+/// <item>Take a checkpoint, which is a snapshot of the source's group offsets and end offsets.</item>
+/// <item>Wait until the copy reaches the checkpoint.</item>
+/// <item>Copy schemas, ACLs and group offsets a last time.</item>
+/// <item>Verify that the source is still unchanged.</item>
+/// </list>
+/// A step that finds a problem refuses the promotion, which means that it throws a non-retriable error.
 /// </remarks>
 internal sealed class PromotionCheck(
     Mirror mirror,
@@ -194,18 +201,24 @@ internal sealed class PromotionCheck(
             var pendingStatuses = partitions.ConvertAll(partition =>
                 MirrorDescription.ReportedStatus(partition, reports)
             );
-            var blocked = pendingStatuses.Where(status => status.State is MirrorState.Stopped or MirrorState.Paused);
-            RefuseIfAny(
-                blocked.Select(status =>
-                    $"{status.Topic}-{status.Partition}: {status.Reason ?? "It is paused, and may have a group's output."}"
-                ),
-                $"Some partitions are not being copied. {NothingPromoted}"
-            );
+            RefuseIfStoppedOrPaused(pendingStatuses);
             if (deadline.Passed)
                 return DescribeRemainingLag(checkpoint, partitions, pendingStatuses);
 
             await host.Delay(PollMs, cancellation).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>A stopped or paused partition cannot catch up, so waiting for it would be pointless.</summary>
+    private static void RefuseIfStoppedOrPaused(List<PartitionStatus> pendingStatuses)
+    {
+        var blocked = pendingStatuses.Where(status => status.State is MirrorState.Stopped or MirrorState.Paused);
+        RefuseIfAny(
+            blocked.Select(status =>
+                $"{status.Topic}-{status.Partition}: {status.Reason ?? "It is paused, and may have a group's output."}"
+            ),
+            $"Some partitions are not being copied. {NothingPromoted}"
+        );
     }
 
     private static string DescribeRemainingLag(

@@ -42,16 +42,9 @@ internal sealed class PromotionPreview(
         }
 
         var reports = await destination.FetchLeaderReports(selection.MirrorName, cancellation).ConfigureAwait(false);
-        var partitions = readOnlyTopics.SelectMany(topic => topic.Partitions);
-        _warnings.AddRange(partitions.Select(partition => DescribeMissingRecords(partition, reports)).OfType<string>());
+        WarnOfUncopiedRecords(readOnlyTopics, reports);
+        WarnOfUncopiedTopics();
 
-        // A gap is a range of offsets that the source deleted before they were copied.
-        _warnings.AddRange(readOnlyTopics.SelectMany(MirrorDescription.DescribeGaps));
-        var sourceTopics = (_sourceSnapshot?.Ends.Offsets.Keys ?? [])
-            .Select(partition => partition.Topic)
-            .Where(selection.Matches);
-        var uncopiedTopics = sourceTopics.Except(host.CurrentView().Topics.Keys);
-        _warnings.AddRange(uncopiedTopics.Select(topic => $"Topic {topic} is not copied yet."));
         // In a dry run, this only lists the warnings about consumer groups, and corrects no offsets.
         var groups = new FailoverGroups(selection, session?.Sync, _sourceSnapshot, destination);
         _warnings.AddRange(
@@ -66,6 +59,27 @@ internal sealed class PromotionPreview(
             $"Nothing was changed. A promotion would make {readOnlyTopics.Count} topic(s) writable:{names}",
             _warnings.Union(session?.Sync.Problems ?? [])
         );
+    }
+
+    private void WarnOfUncopiedRecords(List<MirroredTopic> topics, LeaderReports reports)
+    {
+        foreach (var partition in topics.SelectMany(topic => topic.Partitions))
+        {
+            if (DescribeMissingRecords(partition, reports) is { } warning)
+                _warnings.Add(warning);
+        }
+
+        // A gap is a range of offsets that the source deleted before they were copied.
+        _warnings.AddRange(topics.SelectMany(MirrorDescription.DescribeGaps));
+    }
+
+    private void WarnOfUncopiedTopics()
+    {
+        var sourceTopics = (_sourceSnapshot?.Ends.Offsets.Keys ?? [])
+            .Select(partition => partition.Topic)
+            .Where(selection.Matches);
+        var uncopiedTopics = sourceTopics.Except(host.CurrentView().Topics.Keys);
+        _warnings.AddRange(uncopiedTopics.Select(topic => $"Topic {topic} is not copied yet."));
     }
 
     /// <summary>

@@ -39,11 +39,19 @@ internal sealed class CopyThrottle(TimeProvider time)
         Interlocked.Add(ref _totalBytes, bytes);
         lock (_gate)
         {
-            var (now, rate) = (time.GetTimestamp(), BytesPerSecond);
-            var paid = time.GetElapsedTime(_paidUntil, now).TotalSeconds * rate;
+            var now = time.GetTimestamp();
+            var bytesPerSecond = BytesPerSecond;
+            var paidBytes = time.GetElapsedTime(_paidUntil, now).TotalSeconds * bytesPerSecond;
             _paidUntil = now;
-            _owedBytes = rate > 0 ? Math.Max(_owedBytes - paid, -ResponseBytes) + bytes : 0;
-            return _owedBytes > 0 ? (long)Math.Ceiling(_owedBytes * 1_000 / rate) : 0;
+            if (bytesPerSecond <= 0)
+            {
+                _owedBytes = 0;
+                return 0;
+            }
+
+            var creditMax = ResponseBytes;
+            _owedBytes = Math.Max(_owedBytes - paidBytes, -creditMax) + bytes;
+            return _owedBytes > 0 ? (long)Math.Ceiling(_owedBytes * 1_000 / bytesPerSecond) : 0;
         }
     }
 }

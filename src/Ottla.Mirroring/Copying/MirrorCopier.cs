@@ -9,8 +9,12 @@ namespace Ottla.Mirroring.Copying;
 /// that this broker leads, with one fetcher for each of their leaders at the source.
 /// </summary>
 /// <remarks>
-/// One loop watches this cluster's metadata and another the source's, so an unreachable source cannot delay pausing the
-/// mirror. A third loop bounds the disk space of records that the source has deleted.
+/// It runs three independent loops, so that an unreachable source cannot delay pausing the mirror:
+/// <list type="bullet">
+/// <item><see cref="WatchLocalMetadata"/> tracks which mirrored partitions this broker leads.</item>
+/// <item><see cref="WatchSourceMetadata"/> finds their leaders at the source, and starts the fetchers.</item>
+/// <item><see cref="LimitHeldBytes"/> bounds the disk space of records that the source has already deleted.</item>
+/// </list>
 /// </remarks>
 internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost host)
 {
@@ -97,17 +101,21 @@ internal sealed class MirrorCopier(string name, SourceCluster source, MirrorHost
         {
             foreach (var partitionName in topic.Partitions)
             {
-                var wasLedBefore = previouslyLed.Remove((topic.Id, partitionName), out var partition);
-                if (!wasLedBefore && host.FindLeaderReplica(topic, partitionName.Partition) is { } replica)
+                if (!previouslyLed.Remove((topic.Id, partitionName), out var partition))
                 {
-                    // The tail describes the end of the local log, where copying continues.
-                    if (replica.ReadTail() is { } tail)
-                        partition = new MirrorLeaderPartition(partitionName, topic, replica, tail, host);
-                    else
+                    if (host.FindLeaderReplica(topic, partitionName.Partition) is not { } replica)
+                        continue;
+
+                    // This broker has become the leader. Copying continues at the tail (the end) of the local log.
+                    if (replica.ReadTail() is not { } tail)
+                    {
                         wereAllLogsRead = false;
+                        continue;
+                    }
+
+                    partition = new MirrorLeaderPartition(partitionName, topic, replica, tail, host);
                 }
-                if (partition is null)
-                    continue;
+
                 partition.ApplyTopicState(topic);
                 led.Add(partition);
             }

@@ -93,22 +93,38 @@ internal sealed class MirrorLeaderPartition(
     /// <summary>
     /// Updates the partition's leader at the source. Stops copying if the topic was deleted or recreated there.
     /// </summary>
-    public void ApplySourceMetadata(ClusterMetadata source)
+    public void ApplySourceMetadata(ClusterMetadata source) => _sourceLeader = FindSourceLeaderOrSuspend(source);
+
+    /// <summary>
+    /// Returns the leader to fetch from. If there is none, it stops the partition or makes it wait, and returns null.
+    /// </summary>
+    private SourceLeader? FindSourceLeaderOrSuspend(ClusterMetadata source)
     {
         var sourceTopic = source.Topics.GetValueOrDefault(name.Topic);
-        var error = sourceTopic?.Error ?? ErrorCode.UnknownTopicOrPartition;
-        SourceLeader? leader = null;
-        if (error == ErrorCode.UnknownTopicOrPartition)
+        if (sourceTopic is null || sourceTopic.Error == ErrorCode.UnknownTopicOrPartition)
+        {
             UpdateStateMachine(copy => copy.StopFor(StopKind.Deleted));
-        else if (error != ErrorCode.None)
+            return null;
+        }
+
+        var error = sourceTopic.Error;
+        if (error != ErrorCode.None)
+        {
             SetWaiting($"The source returns {error.ProtocolName()} for the topic.");
-        else if (!_topic.IsCopyOf(sourceTopic!.Id))
+            return null;
+        }
+
+        if (!_topic.IsCopyOf(sourceTopic.Id))
+        {
             UpdateStateMachine(copy => copy.StopFor(StopKind.Recreated));
-        else if (sourceTopic.Partition(name.Partition) is { HasLeader: true } sourcePartition)
-            leader = new SourceLeader(sourcePartition.Leader, sourcePartition.LeaderEpoch, sourceTopic.Id);
-        else
-            SetWaiting("The partition has no leader at the source.");
-        _sourceLeader = leader;
+            return null;
+        }
+
+        if (sourceTopic.Partition(name.Partition) is { HasLeader: true } sourcePartition)
+            return new SourceLeader(sourcePartition.Leader, sourcePartition.LeaderEpoch, sourceTopic.Id);
+
+        SetWaiting("The partition has no leader at the source.");
+        return null;
     }
 
     /// <summary>

@@ -14,6 +14,10 @@ namespace Ottla.Mirroring.Copying;
 /// tail and the topic's stored state alone, so a new leader comes to the same decisions.
 /// </para>
 /// <para>
+/// The partition is copying, waiting after a retriable failure, or stopped because continuing would make the copy
+/// wrong. <see cref="NotCopyingReason"/> is set in the last two states, and <see cref="StopCause"/> only in the last.
+/// </para>
+/// <para>
 /// A gap is a range of offsets that the source deleted before they were copied. If the copy ends at 100 and the
 /// source's log now starts at 150, copying stops until the operator accepts the loss of 100 to 149.
 /// </para>
@@ -42,6 +46,8 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     private const string Remedy =
         "The copy was kept. Delete the topic here to copy it again, or promote it with --force.";
 
+    // How current the copy is.
+
     /// <summary>
     /// The sync time: every tombstone and marker that the copy needs from before this time has been copied.
     /// </summary>
@@ -67,12 +73,16 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     /// </summary>
     private (Offset End, long AtMs)? _catchUpTarget;
 
+    // What the latest responses of the source have shown.
+
     /// <summary>
     /// When the last fetch was sent whose response showed that the source has not diverged from the copy.
     /// </summary>
     private long? _lastSuccessfulFetchMs;
     private Offset? _sourceHighWatermark;
     private int _consecutiveEmptyResponses;
+
+    // Gaps.
 
     /// <summary>The gap at which the copy has stopped until the operator accepts it.</summary>
     private Gap? _blockingGap;
@@ -136,9 +146,13 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         if (isCopyEmpty)
             _syncTimeMs = Math.Max(_syncTimeMs, response.SentMs);
         _sourceHighWatermark = response.HighWatermark;
+
+        // Repeated empty responses in a compacted topic mean that compaction has removed the log's last batches.
         _consecutiveEmptyResponses = IsEmptyBelowHighWatermark(response) ? _consecutiveEmptyResponses + 1 : 0;
         var isCompacted = response.TombstoneRetentionMs is not null;
         var skipsToHighWatermark = _consecutiveEmptyResponses >= EmptyResponsesToSkipToHighWatermark && isCompacted;
+
+        // Offsets without records may be skipped only if none of them can have held a tombstone that the copy needs.
         var skipsOffsets = response.Batches.HasMissingOffsets || skipsToHighWatermark;
         if (skipsOffsets && !isCopyEmpty && MayHaveMissedTombstone(response.TombstoneRetentionMs, nowMs))
         {
@@ -181,14 +195,25 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         }
 
         _sourceHighWatermark = end;
+
+        // The source's log ends before the copy does.
         if (end < FetchOffset)
+        {
             StopAfterTruncation(end);
-        else if (start <= FetchOffset)
+            return null;
+        }
+
+        if (start <= FetchOffset)
+        {
             SetWaiting($"The source refuses offset {FetchOffset}, although it has the offsets from {start} to {end}.");
-        else if (IsGapAccepted(accepted))
+            return null;
+        }
+
+        // The source's log starts after the end of the copy, so the offsets in between are a gap.
+        if (IsGapAccepted(accepted))
             return SkipTo(start);
-        else
-            StopAtGap(new Gap(partition.Partition, FetchOffset.Value, start.Value));
+
+        StopAtGap(new Gap(partition.Partition, FetchOffset.Value, start.Value));
         return null;
     }
 
@@ -259,13 +284,7 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
         var isCopying = NotCopyingReason is null;
         var hasRecentContact = nowMs - _lastSuccessfulFetchMs <= ContactMsMax;
         var isCaughtUp = isCopying && FetchOffset >= _sourceHighWatermark && hasRecentContact;
-        MirrorState state;
-        if (StopCause is not null)
-            state = MirrorState.Stopped;
-        else if (isPaused)
-            state = MirrorState.Paused;
-        else
-            state = isCopying ? MirrorState.Copying : MirrorState.Waiting;
+        var state = CurrentState(isPaused);
         return new PartitionStatus(partition.Topic, partition.Partition, state)
         {
             EndOffset = highWatermark.Value,
@@ -280,6 +299,16 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
             Gap = StopCause == StopKind.Gap ? _blockingGap : null,
             Reason = state == MirrorState.Paused ? null : NotCopyingReason,
         };
+    }
+
+    private MirrorState CurrentState(bool isPaused)
+    {
+        if (StopCause is not null)
+            return MirrorState.Stopped;
+        if (isPaused)
+            return MirrorState.Paused;
+
+        return NotCopyingReason is null ? MirrorState.Copying : MirrorState.Waiting;
     }
 
     /// <summary>

@@ -64,19 +64,30 @@ internal sealed class SourceFetchSession
         // partitions. In all these cases _nextEpoch stays 0, so the next fetch starts a new session.
         if (_sessionId == 0 || response.ErrorCode != ErrorCode.None || response.ThrottleTimeMs > 0)
             return;
+
         var hasErrorOrDivergence = partitions.Values.Any(data =>
             data.ErrorCode != ErrorCode.None || data.DivergingEpoch.EndOffset >= 0
         );
+        RememberOffsets(partitions);
+        AddUnchangedPartitions(partitions);
+        if (!hasErrorOrDivergence && request.SessionEpoch < int.MaxValue)
+            _nextEpoch = request.SessionEpoch + 1;
+    }
+
+    private void RememberOffsets(Dictionary<TopicPartition, FetchResponse.PartitionData> partitions)
+    {
         foreach (var (name, data) in partitions)
             _lastOffsets[name] = new FetchResponse.PartitionData
             {
                 HighWatermark = data.HighWatermark,
                 LogStartOffset = data.LogStartOffset,
             };
+    }
+
+    private void AddUnchangedPartitions(Dictionary<TopicPartition, FetchResponse.PartitionData> partitions)
+    {
         foreach (var (name, data) in _lastOffsets)
             partitions.TryAdd(name, data);
-        if (!hasErrorOrDivergence && request.SessionEpoch < int.MaxValue)
-            _nextEpoch = request.SessionEpoch + 1;
     }
 
     private bool HasSamePartitionsAndLeaders(FetchPosition[] positions)

@@ -125,27 +125,32 @@ internal sealed class SourceFetcher(
         var hasBacklog = Array.Exists(positions, position => position.HasBacklog);
         var positionsToSend = hasBacklog ? positions : _fetchSession.PrepareRequest(request, positions);
         foreach (var position in positionsToSend.OrderBy(position => position.Partition.LastBatchesReceivedAt))
-        {
-            // To keep this order, a topic may be listed several times. Grouping by topic would let an idle partition
-            // pull its topic's busy partitions to the front.
-            var (topic, number) = position.Partition.Name;
-            if (request.Topics.Count == 0 || request.Topics[^1].Topic != topic)
-                request.Topics.Add(new() { Topic = topic, TopicId = position.Leader.TopicId });
-            request
-                .Topics[^1]
-                .Partitions.Add(
-                    new()
-                    {
-                        Partition = number,
-                        CurrentLeaderEpoch = position.Leader.Epoch.Value,
-                        FetchOffset = position.Offset.Value,
-                        LastFetchedEpoch = position.LastEpoch.Value,
-                        PartitionMaxBytes = request.MaxBytes,
-                    }
-                );
-        }
+            AddPartition(request, position);
 
         return request;
+    }
+
+    /// <summary>
+    /// Adds a partition at the end of the request, so a topic may be listed several times. Grouping by topic would let
+    /// an idle partition pull its topic's busy partitions to the front.
+    /// </summary>
+    private static void AddPartition(FetchRequest request, FetchPosition position)
+    {
+        var (topic, number) = position.Partition.Name;
+        if (request.Topics.Count == 0 || request.Topics[^1].Topic != topic)
+            request.Topics.Add(new() { Topic = topic, TopicId = position.Leader.TopicId });
+
+        var lastTopic = request.Topics[^1];
+        lastTopic.Partitions.Add(
+            new()
+            {
+                Partition = number,
+                CurrentLeaderEpoch = position.Leader.Epoch.Value,
+                FetchOffset = position.Offset.Value,
+                LastFetchedEpoch = position.LastEpoch.Value,
+                PartitionMaxBytes = request.MaxBytes,
+            }
+        );
     }
 
     private async Task Fetch(FetchPosition[] positions, CancellationToken cancellation)
@@ -171,10 +176,12 @@ internal sealed class SourceFetcher(
             // The session epoch is -1 without a session, 0 for a session's first fetch, and positive for an incremental
             // fetch.
             var isInSession = request.SessionEpoch >= 0;
+            var isIncremental = request.SessionEpoch > 0;
             if (isInSession)
                 _fetchSession.OnResponse(request, response, dataByPartition);
+
             // The source has evicted the session. The next fetch starts a new one.
-            if (request.SessionEpoch > 0 && response.ErrorCode == ErrorCode.FetchSessionIdNotFound)
+            if (isIncremental && response.ErrorCode == ErrorCode.FetchSessionIdNotFound)
                 return;
             BrokerException.ThrowIf(response.ErrorCode);
             throttleTimeMs = response.ThrottleTimeMs;

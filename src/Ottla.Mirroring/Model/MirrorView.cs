@@ -40,9 +40,10 @@ internal sealed record MirroredTopic(
     /// partitions are returned then.
     /// </summary>
     public IEnumerable<TopicPartition> Partitions =>
-        Enumerable
-            .Range(0, State.Partitions > 0 ? Math.Min(State.Partitions, PartitionCount) : PartitionCount)
-            .Select(number => new TopicPartition(Name, number));
+        Enumerable.Range(0, CopiedPartitionCount).Select(number => new TopicPartition(Name, number));
+
+    private int CopiedPartitionCount =>
+        State.Partitions > 0 ? Math.Min(State.Partitions, PartitionCount) : PartitionCount;
 
     /// <summary>Null if the configs have no valid state of a mirror.</summary>
     public static MirroredTopic? Of(string name, Uuid id, int partitions, IReadOnlyDictionary<string, string> configs)

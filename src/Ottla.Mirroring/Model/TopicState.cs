@@ -67,9 +67,16 @@ internal sealed record TopicState(
     public TopicState WithAcceptedGaps(IEnumerable<Gap> gaps)
     {
         var known = Gaps ?? [];
-        bool IsKnown(Gap gap) => known.Any(old => old.Contains(gap.Partition, gap.From) && old.To >= gap.To);
-        var added = gaps.Where(gap => !IsKnown(gap)).Take(GapsMax).ToList();
-        var kept = known.ExceptBy(added.Select(gap => (gap.Partition, gap.From)), gap => (gap.Partition, gap.From));
-        return added.Count == 0 ? this : this with { Gaps = [.. kept.Concat(added).TakeLast(GapsMax)] };
+        var added = gaps.Where(gap => !IsCoveredByKnownGap(gap)).Take(GapsMax).ToList();
+        if (added.Count == 0)
+            return this;
+
+        var notReplaced = known.ExceptBy(added.Select(StartOf), StartOf);
+        return this with { Gaps = [.. notReplaced.Concat(added).TakeLast(GapsMax)] };
+
+        bool IsCoveredByKnownGap(Gap gap) =>
+            known.Any(old => old.Contains(gap.Partition, gap.From) && old.To >= gap.To);
+
+        static (int Partition, long From) StartOf(Gap gap) => (gap.Partition, gap.From);
     }
 }

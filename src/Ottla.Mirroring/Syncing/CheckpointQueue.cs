@@ -20,16 +20,23 @@ internal sealed class CheckpointQueue
 
     public void Clear() => _waiting.Clear();
 
-    /// <summary>Adds a checkpoint, and returns the newest earlier one that the copies have passed.</summary>
+    /// <summary>
+    /// Adds a checkpoint, and returns the newest earlier one that the copies have passed, or null if there is none.
+    /// </summary>
     public Checkpoint? Add(Checkpoint latest, LeaderReports reports)
     {
+        // Bring the waiting checkpoints up to date: drop those that no longer describe the source's logs, and lower the
+        // offsets of groups that were rewound since.
         var valid = _waiting
-            .Where(one => !one.IsObsolete(latest, reports))
-            .Select(one => one.WithRewindsFrom(latest))
+            .Where(checkpoint => !checkpoint.IsObsolete(latest, reports))
+            .Select(checkpoint => checkpoint.WithRewindsFrom(latest))
             .ToList();
-        var passedIndex = valid.FindLastIndex(one => one.PendingPartitions(reports).Count == 0);
-        var oldestPending = valid.Skip(passedIndex + 1).Take(1);
-        _waiting = [.. oldestPending, latest];
+        var passedIndex = valid.FindLastIndex(checkpoint => checkpoint.PendingPartitions(reports).Count == 0);
+
+        // The passed checkpoint supersedes all older ones. Of those after it, keep only the oldest. If none has
+        // passed, the index is -1 and none is skipped.
+        var stillPending = valid.Skip(passedIndex + 1);
+        _waiting = [.. stillPending.Take(1), latest];
         Invariant.That(passedIndex < 0 || valid[passedIndex].UnreadablePartitions.Count == 0);
         return passedIndex < 0 ? null : valid[passedIndex];
     }

@@ -80,11 +80,7 @@ internal sealed class CheckpointReader(
         // later waits for those to be copied.
         var ends = await orderedReader.ReadEndOffsets(partitions, markerWaitMs: 0).ConfigureAwait(false);
 
-        var copiedPartitions = mirroredTopics
-            .Where(localTopic => IsBeingCopied(localTopic, metadata))
-            .SelectMany(localTopic => localTopic.Partitions)
-            .ToHashSet();
-        var groups = KeepOffsetsOf(copiedPartitions, progress.Groups, ends);
+        var groups = KeepOffsetsOf(PartitionsBeingCopied(mirroredTopics, metadata), progress.Groups, ends);
         var localTopicIds = mirroredTopics.ToDictionary(localTopic => localTopic.Name, localTopic => localTopic.Id);
         var hiddenPartitions = hiddenTopics.SelectMany(localTopic => localTopic.Partitions);
         var partitionsWithoutEndOffset = partitions.Except(ends.Offsets.Keys);
@@ -102,6 +98,15 @@ internal sealed class CheckpointReader(
         var all = await source.Admin.Groups.List([], [], cancellation).ConfigureAwait(false);
         return [.. all.Where(group => mirror.IncludesGroup(group.Id))];
     }
+
+    private static HashSet<TopicPartition> PartitionsBeingCopied(
+        List<MirroredTopic> mirroredTopics,
+        ClusterMetadata sourceMetadata
+    ) =>
+        mirroredTopics
+            .Where(localTopic => IsBeingCopied(localTopic, sourceMetadata))
+            .SelectMany(localTopic => localTopic.Partitions)
+            .ToHashSet();
 
     /// <summary>
     /// Whether the source's offsets are valid for the local topic: copying has begun, and the source has neither

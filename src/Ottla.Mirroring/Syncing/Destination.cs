@@ -134,16 +134,15 @@ internal sealed class Destination(MirrorHost host) : IDisposable
                 .Select(change => change.Topic)
                 .ExceptBy(refused.Select(result => result.Name), topic => topic.Name)
                 .ToList();
-            bool AreChangesVisible(MirrorView view) =>
-                changed.TrueForAll(topic =>
-                    view.Topics.GetValueOrDefault(topic.Name)?.StateVersion != topic.StateVersion
-                );
-
-            await WaitUntil(AreChangesVisible, cancellation).ConfigureAwait(false);
+            await WaitUntil(view => ShowsNewStates(view, changed), cancellation).ConfigureAwait(false);
         }
 
         return refused;
     }
+
+    /// <summary>Whether each topic's state version in the view differs from the one before the change.</summary>
+    private static bool ShowsNewStates(MirrorView view, List<MirroredTopic> beforeChange) =>
+        beforeChange.TrueForAll(topic => view.Topics.GetValueOrDefault(topic.Name)?.StateVersion != topic.StateVersion);
 
     public async Task WaitUntil(Func<MirrorView, bool> condition, CancellationToken cancellation)
     {

@@ -84,8 +84,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
             await AdvanceLogStarts(latest, passed, localGroups, cancellation).ConfigureAwait(false);
         }
 
-        // The report covers all topics.
-        var report = new GroupReport(latest, localGroups, _ => true);
+        var report = new GroupReport(latest, localGroups, includesTopic: _ => true);
         return
         [
             .. DescribeDelays(mirror, reports),
@@ -107,14 +106,18 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     )
     {
         _pendingCheckpoints.Clear();
-        await CommitGroupOffsets(final, final, localGroups, isFinal: true, cancellation).ConfigureAwait(false);
-        await AdvanceLogStarts(final, final, localGroups, cancellation).ConfigureAwait(false);
+        await CommitGroupOffsets(latest: final, passed: final, localGroups, isFinal: true, cancellation)
+            .ConfigureAwait(false);
+        await AdvanceLogStarts(latest: final, passed: final, localGroups, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Commits, for each offset in the latest checkpoint, the newest value that is safe at the destination.
+    /// Commits, for each offset in the latest checkpoint, the newest value that is safe at the destination. That is the
+    /// offset in the passed checkpoint, or else the one that is already committed here. It also updates
+    /// <see cref="GroupsAtRisk"/>.
     /// </summary>
     /// <param name="passed">The newest checkpoint that has passed in this round, or null.</param>
+    /// <param name="isFinal">Whether a promotion follows, so that unchanged offsets are committed too.</param>
     private async Task CommitGroupOffsets(
         Checkpoint latest,
         Checkpoint? passed,
@@ -128,8 +131,8 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
         _appliedLogStartOffsets = passed?.Progress.LogStartOffsets ?? _appliedLogStartOffsets;
         var passedOffsets = passed?.GroupOffsets() ?? [];
         var wasAtRisk = GroupsAtRisk.ToHashSet();
-        List<(string, TopicPartition)> atRisk = [];
-        List<(string, GroupOffset)> changes = [];
+        List<(string Group, TopicPartition Partition)> atRisk = [];
+        List<(string Group, GroupOffset Offset)> changes = [];
         foreach (var (key, latestSourceOffset) in latest.GroupOffsets())
         {
             var localOffset = localGroups.Find(key.Group, key.Partition);
@@ -138,23 +141,26 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
 
             // Copied offsets have no leader epoch, so one with an epoch comes from a consumer that has already moved to
             // the destination. That consumer may only be restarting, and must not be rewound.
-            var keepsLocalCommit =
-                localOffset is { HasLeaderEpoch: true } localCommit
-                && (!hasPassedOffset || localCommit.Offset > passedOffset.Offset);
-            if (keepsLocalCommit)
-                continue;
-            var localLogStart = localGroups.LogStartOffsets.GetValueOrDefault(key.Partition);
-            // This is the last safe offset, raised to the log start offset if necessary, but never beyond the source's
+            if (localOffset is { HasLeaderEpoch: true } consumerCommit)
+            {
+                var wouldRewind = !hasPassedOffset || consumerCommit.Offset > passedOffset.Offset;
+                if (wouldRewind)
+                    continue;
+            }
+
+            // Commit the last safe offset, raised to the log start offset if necessary, but never beyond the source's
             // offset.
+            var localLogStart = localGroups.LogStartOffsets.GetValueOrDefault(key.Partition);
             var offsetToCommit = SafePosition.Of(latestSourceOffset, lastSafeOffset, localLogStart);
             Invariant.That(offsetToCommit.Offset <= latestSourceOffset.Offset);
-            // The offset had to be raised, because records were deleted here before an applied checkpoint allowed it.
-            var skipsDeletedInput =
-                offsetToCommit.Offset > lastSafeOffset?.Offset
-                && localLogStart > _appliedLogStartOffsets.GetValueOrDefault(key.Partition);
+
+            // A group that was at risk stays so until a passed checkpoint has an offset for it.
+            var wasRaised = offsetToCommit.Offset > lastSafeOffset?.Offset;
+            var skipsDeletedInput = wasRaised && WereRecordsDeletedEarly(key.Partition, localLogStart);
             var staysAtRisk = !hasPassedOffset && wasAtRisk.Contains(key);
             if (skipsDeletedInput || staysAtRisk)
                 atRisk.Add(key);
+
             if (isFinal || offsetToCommit != localOffset)
                 changes.Add((key.Group, offsetToCommit));
         }
@@ -163,6 +169,13 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
             GroupsAtRisk = atRisk;
         await localGroups.Commit(changes, cancellation).ConfigureAwait(false);
     }
+
+    /// <summary>
+    /// Whether records were deleted here before an applied checkpoint allowed it, for example by a leader that had to
+    /// bound its disk use.
+    /// </summary>
+    private bool WereRecordsDeletedEarly(TopicPartition partition, long localLogStart) =>
+        localLogStart > _appliedLogStartOffsets.GetValueOrDefault(partition);
 
     /// <summary>
     /// Advances the log start offsets to those of the passed checkpoint. A partition keeps its records while it is

@@ -38,18 +38,26 @@ internal sealed class GroupReport(Checkpoint source, DestinationGroups destinati
         foreach (var (group, sourceError, _) in source.Groups)
         {
             var destinationError = destination.Errors.GetValueOrDefault(group);
-            // The mirror commits without being a member, which a group that has members rejects with UNKNOWN_MEMBER_ID.
-            var why = (sourceError, destinationError) switch
-            {
-                (ErrorCode.UnstableOffsetCommit, _) => "has offsets in an open transaction at the source",
-                (not ErrorCode.None, _) => $"cannot be read at the source: {sourceError.ProtocolName()}",
-                (_, ErrorCode.UnknownMemberId) => "has members at the destination, so its offsets are not copied",
-                (_, not ErrorCode.None) => $"cannot be written at the destination: {destinationError.ProtocolName()}",
-                _ => null,
-            };
-            if (why is not null)
+            if (DescribeFailure(sourceError, destinationError) is { } why)
                 yield return $"Group {group} {why}.";
         }
+    }
+
+    /// <summary>Returns why a group's offsets are not copied, or null if neither cluster has an error.</summary>
+    private static string? DescribeFailure(ErrorCode sourceError, ErrorCode destinationError)
+    {
+        if (sourceError == ErrorCode.UnstableOffsetCommit)
+            return "has offsets in an open transaction at the source";
+        if (sourceError != ErrorCode.None)
+            return $"cannot be read at the source: {sourceError.ProtocolName()}";
+
+        // The mirror commits without being a member, which a group that has members rejects with UNKNOWN_MEMBER_ID.
+        if (destinationError == ErrorCode.UnknownMemberId)
+            return "has members at the destination, so its offsets are not copied";
+        if (destinationError != ErrorCode.None)
+            return $"cannot be written at the destination: {destinationError.ProtocolName()}";
+
+        return null;
     }
 
     public IEnumerable<string> DescribeGroupsAheadOfSource() =>

@@ -9,7 +9,14 @@ namespace Ottla.Mirroring.Syncing;
 /// coordinator, runs it periodically. Each run (a round) copies, in this order: ACLs, schemas, topics, and group
 /// offsets.
 /// </summary>
-/// <remarks>Its owner serializes the rounds. The results of the last round can be read from any thread.</remarks>
+/// <remarks>
+/// <para>
+/// A mirror continuously copies topics into read-only topics here, until a promotion ends that and makes them writable.
+/// A round reports two kinds of findings to the operator: problems, which are failures, and notices, which are
+/// differences from the source that may be intended.
+/// </para>
+/// <para>Its owner serializes the rounds. The results of the last round can be read from any thread.</para>
+/// </remarks>
 internal sealed class MirrorSync(SourceCluster source, Destination destination, MirrorHost host)
 {
     /// <summary>
@@ -100,12 +107,7 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
         var metadata = await source.FetchMetadata(null, cancellation).ConfigureAwait(false);
         await ReadPromotedSourceEnds(mirror, metadata, cancellation).ConfigureAwait(false);
 
-        // Report the source's topics that are not copied because an earlier promotion excludes their names.
-        _roundProblems.AddRange(
-            UnmirroredResources
-                .FindTopicsExcludedByPromotion(mirror, metadata, host.CurrentView())
-                .Select(problem => problem.ToString())
-        );
+        ReportTopicsExcludedByPromotion(mirror, metadata);
         if (mirror.Definition.IsPromoted)
             return;
 
@@ -116,9 +118,8 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
                 SyncAcls(mirror, metadata, GroupOffsets.LatestCheckpoint, cancellation)
             )
             .ConfigureAwait(false);
-        // The mirror's flag only stops new topics from being added. Each topic has its own flag for copying records.
-        var isFullyPaused =
-            mirror.Definition.IsPaused && host.CurrentView().TopicsCopiedBy(mirror).All(topic => topic.State.IsPaused);
+
+        var isFullyPaused = IsFullyPaused(mirror);
         if (mirror.Definition.CopiesSchemas && !isFullyPaused)
             await TryStep("Schemas are not copied", SyncSchemas(cancellation)).ConfigureAwait(false);
         await TryStep("Topics and configs are not copied", SyncTopics(mirror, metadata, areAclsCopied, cancellation))
@@ -131,6 +132,20 @@ internal sealed class MirrorSync(SourceCluster source, Destination destination, 
             .. UnmirroredResources.DescribeMissingAtSource(mirror, metadata, GroupOffsets.LatestCheckpoint),
         ];
     }
+
+    /// <summary>Reports the source's topics that are not copied because a promotion excludes their names.</summary>
+    private void ReportTopicsExcludedByPromotion(Mirror mirror, ClusterMetadata metadata)
+    {
+        var problems = UnmirroredResources.FindTopicsExcludedByPromotion(mirror, metadata, host.CurrentView());
+        _roundProblems.AddRange(problems.Select(problem => problem.ToString()));
+    }
+
+    /// <summary>
+    /// Whether the mirror and all of its topics are paused. The mirror's flag only stops new topics from being added,
+    /// and each topic has its own flag for copying records.
+    /// </summary>
+    private bool IsFullyPaused(Mirror mirror) =>
+        mirror.Definition.IsPaused && host.CurrentView().TopicsCopiedBy(mirror).All(topic => topic.State.IsPaused);
 
     /// <summary>
     /// Awaits a step and returns whether it succeeded. A failure is added to the round's problems as "headline:

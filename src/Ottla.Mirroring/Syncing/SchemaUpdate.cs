@@ -126,18 +126,19 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
         var isSetAtDestination = destination.Configs.TryGetValue(scope, out var destinationConfig);
         if (isSetAtSource && isSetAtDestination && JsonElement.DeepEquals(sourceConfig, destinationConfig))
             return;
-        // Adding a config does not clear the settings that it omits, so the old config is removed first.
-        var hasObsoleteSettings =
-            isSetAtDestination
-            && (
-                !isSetAtSource
-                || destinationConfig.EnumerateObject().Any(member => !sourceConfig.TryGetProperty(member.Name, out _))
-            );
-        if (hasObsoleteSettings)
+
+        // Adding a config does not clear the settings that it omits, so an old config with other settings is removed
+        // first.
+        var mustRemoveFirst =
+            isSetAtDestination && (!isSetAtSource || HasExtraSettings(destinationConfig, sourceConfig));
+        if (mustRemoveFirst)
             await writer.RemoveConfig(scope).ConfigureAwait(false);
         if (isSetAtSource)
             await writer.AddConfig(scope, sourceConfig).ConfigureAwait(false);
     }
+
+    private static bool HasExtraSettings(JsonElement config, JsonElement comparedTo) =>
+        config.EnumerateObject().Any(setting => !comparedTo.TryGetProperty(setting.Name, out _));
 
     private async Task AwaitAndReportRefusal(string scope, Task change)
     {

@@ -40,21 +40,38 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
         var statuses = topic.Partitions.Select(reports.Partitions.GetValueOrDefault).ToList();
         var reportedStatuses = statuses.OfType<PartitionStatus>().ToList();
         var state = WithGaps(WithStops(topic.State, reportedStatuses), reportedStatuses);
+
+        // The topic's sync time is known only if every partition has reported one, and is the oldest of them.
+        if (statuses.Exists(status => status?.SyncedMs is null))
+            return state;
+
+        return WithSyncTime(state, topic, reportedStatuses, nowMs);
+    }
+
+    /// <summary>Returns the state with the reported sync time, if it is due to be stored.</summary>
+    private static TopicState WithSyncTime(
+        TopicState state,
+        MirroredTopic topic,
+        List<PartitionStatus> statuses,
+        long nowMs
+    )
+    {
         // If the source has raised delete.retention.ms, the old, lower value still applies to the records from before
-        // that.
+        // that. Min ignores null elements.
         var retentionBeforeRaise = state.EarlierRetention;
         var lowestRetentionMs = new[] { TombstoneRetention.Of(topic.Configs), retentionBeforeRaise?.RetentionMs }.Min();
 
-        // The sync time matters only with compaction, and is known only if every partition has reported one.
+        // The sync time matters only with compaction.
         if (lowestRetentionMs is not { } retentionMs)
             return state;
-        if (statuses.Exists(status => status?.SyncedMs is null))
-            return state;
-        var syncedMs = Math.Min(reportedStatuses.Min(status => status.SyncedMs!.Value), nowMs);
-        // Everything from before the source raised its retention is copied, so the earlier value no longer matters.
+
+        // Once everything from before the raise is copied, the earlier retention no longer matters.
+        var syncedMs = Math.Min(statuses.Min(status => status.SyncedMs!.Value), nowMs);
         if (syncedMs > retentionBeforeRaise?.UntilMs)
             return state with { SyncedMs = syncedMs, EarlierRetention = null };
-        var isDue = syncedMs - state.SyncedMs >= Math.Max(retentionMs / StoresPerRetention, StoreIntervalMsMin);
+
+        var storeIntervalMs = Math.Max(retentionMs / StoresPerRetention, StoreIntervalMsMin);
+        var isDue = syncedMs - state.SyncedMs >= storeIntervalMs;
         return isDue ? state with { SyncedMs = syncedMs } : state;
     }
 
@@ -95,7 +112,13 @@ internal sealed class TopicStateUpdater(LeaderReports reports, Checkpoint? lates
     /// Such a gap is accepted automatically. Stopping the partition would not bring those records back for other
     /// readers, and would hold back the offsets of every group.
     /// </remarks>
-    private bool HaveAllGroupsConsumedGap(PartitionStatus status) =>
-        status.Gap is { } gap
-        && _groupOffsetsAtSource[new TopicPartition(status.Topic, status.Partition)].DefaultIfEmpty().Min() >= gap.To;
+    private bool HaveAllGroupsConsumedGap(PartitionStatus status)
+    {
+        if (status.Gap is not { } gap)
+            return false;
+
+        // Without groups, the lowest offset counts as 0.
+        var groupOffsets = _groupOffsetsAtSource[new TopicPartition(status.Topic, status.Partition)];
+        return groupOffsets.DefaultIfEmpty().Min() >= gap.To;
+    }
 }

@@ -43,14 +43,15 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
     /// The source's topics that the mirror is about to create (the name is free here), or already copies into a local
     /// topic.
     /// </summary>
-    public static List<TopicMetadata> TopicsToCopy(Mirror mirror, ClusterMetadata source, MirrorView view) =>
-        [
-            .. IncludedSourceTopics(mirror, source)
-                .Where(topic =>
-                    !view.HasTopic(topic.Name)
-                    || (view.Topics.TryGetValue(topic.Name, out var copy) && mirror.CopiesInto(copy))
-                ),
-        ];
+    public static List<TopicMetadata> TopicsToCopy(Mirror mirror, ClusterMetadata source, MirrorView view)
+    {
+        return [.. IncludedSourceTopics(mirror, source).Where(topic => IsNameFree(topic) || IsBeingCopied(topic))];
+
+        bool IsNameFree(TopicMetadata topic) => !view.HasTopic(topic.Name);
+
+        bool IsBeingCopied(TopicMetadata topic) =>
+            view.Topics.TryGetValue(topic.Name, out var copy) && mirror.CopiesInto(copy);
+    }
 
     public static IEnumerable<TopicPartition> PartitionsOf(TopicMetadata topic) =>
         topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Index));
@@ -76,16 +77,8 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         var sourceTopics = await ReadSourceConfigs(metadata, cancellation).ConfigureAwait(false);
         if (areAclsCopied && !mirror.Definition.IsPaused)
             await CreateMissingTopics(sourceTopics, validateOnly: false, cancellation).ConfigureAwait(false);
-        var unpausedCopies = host.CurrentView().TopicsCopiedBy(mirror).Where(copy => !copy.State.IsPaused);
-        var pairs = unpausedCopies.Join(
-            sourceTopics,
-            copy => copy.Name,
-            topic => topic.Name,
-            (copy, topic) => (Copy: copy, Source: topic)
-        );
-        // Skip a topic that the source has recreated: it has the copy's name, but another topic ID.
-        var pairsWithSameTopicId = pairs.Where(pair => pair.Copy.IsCopyOf(pair.Source.Id));
-        foreach (var chunk in pairsWithSameTopicId.Chunk(TopicsAtOnce))
+
+        foreach (var chunk in PairCopiesWithSources(sourceTopics).Chunk(TopicsAtOnce))
         {
             var changes = await Task.WhenAll(
                     chunk.Select(pair => AddPartitionsAndBuildChange(pair.Copy, pair.Source, cancellation))
@@ -98,6 +91,24 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         }
 
         return _problems;
+    }
+
+    /// <summary>
+    /// Pairs each unpaused copy with its topic at the source. It leaves out a topic that the source has recreated,
+    /// which has the copy's name but another topic ID.
+    /// </summary>
+    private IEnumerable<(MirroredTopic Copy, TopicMetadata Source)> PairCopiesWithSources(
+        List<TopicMetadata> sourceTopics
+    )
+    {
+        var unpausedCopies = host.CurrentView().TopicsCopiedBy(mirror).Where(copy => !copy.State.IsPaused);
+        var pairs = unpausedCopies.Join(
+            sourceTopics,
+            copy => copy.Name,
+            topic => topic.Name,
+            (copy, topic) => (Copy: copy, Source: topic)
+        );
+        return pairs.Where(pair => pair.Copy.IsCopyOf(pair.Source.Id));
     }
 
     private static IEnumerable<TopicMetadata> IncludedSourceTopics(Mirror mirror, ClusterMetadata source) =>
@@ -114,16 +125,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
     private async Task<List<TopicMetadata>> ReadSourceConfigs(ClusterMetadata metadata, CancellationToken cancellation)
     {
         var view = host.CurrentView();
-        foreach (var topic in IncludedSourceTopics(mirror, metadata).Where(topic => view.HasTopic(topic.Name)))
-        {
-            if (view.Topics.GetValueOrDefault(topic.Name)?.State.Mirror != mirror.Name)
-                _problems.Add(
-                    new TopicProblem(
-                        topic.Name,
-                        "it already exists at the destination. Delete it there, or leave it out of the mirror."
-                    )
-                );
-        }
+        ReportTakenNames(metadata, view);
 
         var sourceTopics = TopicsToCopy(mirror, metadata, view);
         _sourceConfigs = await TopicConfigCopy
@@ -134,6 +136,24 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
             "DescribeConfigs fails at the source"
         );
         return sourceTopics.FindAll(topic => _sourceConfigs.GetValueOrDefault(topic.Name)?.Error == ErrorCode.None);
+    }
+
+    /// <summary>Reports the source topics whose names are taken by local topics of another origin.</summary>
+    private void ReportTakenNames(ClusterMetadata metadata, MirrorView view)
+    {
+        foreach (var topic in IncludedSourceTopics(mirror, metadata).Where(topic => view.HasTopic(topic.Name)))
+        {
+            var isOwnCopy = view.Topics.GetValueOrDefault(topic.Name)?.State.Mirror == mirror.Name;
+            if (isOwnCopy)
+                continue;
+
+            _problems.Add(
+                new TopicProblem(
+                    topic.Name,
+                    "it already exists at the destination. Delete it there, or leave it out of the mirror."
+                )
+            );
+        }
     }
 
     private async Task CreateMissingTopics(
@@ -259,14 +279,7 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
                 ErrorCode.LeaderNotAvailable,
                 "its copy begins when all its partitions have a leader at the source."
             );
-        // A chunk without batches only sets the log start offset.
-        var chunks = starts
-            .Where(start => start.Value > 0)
-            .Select(start => new ImportChunk(start.Key, From: Offset.Zero, Batches: default)
-            {
-                Start = new Offset(start.Value),
-            });
-        await imports.Append([.. chunks], cancellation).ConfigureAwait(false);
+        await imports.Append(ChunksThatSetLogStarts(starts), cancellation).ConfigureAwait(false);
 
         // SyncedMs is the time up to which the copy has missed no tombstone. An empty copy has no record that one could
         // delete.
@@ -277,6 +290,21 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
         };
     }
 
+    /// <summary>Builds appends without batches, which only set the log start offsets that are above 0.</summary>
+    private static List<ImportChunk> ChunksThatSetLogStarts(Dictionary<TopicPartition, long> logStartOffsets)
+    {
+        List<ImportChunk> chunks = [];
+        foreach (var (partition, start) in logStartOffsets)
+        {
+            if (start > 0)
+                chunks.Add(
+                    new ImportChunk(partition, From: Offset.Zero, Batches: default) { Start = new Offset(start) }
+                );
+        }
+
+        return chunks;
+    }
+
     /// <summary>
     /// Returns the changes that set each differing config to the source's value, and delete the copied configs that the
     /// source no longer has.
@@ -284,13 +312,16 @@ internal sealed class TopicSync(Mirror mirror, SourceCluster source, Destination
     private List<ConfigChange> ConfigChanges(MirroredTopic copy)
     {
         var sourceConfigs = _sourceConfigs[copy.Name].Values;
-        return
-        [
-            .. from name in sourceConfigs.Keys.Union(copy.Configs.Keys.Where(TopicConfigCopy.IsCopied))
-            let value = sourceConfigs.GetValueOrDefault(name)
-            where value != copy.Configs.GetValueOrDefault(name)
-            select Destination.SetOrDelete(name, value),
-        ];
+        var names = sourceConfigs.Keys.Union(copy.Configs.Keys.Where(TopicConfigCopy.IsCopied));
+        List<ConfigChange> changes = [];
+        foreach (var name in names)
+        {
+            var sourceValue = sourceConfigs.GetValueOrDefault(name);
+            if (sourceValue != copy.Configs.GetValueOrDefault(name))
+                changes.Add(Destination.SetOrDelete(name, sourceValue));
+        }
+
+        return changes;
     }
 
     private void AddProblems(IEnumerable<Result> results, string what) =>
