@@ -16,8 +16,13 @@ namespace Ottla.Tiering;
 /// that are due.
 /// </summary>
 /// <remarks>
-/// One asynchronous loop owns the task tables. Each partition has at most one copy task and one deletion task, which
-/// can outlast many intervals. Nothing here holds a log's lock while it waits for the store.
+/// One asynchronous loop runs a pass at each task interval. A pass first replays the new records of
+/// `__remote_log_metadata` into the catalog, this broker's in-memory list of remote segments. Then, for each partition
+/// that this broker leads, it applies retention, and starts a deletion task and a copy task unless they still run.
+/// <para>
+/// Only that loop uses the task tables. Each partition has at most one task of each kind, which can outlast many
+/// intervals. Nothing here holds a log's lock while it waits for the store.
+/// </para>
 /// </remarks>
 public sealed class RemoteLogManager : IAsyncDisposable
 {
@@ -121,10 +126,8 @@ public sealed class RemoteLogManager : IAsyncDisposable
             var wasAllMetadataRead = await RunPass([.. partitions()], suppressesErrorLog: consecutiveFailures < 2)
                 .ConfigureAwait(false);
             consecutiveFailures = wasAllMetadataRead ? 0 : consecutiveFailures + 1;
-            var pauseMs = Math.Min(
-                _host.Settings().TaskIntervalMs,
-                consecutiveFailures > 0 ? RetryMsMax : int.MaxValue
-            );
+            var pauseMsMax = consecutiveFailures > 0 ? RetryMsMax : int.MaxValue;
+            var pauseMs = Math.Min(_host.Settings().TaskIntervalMs, pauseMsMax);
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _host.Time, _stopping.Token).ConfigureAwait(false);
         }
     }
@@ -164,6 +167,7 @@ public sealed class RemoteLogManager : IAsyncDisposable
         // they are.
         var epochsIfLeader = Array.ConvertAll(partitions, static partition => partition.Replica.LeadingEpoch);
         var settings = Array.ConvertAll(partitions, static partition => partition.Replica.Log?.Settings);
+
         // __remote_log_metadata does not exist yet. It is created once this broker has a tiered partition.
         if (_metadata.Topic is not { } topic)
         {
@@ -177,7 +181,8 @@ public sealed class RemoteLogManager : IAsyncDisposable
         }
 
         var wasAllMetadataRead = true;
-        // The result tells for each partition whether its metadata was read to the end.
+
+        // The returned predicate tells for each partition whether its metadata was read to the end.
         var isSynced = await _metadata.SyncAll(topic, OnSyncFailure, _stopping.Token).ConfigureAwait(false);
         RemoveCompleted(_copyTasks);
         RemoveCompleted(_deleteTasks);
@@ -188,12 +193,8 @@ public sealed class RemoteLogManager : IAsyncDisposable
             if (!isSynced(partition.Key))
                 continue;
             partition.RecordSynced(settings[i], isSynced);
-            // Only a leader copies and deletes.
-            if (epochsIfLeader[i] is not { } epoch)
-                continue;
-            partition.Expiry.AdvanceLogStart(epoch, isSynced);
-            StartIfIdle(_deleteTasks, partition.Key, () => partition.Expiry.Delete(epoch));
-            StartIfIdle(_copyTasks, partition.Key, () => partition.Copier.Run(epoch));
+            if (epochsIfLeader[i] is { } epoch)
+                StartLeaderWork(partition, epoch, isSynced);
         }
 
         DeleteSegmentsOfDeletedTopics(topic);
@@ -205,6 +206,14 @@ public sealed class RemoteLogManager : IAsyncDisposable
             if (!suppressesErrorLog)
                 Activity.LogMetadataFailure("reading", failure.Message);
         }
+    }
+
+    /// <summary>Applies retention, and starts deleting and copying segments unless that is already running.</summary>
+    private void StartLeaderWork(TieredPartition partition, LeaderEpoch epoch, Func<PartitionKey, bool> isSynced)
+    {
+        partition.Expiry.AdvanceLogStart(epoch, isSynced);
+        StartIfIdle(_deleteTasks, partition.Key, () => partition.Expiry.Delete(epoch));
+        StartIfIdle(_copyTasks, partition.Key, () => partition.Copier.Run(epoch));
     }
 
     private void DeleteSegmentsOfDeletedTopics(TopicImage metadataTopic)

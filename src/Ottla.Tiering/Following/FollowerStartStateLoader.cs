@@ -59,17 +59,8 @@ internal sealed class FollowerStartStateLoader(
         var segments = await context.Metadata.Sync(key, cancellation).ConfigureAwait(false);
         localLogStartOffset = Math.Max(localLogStartOffset, logStartOffset);
 
-        // The follower starts after the chosen remote segment, and relies on remote storage for everything earlier. A
-        // segment that ends exactly at the leader's local log start offset is always usable. One that ends later makes
-        // the follower skip records that the leader still has, so it must be certain to stay readable. It must not be
-        // fenced (tiering was disabled, so it may be deleted), and the metadata topic must still have its record.
         var candidates = segments.Finished.Where(segment => segment.NextOffset >= localLogStartOffset).ToList();
-        var usable = candidates.Where(segment =>
-            segment.NextOffset == localLogStartOffset || segment is { IsFenced: false, IsMetadataRecordLost: false }
-        );
-        // The latest segment comes first when tiered records are skipped, and otherwise the earliest.
-        var inPreferredOrder = usable.OrderBy(segment => skipsTiered ? -segment.NextOffset : segment.NextOffset);
-        foreach (var segment in inPreferredOrder)
+        foreach (var segment in SegmentsToStartAfter(candidates, localLogStartOffset, skipsTiered))
         {
             if (await IsInLeaderLog(segment, segment.NextOffset).ConfigureAwait(false))
                 return await ReadStateAt(segment, segment.NextOffset).ConfigureAwait(false);
@@ -98,6 +89,33 @@ internal sealed class FollowerStartStateLoader(
                     ),
                 cancellation
             );
+    }
+
+    /// <summary>
+    /// Returns the segments at whose end the follower may start, in order of preference: the latest first if it skips
+    /// tiered records, and otherwise the earliest. The follower relies on remote storage for everything before that.
+    /// </summary>
+    private static IOrderedEnumerable<RemoteSegment> SegmentsToStartAfter(
+        List<RemoteSegment> candidates,
+        long localLogStartOffset,
+        bool skipsTiered
+    )
+    {
+        var usable = candidates.Where(IsUsable);
+        return skipsTiered
+            ? usable.OrderByDescending(segment => segment.NextOffset)
+            : usable.OrderBy(segment => segment.NextOffset);
+
+        bool IsUsable(RemoteSegment segment)
+        {
+            if (segment.NextOffset == localLogStartOffset)
+                return true;
+
+            // A later start makes the follower skip records that the leader still has, so the segment must be certain
+            // to stay readable. It must not be fenced (tiering was disabled, so it may be deleted), and the metadata
+            // topic must still have its record.
+            return !segment.IsFenced && !segment.IsMetadataRecordLost;
+        }
     }
 
     /// <summary>

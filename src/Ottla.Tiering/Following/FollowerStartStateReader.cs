@@ -54,13 +54,17 @@ internal sealed class FollowerStartStateReader(
     /// <param name="part">The segment's offset range that matches the leader's epoch history.</param>
     private static void ReplayBlock(ReadOnlySpan<byte> block, SegmentPart part, ProducerState producers)
     {
-        for (var batches = new BatchReader(block); batches.Next(); )
+        var batches = new BatchReader(block);
+        while (batches.Next())
         {
             var header = batches.Header;
-            if (!header.HasProducerId || header.NextOffset.Value <= part.From || header.NextOffset.Value > part.End)
+            var endsInPart = header.NextOffset.Value > part.From && header.NextOffset.Value <= part.End;
+            if (!header.HasProducerId || !endsInPart)
                 continue;
-            TransactionMarker? marker =
-                header.IsControl && TransactionMarker.TryRead(batches.Current, out var found) ? found : null;
+
+            TransactionMarker? marker = null;
+            if (header.IsControl && TransactionMarker.TryRead(batches.Current, out var found))
+                marker = found;
             producers.Apply(header, marker, header.BaseOffset.Value, undo: null);
         }
     }
@@ -77,17 +81,22 @@ internal sealed class FollowerStartStateReader(
         var coveredEnd = parts is [.., var last] ? last.End : logStartOffset;
         if (coveredEnd < epochHistory.LogEndOffset)
             throw new RemoteStorageException($"no remote segment has offset {coveredEnd}");
-        // A segment's snapshot describes its end, so it is usable only if the part reaches that end.
+
+        // Start from the last usable snapshot, or from an empty state if there is none. A segment's snapshot describes
+        // its end, so it is usable only if the part reaches that end.
         var lastSnapshotIndex = parts.FindLastIndex(static part => part.End == part.Segment.NextOffset);
         var producers = new ProducerState();
-        // The index is -1 if no part has a usable snapshot. All parts are then replayed into an empty state.
-        for (var i = Math.Max(0, lastSnapshotIndex); i < parts.Count; i++)
+        if (lastSnapshotIndex >= 0)
         {
-            var manifest = await objects.ReadManifest(parts[i].Segment, cancellation).ConfigureAwait(false);
-            if (i == lastSnapshotIndex)
-                producers = await ReadSnapshot(parts[i].Segment, manifest).ConfigureAwait(false);
-            else
-                await ReplayPart(parts[i], manifest, producers).ConfigureAwait(false);
+            var segment = parts[lastSnapshotIndex].Segment;
+            var manifest = await objects.ReadManifest(segment, cancellation).ConfigureAwait(false);
+            producers = await ReadSnapshot(segment, manifest).ConfigureAwait(false);
+        }
+
+        foreach (var part in parts.Skip(lastSnapshotIndex + 1))
+        {
+            var manifest = await objects.ReadManifest(part.Segment, cancellation).ConfigureAwait(false);
+            await ReplayPart(part, manifest, producers).ConfigureAwait(false);
         }
 
         return producers;

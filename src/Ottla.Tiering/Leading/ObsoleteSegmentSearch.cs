@@ -6,7 +6,13 @@ namespace Ottla.Tiering.Leading;
 /// <summary>Selects the segments that a partition's leader deletes from remote storage. It does no I/O.</summary>
 /// <remarks>
 /// A segment is finished once its upload is recorded as COPY_SEGMENT_FINISHED. A segment is fenced if tiering was
-/// disabled with `remote.log.delete.on.disable` after its upload began.
+/// disabled with `remote.log.delete.on.disable` after its upload began. A segment is obsolete in these cases:
+/// <list type="bullet">
+/// <item>Its deletion has already started.</item>
+/// <item>It ends at or below the log start offset.</item>
+/// <item>An unclean election has discarded its records, and it is past retention.</item>
+/// <item>It is unfinished or fenced, and other segments have all of its records.</item>
+/// </list>
 /// </remarks>
 /// <param name="epochHistory">
 /// The leader's epoch history, with its local log start offset and its log end offset.

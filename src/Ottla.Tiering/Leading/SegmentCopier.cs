@@ -15,12 +15,19 @@ namespace Ottla.Tiering.Leading;
 /// Copies a leader's closed segments to remote storage, oldest first. One <see cref="Run"/> at a time.
 /// </summary>
 /// <remarks>
-/// COPY_SEGMENT_STARTED is committed before the first byte is uploaded, so a kill leaves no object that the metadata do
-/// not name. COPY_SEGMENT_FINISHED is committed after the last, and only that allows replicas to delete their local
-/// segments.
+/// A copy has three steps:
+/// <list type="number">
+/// <item>
+/// Commit COPY_SEGMENT_STARTED to `__remote_log_metadata`. This comes first, so that a crash leaves no object that the
+/// metadata do not list.
+/// </item>
+/// <item>Upload the segment's objects.</item>
+/// <item>Commit COPY_SEGMENT_FINISHED. Only this allows replicas to delete their local segments.</item>
+/// </list>
 /// <para>
 /// An existing remote copy counts only if it meets <c>CopyRequirement.CanReplaceLocal</c>: it is not marked for
-/// deletion, and its leader epochs match this log's up to its end.
+/// deletion, and its leader epochs match this log's up to its end. The catalog is this broker's in-memory view of
+/// `__remote_log_metadata`.
 /// </para>
 /// </remarks>
 internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, TopicPartition name, IReplica replica)
@@ -89,17 +96,14 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     /// </summary>
     private static EpochStart[] EpochsOf(ClosedSegment local, long logStart)
     {
-        // The last epoch that starts at or before the segment's base offset.
-        var first = Math.Max(
-            0,
-            Search.FirstAbove(local.Epochs, local.BaseOffset, static entry => entry.StartOffset.Value) - 1
-        );
+        // Batches of the old message formats have no epoch, and are listed as epoch 0.
+        if (local.Epochs.Length == 0)
+            return [new EpochStart(new LeaderEpoch(0), new Offset(local.BaseOffset))];
 
-        // Batches of the old message formats have no epoch.
-        var epochs =
-            local.Epochs.Length == 0
-                ? [new EpochStart(new LeaderEpoch(0), new Offset(local.BaseOffset))]
-                : local.Epochs[first..];
+        // Begin with the last epoch that starts at or before the segment's base offset, or else with the first epoch.
+        var firstAbove = Search.FirstAbove(local.Epochs, local.BaseOffset, static entry => entry.StartOffset.Value);
+        var epochs = local.Epochs[Math.Max(0, firstAbove - 1)..];
+
         // The first epoch must cover every retained record, so its start is lowered to the log start offset if
         // necessary, but never below the segment's base offset. For example, in a segment at 100 of a log that starts
         // at 0, an epoch from 80 or from 120 is listed from 100.
@@ -123,14 +127,27 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         if (endsAfterLastStableOffset)
             return false;
 
-        // With a time lag of 0, a segment is copied at once. Otherwise it waits until enough newer bytes follow it, or
-        // until it is old enough. A negative lag turns that trigger off.
+        return HasCopyLagPassed(settings, segments, index);
+    }
+
+    /// <summary>
+    /// Whether the configured copy lag allows copying a closed segment. With a time lag of 0, it is copied at once.
+    /// Otherwise it waits until enough newer bytes follow it, or until it is old enough. A negative lag turns that
+    /// trigger off.
+    /// </summary>
+    private bool HasCopyLagPassed(LogSettings settings, Segment[] segments, int index)
+    {
         if (settings.CopyLagMs == 0)
             return true;
-        var hasReachedLagBytes =
-            settings.CopyLagBytes >= 0
-            && segments.Skip(index + 1).Sum(static segment => (long)segment.Bytes) >= settings.CopyLagBytes;
-        return hasReachedLagBytes || (settings.CopyLagMs > 0 && HasAged(segments[index], settings.CopyLagMs));
+
+        if (settings.CopyLagBytes >= 0)
+        {
+            var newerBytes = segments.Skip(index + 1).Sum(static segment => (long)segment.Bytes);
+            if (newerBytes >= settings.CopyLagBytes)
+                return true;
+        }
+
+        return settings.CopyLagMs > 0 && HasAged(segments[index], settings.CopyLagMs);
     }
 
     /// <summary>
@@ -200,8 +217,15 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
 
         context.Activity.RecordBytes(name.Topic, RemoteOperation.Copy, segment.Bytes);
         TieringMessages.Copied(context.Host.Log, name, segment.BaseOffset, segment.NextOffset - 1, segment.Bytes);
-        // A copy whose epochs differ from the log's does not count as copied. Throw, because Run would otherwise upload
-        // the segment again and again.
+        ThrowIfEpochsDifferFromLog(log, segment);
+    }
+
+    /// <summary>
+    /// A copy whose leader epochs differ from the log's does not count as copied. Without this exception,
+    /// <see cref="Run"/> would upload the segment again and again.
+    /// </summary>
+    private static void ThrowIfEpochsDifferFromLog(PartitionLog log, RemoteSegment segment)
+    {
         var firstLocal = Math.Max(segment.BaseOffset, log.LocalLogStartOffset.Value);
         if (EpochHistory.Of(log).MatchingEndOffset(segment, firstLocal) < segment.NextOffset)
             throw new RemoteStorageException(
@@ -251,7 +275,14 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         var blocks = await context
             .Disk.Run(() => SegmentBlocks.SplitLocalSegment(local, context.Stopping), context.Stopping)
             .ConfigureAwait(false);
-        var segment = new RemoteSegment
+        var segment = DescribeNewCopy(log, local);
+        await CommitMetadata(SegmentRecords.EncodeSegment(segment)).ConfigureAwait(false);
+        _attempt = new CopyAttempt(epoch, segment, blocks);
+        return _attempt;
+    }
+
+    private RemoteSegment DescribeNewCopy(PartitionLog log, ClosedSegment local) =>
+        new()
         {
             Partition = key,
             Topic = name.Topic,
@@ -265,10 +296,6 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
             StartedMs = context.Host.NowMs,
             MayHaveAborts = !local.TransactionIndex.IsEmpty,
         };
-        await CommitMetadata(SegmentRecords.EncodeSegment(segment)).ConfigureAwait(false);
-        _attempt = new CopyAttempt(epoch, segment, blocks);
-        return _attempt;
-    }
 
     /// <summary>Uploads the segment's objects.</summary>
     /// <returns>

@@ -44,32 +44,54 @@ internal sealed class SegmentExpiry(LeaderContext context, PartitionKey key, Top
         var logStart = log.LogStartOffset.Value;
         if (!settings.IsTiered || !isSynced(key) || replica.LeadingEpoch != epoch)
             return;
+
         // A crash or an election can move the log start offset back to records that are already deleted. Skip those.
         var firstAvailableOffset = RemoteRetention.FirstAvailableOffset(remoteSegments, epochHistory, logStart);
         if (firstAvailableOffset > logStart)
             TieringMessages.StartCorrected(context.Host.Log, name, logStart, firstAvailableOffset);
-        var listedEnd = remoteSegments.CopiedEnd(firstAvailableOffset, epochHistory, CopyRequirement.InMetadataTopic);
-        LacksMetadata = listedEnd < epochHistory.LocalLogStartOffset;
-        if (LacksMetadata)
-            context.Activity.LogMissingMetadata(name, listedEnd);
-        // retention.bytes counts each segment once: the remote segments, plus the local ones that are not uploaded yet.
-        var localSegments = log.State.Segments;
-        var uncopied = localSegments.Skip(
-            SegmentCopier.IndexOfFirstUncopied(log, localSegments, remoteSegments, CopyRequirement.Readable)
-        );
-        var uncopiedBytes = uncopied.Sum(static segment => (long)segment.Bytes);
+        CheckForMissingMetadata(remoteSegments, epochHistory, firstAvailableOffset);
+
         var newLogStart = RemoteRetention.LogStartAfterRetention(
             remoteSegments,
             epochHistory,
             settings,
             firstAvailableOffset,
-            uncopiedBytes,
+            UncopiedLocalBytes(log, remoteSegments),
             context.Host.NowMs
         );
+
         // A config change replaces the settings object. A result from outdated retention settings must not be applied.
         var areSettingsUnchanged = ReferenceEquals(settings, log.Settings);
         if (newLogStart > logStart && areSettingsUnchanged)
             replica.AdvanceLogStart(new Offset(newLogStart));
+    }
+
+    /// <summary>
+    /// Every offset between the start of the log and the start of the local log should be in a remote segment that
+    /// `__remote_log_metadata` lists. Sets <see cref="LacksMetadata"/> and logs an error if one is not.
+    /// </summary>
+    private void CheckForMissingMetadata(RemoteSegmentList remoteSegments, in EpochHistory epochHistory, long logStart)
+    {
+        var listedEnd = remoteSegments.CopiedEnd(logStart, epochHistory, CopyRequirement.InMetadataTopic);
+        LacksMetadata = listedEnd < epochHistory.LocalLogStartOffset;
+        if (LacksMetadata)
+            context.Activity.LogMissingMetadata(name, listedEnd);
+    }
+
+    /// <summary>
+    /// The size of the local segments that are not uploaded yet. `retention.bytes` counts these and the remote
+    /// segments, so that a segment in both tiers counts once.
+    /// </summary>
+    private static long UncopiedLocalBytes(PartitionLog log, RemoteSegmentList remoteSegments)
+    {
+        var localSegments = log.State.Segments;
+        var firstUncopied = SegmentCopier.IndexOfFirstUncopied(
+            log,
+            localSegments,
+            remoteSegments,
+            CopyRequirement.Readable
+        );
+        return localSegments.Skip(firstUncopied).Sum(static segment => (long)segment.Bytes);
     }
 
     /// <summary>Deletes the segments that are no longer needed. Calls must not overlap.</summary>

@@ -91,13 +91,15 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         await Task.WhenAll(partitionsByLeader.Select(led => RunAndReportFailure(() => SyncFromLeader(led))))
             .ConfigureAwait(false);
 
-        // A snapshot's cost grows with the catalog, so a larger catalog needs more new records to justify one.
-        var isSnapshotDue =
-            _lossCount != _lossCountAtLastSnapshot
-            || _recordsSinceLastSnapshot >= Math.Max(SnapshotRecordsMin, Catalog.SegmentCount / 4);
-        if (isSnapshotDue)
+        if (IsSnapshotDue())
             await SaveSnapshot().ConfigureAwait(false);
-        return key => lossCountAtSync[SegmentRecords.MetadataPartition(key, lossCountAtSync.Length)] == _lossCount;
+        return IsSynced;
+
+        bool IsSynced(PartitionKey key)
+        {
+            var metadataPartition = SegmentRecords.MetadataPartition(key, lossCountAtSync.Length);
+            return lossCountAtSync[metadataPartition] == _lossCount;
+        }
 
         async Task SyncFromLeader(IEnumerable<int> partitions)
         {
@@ -128,6 +130,16 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
                 onFailure(failure);
             }
         }
+    }
+
+    private bool IsSnapshotDue()
+    {
+        var hasLostRecordsSinceSnapshot = _lossCount != _lossCountAtLastSnapshot;
+        if (hasLostRecordsSinceSnapshot)
+            return true;
+
+        // A snapshot's cost grows with the catalog, so a larger catalog needs more new records to justify one.
+        return _recordsSinceLastSnapshot >= Math.Max(SnapshotRecordsMin, Catalog.SegmentCount / 4);
     }
 
     /// <summary>
@@ -182,13 +194,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     /// <returns>The value of <see cref="_lossCount"/> when the partition was caught up.</returns>
     private async Task<int> CatchUp(TopicImage topic, int partition, long end, CancellationToken cancellation)
     {
-        Task loading;
-        lock (_gate)
-        {
-            _snapshotLoad ??= disk.Run(LoadSnapshot, CancellationToken.None);
-            loading = _snapshotLoad;
-        }
-        await loading.ConfigureAwait(false);
+        await LoadSnapshotOnce().ConfigureAwait(false);
         var (position, lossCount) = ResetIfRecreatedAndGetPosition(topic, partition);
 
         // The position can be past the end because a concurrent call has read further, or because the topic has lost
@@ -203,8 +209,11 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
                 await RestartReplay(topic, partition, position, cancellation).ConfigureAwait(false);
             else
                 Replay(partition, batches, lossCount);
+
             var before = (position, lossCount);
             (position, lossCount) = ResetIfRecreatedAndGetPosition(topic, partition);
+
+            // A fetch below the end offset must move the position or restart the replay, or this loop would not end.
             var hasProgressed = (position, lossCount) != before;
             if (!hasProgressed && !mustVerifyPosition)
                 throw RemoteMetadataTopicClient.PartitionError(
@@ -215,6 +224,16 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         }
 
         return lossCount;
+    }
+
+    /// <summary>Starts loading the snapshot at the first call. All calls return the same task.</summary>
+    private Task LoadSnapshotOnce()
+    {
+        lock (_gate)
+        {
+            _snapshotLoad ??= disk.Run(LoadSnapshot, CancellationToken.None);
+            return _snapshotLoad;
+        }
     }
 
     /// <summary>

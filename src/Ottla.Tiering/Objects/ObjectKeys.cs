@@ -22,8 +22,8 @@ internal readonly record struct ObjectKeys(string Stem)
         string.Create(CultureInfo.InvariantCulture, $"{topic}-{key.TopicId}/{key.Partition}/");
 
     /// <summary>
-    /// With `custom.metadata.fields.include`, the plugin records the prefix and path of each segment, and those take
-    /// precedence.
+    /// Builds a segment's keys from a prefix and a path. With `custom.metadata.fields.include`, the plugin records both
+    /// as tagged fields in the segment's custom metadata, and those take precedence over the defaults.
     /// </summary>
     public static ObjectKeys Of(RemoteSegment segment, string prefix)
     {
@@ -42,7 +42,7 @@ internal readonly record struct ObjectKeys(string Stem)
                 else if (tag == PathTag)
                     path = reader.ReadString(flexible: true);
                 else
-                    reader.Slice(end - reader.Position, "a field");
+                    reader.Slice(end - reader.Position, "a field"); // Skips an unknown field.
                 reader.EndTag(end);
             }
 

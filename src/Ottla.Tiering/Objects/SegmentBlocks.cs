@@ -27,6 +27,11 @@ internal sealed record BlockContents(List<BatchEnd> Batches, bool HasTransaction
 /// Divides segments into blocks (runs of whole batches, the unit of reading and caching), and validates blocks. No
 /// remote I/O.
 /// </summary>
+/// <remarks>
+/// Ottla stores the list of a segment's blocks, each with a checksum, when it uploads the segment. For a segment that
+/// Apache Kafka uploaded, the blocks are derived from the offset index and have no checksums, so
+/// <see cref="Validate"/> must check their batches instead.
+/// </remarks>
 internal static class SegmentBlocks
 {
     /// <summary>Divides a local segment into blocks with checksums, and validates its batches on the way.</summary>
@@ -104,14 +109,7 @@ internal static class SegmentBlocks
 
         EndBlockIfTooLarge(segment.Bytes);
         if (segment.Bytes > 0)
-            blocks.Add(
-                new BlockRange(
-                    blockStart.Position,
-                    segment.Bytes - blockStart.Position,
-                    blockStart.Offset,
-                    Checksum: null
-                )
-            );
+            AddBlockUpTo(segment.Bytes);
         return [.. blocks];
 
         // Ends the current block at the previous index entry, if extending it to this position would make it too large.
@@ -119,16 +117,14 @@ internal static class SegmentBlocks
         {
             if (end - blockStart.Position <= BlockRange.TargetBytes || previousEntry == blockStart)
                 return;
-            blocks.Add(
-                new BlockRange(
-                    blockStart.Position,
-                    previousEntry.Position - blockStart.Position,
-                    blockStart.Offset,
-                    Checksum: null
-                )
-            );
+            AddBlockUpTo(previousEntry.Position);
             blockStart = previousEntry;
         }
+
+        void AddBlockUpTo(int end) =>
+            blocks.Add(
+                new BlockRange(blockStart.Position, end - blockStart.Position, blockStart.Offset, Checksum: null)
+            );
     }
 
     /// <summary>
@@ -143,36 +139,47 @@ internal static class SegmentBlocks
             throw Invalid("the object is too short");
         if (hasChecksum && Crc32C.Append(BlockRange.ChecksumSeed(range.Offset), bytes) != range.Checksum)
             throw Invalid("the checksum does not match");
+
         var batches = new List<BatchEnd>();
         var nextOffset = segment.BaseOffset;
         var hasTransactions = false;
         var hasGaps = false;
+        var isFirstBlock = range.Position == 0;
+
         // A block that was derived from the offset index must have the batch that its entry names. The first block has
         // no entry.
-        var matchesIndexEntry = range.Position == 0;
+        var matchesIndexEntry = isFirstBlock;
         var reader = new BatchReader(bytes, checkCrc: !hasChecksum);
         while (reader.Next())
         {
             var header = reader.Header;
             if (!hasChecksum && !HasValidOffsetsAndEpoch(segment, header, nextOffset))
                 throw Invalid("a batch has the wrong offset or leader epoch");
+
             // The expected offset is unknown only for the first batch of a block in the middle of the segment.
-            var isExpectedOffsetKnown = batches.Count > 0 || range.Position == 0;
-            hasGaps |= isExpectedOffsetKnown && header.BaseOffset.Value != nextOffset;
-            matchesIndexEntry |= header.LastOffset.Value == range.Offset;
-            hasTransactions |= header.IsTransactional;
+            var isExpectedOffsetKnown = batches.Count > 0 || isFirstBlock;
+            if (isExpectedOffsetKnown && header.BaseOffset.Value != nextOffset)
+                hasGaps = true;
+            if (header.LastOffset.Value == range.Offset)
+                matchesIndexEntry = true;
+            if (header.IsTransactional)
+                hasTransactions = true;
+
             nextOffset = header.NextOffset.Value;
             batches.Add(new BatchEnd(reader.Position, nextOffset));
         }
 
+        if (reader.End == BatchesEnd.WrongCrc)
+            throw Invalid("a batch has the wrong checksum");
         if (reader.End != BatchesEnd.Whole)
-            throw Invalid(
-                reader.End == BatchesEnd.WrongCrc ? "a batch has the wrong checksum" : "a batch is malformed"
-            );
+            throw Invalid("a batch is malformed");
         if (!hasChecksum && !matchesIndexEntry)
             throw Invalid("the batches do not match the offset index");
+
         var isLastBlock = range.Position + range.Length == segment.Bytes;
-        hasGaps |= isLastBlock && nextOffset != segment.NextOffset;
+        if (isLastBlock && nextOffset != segment.NextOffset)
+            hasGaps = true;
+
         return new BlockContents(batches, hasTransactions, IsFullyVerified: hasChecksum || !hasGaps);
 
         RemoteStorageException Invalid(string why) =>

@@ -136,19 +136,34 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             }
 
             var block = new CachedBlock(source, range);
-            var now = time.MonotonicMs();
-            // Blocks that were not used lately do not count, so that readers that have left do not disable read-ahead
-            // for minutes.
-            bool IsInUse(CachedBlock other) => other.IsNeeded && now - other.LastUsedMs < EvictionGraceMs(other);
-            var inUse = _blocksWithBuffer.Sum(other => IsInUse(other) ? ChargedBytes(other) : 0);
-            var exceedsReadAheadLimit = inUse + ChargedBytes(block) > capacity / 2;
-            if (exceedsReadAheadLimit || _blocksAwaitingBuffer.Exists(HasActiveReader) || !IsWithinTopicShare(block))
+            if (ExceedsReadAheadLimit(block))
                 return false;
-            if (!TryStartLoad(block))
+
+            // Read-ahead must not take memory from a reader that is waiting for it.
+            if (_blocksAwaitingBuffer.Exists(HasActiveReader))
                 return false;
+            if (!IsWithinTopicShare(block) || !TryStartLoad(block))
+                return false;
+
             _blocks.Add((source.SegmentId, range), block);
             return true;
         }
+    }
+
+    /// <summary>Whether the blocks in use, together with this one, would take more than half of the memory.</summary>
+    private bool ExceedsReadAheadLimit(CachedBlock block)
+    {
+        var now = time.MonotonicMs();
+        var bytesInUse = 0L;
+        foreach (var other in _blocksWithBuffer)
+        {
+            // Blocks that were not used lately do not count, so that readers that have left do not disable read-ahead
+            // for minutes.
+            if (other.IsNeeded && now - other.LastUsedMs < EvictionGraceMs(other))
+                bytesInUse += ChargedBytes(other);
+        }
+
+        return bytesInUse + ChargedBytes(block) > capacity / 2;
     }
 
     /// <summary>Frees blocks that have not been used for a while.</summary>
@@ -157,22 +172,31 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         lock (_gate)
         {
             var now = time.MonotonicMs();
-            var loadedAndUnpinned = _blocksWithBuffer.FindAll(static block =>
-                block is { Contents: not null, PinCount: 0 }
-            );
-            foreach (var block in loadedAndUnpinned)
-            {
-                if (now - block.LastUsedMs >= (block.IsNeeded ? NeededIdleTimeoutMs : IdleTimeoutMs))
-                    Remove(block);
-            }
-
-            foreach (var block in _blocksAwaitingBuffer.FindAll(IsUnused))
-                _blocks.Remove((block.Source.SegmentId, block.Range));
-            _blocksAwaitingBuffer.RemoveAll(IsUnused);
+            EvictIdleBlocks(now);
+            DropIdleWaitingBlocks(now);
             StartPendingLoads();
-
-            bool IsUnused(CachedBlock block) => now - block.LastUsedMs >= IdleTimeoutMs;
         }
+    }
+
+    private void EvictIdleBlocks(long now)
+    {
+        var loadedAndUnpinned = _blocksWithBuffer.FindAll(static block => block is { Contents: not null, PinCount: 0 });
+        foreach (var block in loadedAndUnpinned)
+        {
+            var timeoutMs = block.IsNeeded ? NeededIdleTimeoutMs : IdleTimeoutMs;
+            if (now - block.LastUsedMs >= timeoutMs)
+                Remove(block);
+        }
+    }
+
+    /// <summary>Drops the blocks that still wait for memory, but whose reader has stopped fetching.</summary>
+    private void DropIdleWaitingBlocks(long now)
+    {
+        foreach (var block in _blocksAwaitingBuffer.FindAll(IsUnused))
+            _blocks.Remove((block.Source.SegmentId, block.Range));
+        _blocksAwaitingBuffer.RemoveAll(IsUnused);
+
+        bool IsUnused(CachedBlock block) => now - block.LastUsedMs >= IdleTimeoutMs;
     }
 
     /// <summary>
@@ -210,11 +234,20 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
             return;
         }
 
+        AbandonIdleBlocksFor(waiting);
+    }
+
+    /// <summary>
+    /// Counts a fetch of a reader that waits for memory. From its third fetch on, the loaded blocks that nobody has
+    /// used during its last three fetches are marked as abandoned, once their grace time has passed too.
+    /// </summary>
+    private void AbandonIdleBlocksFor(CachedBlock waiting)
+    {
         var now = time.MonotonicMs();
-        // This is null until the waiting reader has fetched often enough for idle blocks to count as abandoned.
-        var earlierFetchMs = waiting.RecordFetch(now);
-        if (earlierFetchMs is not { } waitingSinceMs)
+        var twoFetchesAgoMs = waiting.RecordFetch(now);
+        if (twoFetchesAgoMs is not { } waitingSinceMs)
             return;
+
         var idle = _blocksWithBuffer.FindAll(block =>
             block is { Contents: not null, IsNeeded: true }
             && block.LastUsedMs < waitingSinceMs

@@ -3,6 +3,7 @@ using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
+using Ottla.Tiering.Objects;
 using Ottla.Tiering.Segments;
 using Ottla.Tiering.Stores;
 
@@ -236,26 +237,19 @@ internal sealed class RemoteReader
         in RemoteRequest request
     )
     {
+        // Find the first batch that ends after part.From, which is the requested offset.
         var batches = block.Contents!.Batches;
-        // FirstAbove returns the index of the first batch whose key exceeds the value, which is also the number of
-        // batches before it.  part.From is the requested offset.
         var firstIndex = Search.FirstAbove(batches, part.From, static batch => batch.NextOffset);
         if (firstIndex == batches.Count || batches[firstIndex].NextOffset > part.End)
             return null;
+
         var startPosition = firstIndex == 0 ? 0 : batches[firstIndex - 1].EndPosition;
-        // The selection ends at the offset limit or at the size limit, whichever comes first.
-        var offsetLimit = Math.Min(part.End, request.UpTo.Value);
-        var endIndexByOffset = Search.FirstAbove(batches, offsetLimit, static batch => batch.NextOffset);
-
-        var positionLimit = (long)startPosition + request.MaxBytes;
-        var endIndexBySize = Search.FirstAbove(batches, positionLimit, static batch => batch.EndPosition);
-        if (request.AtLeastOneBatch)
-            endIndexBySize = Math.Max(endIndexBySize, firstIndex + 1);
-
-        var endIndexExclusive = Math.Min(endIndexByOffset, endIndexBySize);
+        var endIndexExclusive = IndexAfterLastBatchToReturn(batches, firstIndex, startPosition, part, request);
         if (endIndexExclusive <= firstIndex)
             return EmptySlice(part.From);
+
         var last = batches[endIndexExclusive - 1];
+        var length = last.EndPosition - startPosition;
         AbortedTransaction[] aborted = [];
         if (request.IsCommitted && block.Contents.HasTransactions)
         {
@@ -267,25 +261,47 @@ internal sealed class RemoteReader
             var abortedInSegment = openSegment.Aborted(log, part.End);
             if (abortedInSegment is null)
                 return PendingSlice(part.From);
-            var hasHeader = BatchHeader.TryRead(
-                block.Buffer.AsSpan(startPosition, last.EndPosition - startPosition),
-                out var header
-            );
-            Invariant.That(hasHeader);
-            aborted = Array.FindAll(abortedInSegment, transaction =>
-                transaction.LastOffset >= header.BaseOffset && transaction.FirstOffset.Value < last.NextOffset
-            );
+
+            aborted = AbortedAmong(block.Buffer.AsSpan(startPosition, length), last.NextOffset, abortedInSegment);
         }
 
         openSegment.RecordResponseEnd(last.NextOffset);
-        var records = new RemoteRecords(
-            _context.Cache,
-            block,
-            startPosition,
-            last.EndPosition - startPosition,
-            _onServed
-        );
+        var records = new RemoteRecords(_context.Cache, block, startPosition, length, _onServed);
         return new RemoteSlice(records, new Offset(last.NextOffset), aborted);
+    }
+
+    /// <summary>The returned batches end at the offset limit or at the size limit, whichever comes first.</summary>
+    private static int IndexAfterLastBatchToReturn(
+        List<BatchEnd> batches,
+        int firstIndex,
+        int startPosition,
+        SegmentPart part,
+        in RemoteRequest request
+    )
+    {
+        var offsetLimit = Math.Min(part.End, request.UpTo.Value);
+        var endIndexByOffset = Search.FirstAbove(batches, offsetLimit, static batch => batch.NextOffset);
+
+        var positionLimit = (long)startPosition + request.MaxBytes;
+        var endIndexBySize = Search.FirstAbove(batches, positionLimit, static batch => batch.EndPosition);
+        if (request.AtLeastOneBatch)
+            endIndexBySize = Math.Max(endIndexBySize, firstIndex + 1);
+
+        return Math.Min(endIndexByOffset, endIndexBySize);
+    }
+
+    /// <summary>Returns the segment's aborted transactions that overlap the given batches.</summary>
+    private static AbortedTransaction[] AbortedAmong(
+        ReadOnlySpan<byte> batches,
+        long endOffset,
+        AbortedTransaction[] abortedInSegment
+    )
+    {
+        var hasHeader = BatchHeader.TryRead(batches, out var header);
+        Invariant.That(hasHeader);
+        return Array.FindAll(abortedInSegment, transaction =>
+            transaction.LastOffset >= header.BaseOffset && transaction.FirstOffset.Value < endOffset
+        );
     }
 
     /// <summary>

@@ -182,20 +182,8 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             var slice = reader.Read(log, request);
             if (slice.Records is { } records)
             {
-                using (records)
-                {
-                    // The lookup will not return to these batches, so the cache may evict their block.
-                    records.MarkConsumed();
-                    var firstRetainedOffset = Math.Max(part.From, log.LogStartOffset.Value);
-                    var found = FindInBatches(
-                        records.Span,
-                        timestampMs,
-                        firstRetainedOffset,
-                        log.Settings.DecompressedBytesMax
-                    );
-                    if (found is not null)
-                        return found;
-                }
+                if (SearchAndRelease(records, log, part, timestampMs) is { } found)
+                    return found;
             }
             else if (slice.IsPending)
             {
@@ -210,6 +198,22 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
 
             cancellation.ThrowIfCancellationRequested();
             from = slice.NextOffset.Value;
+        }
+    }
+
+    private static TimestampedOffset? SearchAndRelease(
+        RemoteRecords records,
+        PartitionLog log,
+        SegmentPart part,
+        long timestampMs
+    )
+    {
+        using (records)
+        {
+            // The lookup will not return to these batches, so the cache may evict their block.
+            records.MarkConsumed();
+            var firstRetainedOffset = Math.Max(part.From, log.LogStartOffset.Value);
+            return FindInBatches(records.Span, timestampMs, firstRetainedOffset, log.Settings.DecompressedBytesMax);
         }
     }
 

@@ -32,9 +32,16 @@ internal sealed record ScanResult(
 /// only reports what can be recovered, and changes nothing.
 /// </summary>
 /// <remarks>
-/// A segment is unlisted if the store has its objects but the metadata topic has no record of it. The caller must
-/// enumerate the store's objects (<c>listing</c>) before it reads the metadata, so that a copy in progress is never
-/// mistaken for an unlisted one.
+/// A segment is unlisted if the store has its objects but the metadata topic has no record of it. The scan has four
+/// steps:
+/// <list type="number">
+/// <item>Find the segments whose records may be lost, and read their metadata from their manifests.</item>
+/// <item>Leave out those that are below the log start offset.</item>
+/// <item>Verify the contents of those that overlap another segment, since one of the two may be damaged.</item>
+/// <item>Report the offsets that still have no segment (the gaps).</item>
+/// </list>
+/// The caller must enumerate the store's objects (<c>listing</c>) before it reads the metadata, so that a copy in
+/// progress is never mistaken for an unlisted one.
 /// </remarks>
 internal sealed class PartitionScan(
     SegmentObjects objects,
@@ -150,16 +157,18 @@ internal sealed class PartitionScan(
     /// </summary>
     private IEnumerable<ObjectKeys> FindRecoveryCandidates(RemoteSegmentList known, List<OffsetRange> gaps)
     {
-        var needNoRecovery = known.All.Where(segment =>
-            segment.State != SegmentState.CopyStarted || !gaps.Exists(gap => gap.Overlaps(segment))
-        );
+        var needNoRecovery = known.All.Where(segment => !HasLostFinishedRecord(segment));
+
         // A segment's objects differ only in their extension, so each yields the same keys. Except returns those only
         // once.
-        return _objectSizes
+        var segmentsInStore = _objectSizes
             .Keys.Order(StringComparer.Ordinal)
-            .Select(static name => new ObjectKeys(Path.ChangeExtension(name, null)))
-            .Where(keys => _objectSizes.ContainsKey(keys.Log) || _objectSizes.ContainsKey(keys.Manifest))
-            .Except(needNoRecovery.Select(KeysOf));
+            .Select(static name => new ObjectKeys(Path.ChangeExtension(name, extension: null)))
+            .Where(keys => _objectSizes.ContainsKey(keys.Log) || _objectSizes.ContainsKey(keys.Manifest));
+        return segmentsInStore.Except(needNoRecovery.Select(KeysOf));
+
+        bool HasLostFinishedRecord(RemoteSegment segment) =>
+            segment.State == SegmentState.CopyStarted && gaps.Exists(gap => gap.Overlaps(segment));
     }
 
     private async Task<RemoteSegment> ReadSegmentFromManifest(ObjectKeys keys, CancellationToken cancellation)

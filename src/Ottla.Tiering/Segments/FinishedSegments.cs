@@ -8,12 +8,19 @@ namespace Ottla.Tiering.Segments;
 /// Immutable.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Successive versions of the list share one array, so that adding the newest segment or removing the oldest takes
 /// constant time. Only one thread at a time may derive a new version.
-/// A run is a sequence of adjacent segments with the same single leader epoch and the same flags: `IsFenced` (the
-/// segment may be deleted because tiering was disabled) and `IsMetadataRecordLost` (`__remote_log_metadata` no longer
-/// lists it). If the first and the last segment of a run match a replica's leader epochs, all segments between them do.
-/// A query can therefore skip a whole run at once: 10,000 segments of one epoch take one step.
+/// </para>
+/// <para>
+/// The segments are numbered in runs, so that a query need not visit each of them. A run is a sequence of adjacent
+/// segments whose records all have the same leader epoch. If its first and last segment match a replica's leader
+/// epochs, all segments between them do, so 10,000 segments of one epoch take one step.
+/// </para>
+/// <para>
+/// The segments of a run also have the same flags: `IsFenced` (the segment may be deleted because tiering was disabled)
+/// and `IsMetadataRecordLost` (`__remote_log_metadata` no longer lists it).
+/// </para>
 /// </remarks>
 internal sealed class FinishedSegments : IReadOnlyList<RemoteSegment>
 {
@@ -76,9 +83,8 @@ internal sealed class FinishedSegments : IReadOnlyList<RemoteSegment>
     /// </summary>
     public int IndexOfLastInRun(int index, long end = long.MaxValue)
     {
-        var firstIndexOfNextRun = Search.FirstAbove<Entry>(_entries, _entries[index].RunNumber, static entry =>
-            entry.RunNumber
-        );
+        var runNumber = _entries[index].RunNumber;
+        var firstIndexOfNextRun = Search.FirstAbove<Entry>(_entries, runNumber, static entry => entry.RunNumber);
         var restOfRun = _entries[index..firstIndexOfNextRun];
         var countEndingInRange = Search.FirstAbove<Entry>(restOfRun, end, static entry => entry.Segment.NextOffset);
         return index + Math.Max(0, countEndingInRange - 1);
@@ -121,13 +127,14 @@ internal sealed class FinishedSegments : IReadOnlyList<RemoteSegment>
             );
         }
 
-        private static bool AreInSameRun(RemoteSegment first, RemoteSegment second) =>
-            first.NextOffset == second.FirstOffset
-            && first.NextOffset < second.NextOffset
-            && first.Epochs.Length == 1
-            && second.Epochs.Length == 1
-            && first.LastEpoch == second.LastEpoch
-            && first.IsFenced == second.IsFenced
-            && first.IsMetadataRecordLost == second.IsMetadataRecordLost;
+        private static bool AreInSameRun(RemoteSegment first, RemoteSegment second)
+        {
+            var areAdjacent = first.NextOffset == second.FirstOffset && first.NextOffset < second.NextOffset;
+            var haveSameSingleEpoch =
+                first.Epochs.Length == 1 && second.Epochs.Length == 1 && first.LastEpoch == second.LastEpoch;
+            var haveSameFlags =
+                first.IsFenced == second.IsFenced && first.IsMetadataRecordLost == second.IsMetadataRecordLost;
+            return areAdjacent && haveSameSingleEpoch && haveSameFlags;
+        }
     }
 }

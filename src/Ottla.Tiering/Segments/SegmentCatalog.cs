@@ -160,22 +160,40 @@ internal sealed class SegmentCatalog
                 entry.ChangeAll(static segment => segment with { IsFenced = true });
             if (!entry.Segments.TryGetValue(id.Id, out var segment))
                 return;
-            switch (segment.State, newState)
-            {
-                case (SegmentState.CopyStarted, SegmentState.CopyFinished):
-                case (SegmentState.CopyStarted or SegmentState.CopyFinished, SegmentState.DeleteStarted):
-                    // A finished copy gets here only when its deletion starts.
-                    if (segment.State == SegmentState.CopyFinished)
-                        entry.DeletedEnd = Math.Max(entry.DeletedEnd, segment.NextOffset);
-                    var custom = update.CustomMetadata?.ToArray() ?? segment.CustomMetadata;
-                    entry.Replace(segment, segment with { State = newState, CustomMetadata = custom });
-                    break;
-                case (SegmentState.DeleteStarted, SegmentState.DeleteFinished):
-                    entry.Replace(before: segment, after: null);
-                    SegmentCount--;
-                    break;
-            }
+
+            ChangeStateIfAllowed(entry, segment, newState, update);
         }
+    }
+
+    /// <summary>
+    /// The states normally follow each other in the order of <see cref="SegmentState"/>. A deletion may also start
+    /// before the copy has finished. The caller must hold the lock.
+    /// </summary>
+    private void ChangeStateIfAllowed(
+        PartitionEntry entry,
+        RemoteSegment segment,
+        SegmentState newState,
+        RemoteLogSegmentMetadataUpdateRecord update
+    )
+    {
+        if (segment.State == SegmentState.DeleteStarted && newState == SegmentState.DeleteFinished)
+        {
+            entry.Replace(before: segment, after: null);
+            SegmentCount--;
+            return;
+        }
+
+        var isCopying = segment.State == SegmentState.CopyStarted;
+        var isCopied = segment.State == SegmentState.CopyFinished;
+        var finishesCopy = isCopying && newState == SegmentState.CopyFinished;
+        var startsDeletion = (isCopying || isCopied) && newState == SegmentState.DeleteStarted;
+        if (!finishesCopy && !startsDeletion)
+            return;
+
+        if (isCopied && startsDeletion)
+            entry.DeletedEnd = Math.Max(entry.DeletedEnd, segment.NextOffset);
+        var custom = update.CustomMetadata?.ToArray() ?? segment.CustomMetadata;
+        entry.Replace(segment, segment with { State = newState, CustomMetadata = custom });
     }
 
     private sealed class PartitionEntry
