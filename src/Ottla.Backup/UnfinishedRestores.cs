@@ -19,11 +19,8 @@ internal static class UnfinishedRestores
     {
         var topics = (await admin.DescribeAll(cancellation)).Topics.Keys;
         HashSet<string> owners = [];
-        foreach (
-            var chunk in topics
-                .Select(topic => new ConfigResource(ConfigResourceType.Topic, topic))
-                .Chunk(TopicsPerRequest)
-        )
+        var resources = topics.Select(topic => new ConfigResource(ConfigResourceType.Topic, topic));
+        foreach (var chunk in resources.Chunk(TopicsPerRequest))
         {
             var described = await admin.DescribeConfigs(chunk, [ImportState.OwnerName], cancellation);
             var states = described

@@ -78,22 +78,13 @@ internal static class ManifestDelta
         ReadOnlySpan<byte> newText
     )
     {
-        Dictionary<uint, int> positionByChecksum = [];
-        for (var at = 0; at < oldText.Length; at += FirstPiece(oldText[at..]).Length)
-            positionByChecksum.TryAdd(Crc32C.Compute(FirstPiece(oldText[at..])), at);
+        var positionByChecksum = IndexPieces(oldText);
         List<(int Position, int Length)> ranges = [];
         var endOfLastMatch = 0;
         while (!newText.IsEmpty)
         {
-            // Prefer the position that continues the last match. Otherwise, look the piece up by its checksum. A miss
-            // yields position 0 and a collision a wrong position, so the bytes are compared afterwards.
             var piece = FirstPiece(newText);
-            var position = oldText[endOfLastMatch..].StartsWith(piece)
-                ? endOfLastMatch
-                : positionByChecksum.GetValueOrDefault(Crc32C.Compute(piece));
-            if (!oldText[position..].StartsWith(piece))
-                position = LiteralPosition;
-
+            var position = FindPiece(piece, oldText, endOfLastMatch, positionByChecksum);
             if (ranges.Count > 0 && ContinuesRange(ranges[^1], position))
                 ranges[^1] = (ranges[^1].Position, ranges[^1].Length + piece.Length);
             else
@@ -104,6 +95,38 @@ internal static class ManifestDelta
         }
 
         return ranges;
+    }
+
+    /// <summary>Maps the checksum of each piece to the first position at which such a piece begins.</summary>
+    private static Dictionary<uint, int> IndexPieces(ReadOnlySpan<byte> text)
+    {
+        Dictionary<uint, int> positionByChecksum = [];
+        var position = 0;
+        while (position < text.Length)
+        {
+            var piece = FirstPiece(text[position..]);
+            positionByChecksum.TryAdd(Crc32C.Compute(piece), position);
+            position += piece.Length;
+        }
+
+        return positionByChecksum;
+    }
+
+    /// <summary>Returns the position of a piece in the old text, or <see cref="LiteralPosition"/>.</summary>
+    private static int FindPiece(
+        ReadOnlySpan<byte> piece,
+        ReadOnlySpan<byte> oldText,
+        int endOfLastMatch,
+        Dictionary<uint, int> positionByChecksum
+    )
+    {
+        // Prefer the position that continues the last match, so that both pieces form one range.
+        if (oldText[endOfLastMatch..].StartsWith(piece))
+            return endOfLastMatch;
+
+        // An unknown checksum yields position 0, and a collision a wrong position, so the bytes must be compared.
+        var position = positionByChecksum.GetValueOrDefault(Crc32C.Compute(piece));
+        return oldText[position..].StartsWith(piece) ? position : LiteralPosition;
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Ottla.Client.Admin;
 using Ottla.ClusterCopy.State;
 using Ottla.Metadata.Control;
 using Ottla.Protocol.Primitives;
@@ -27,9 +28,7 @@ internal static class ManifestRules
             return "a topic is listed twice";
         if (HasDuplicates(manifest.Groups, group => group.Id) || !manifest.Groups.All(IsValid))
             return "a group is invalid";
-        if (
-            manifest.Acls.Any(acl => acl.Resource.Name is null || acl.Entry.Principal is null || acl.Entry.Host is null)
-        )
+        if (manifest.Acls.Any(IsIncomplete))
             return "an ACL is incomplete";
         if (manifest.Quotas.Any(quota => quota.Entity.Any(entity => entity.Type is null)))
             return "a quota is incomplete";
@@ -37,6 +36,9 @@ internal static class ManifestRules
             return "a schema is invalid";
         return manifest.Topics.Select(WhyInvalid).FirstOrDefault(why => why is not null);
     }
+
+    private static bool IsIncomplete(Acl acl) =>
+        acl.Resource.Name is null || acl.Entry.Principal is null || acl.Entry.Host is null;
 
     private static string? WhyInvalid(SavedTopic topic)
     {

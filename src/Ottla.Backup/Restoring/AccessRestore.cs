@@ -139,9 +139,10 @@ internal sealed class AccessRestore(
     {
         var saved = plan.Manifest.Acls;
         if (!isSelective)
-            AclsToAdd.UnionWith(
-                saved.Where(acl => !AllowsAccessToExcludedTopic(acl)).SelectMany(ApplyRenames).Except(existing)
-            );
+        {
+            var includedAcls = saved.Where(acl => !AllowsAccessToExcludedTopic(acl));
+            AclsToAdd.UnionWith(includedAcls.SelectMany(ApplyRenames).Except(existing));
+        }
         else if (options.RestoresRecords && saved.Except(existing).Any())
             notes.Add(
                 new Note(
@@ -171,6 +172,21 @@ internal sealed class AccessRestore(
         AclsToAdd.UnionWith(
             entriesToAdd.Select(entry => new Acl(new(AclResourceType.Topic, topic.Name, AclPatternType.Literal), entry))
         );
+        WarnIfUsersGainAccess(topic, oldNameEntries, newNameEntries);
+
+        var losesAllAcls = oldNameEntries.Count > 0 && newNameEntries.Count + entriesToAdd.Count == 0;
+        if (losesAllAcls)
+            notes.Add(
+                new Note(
+                    Note.AtRisk,
+                    $"{topic.Name} has no ACL, so with allow.everyone.if.no.acl.found, every user can read it."
+                )
+            );
+    }
+
+    /// <summary>Warns about Allow entries that apply to the topic's restored name, but not to its old name.</summary>
+    private void WarnIfUsersGainAccess(PlannedTopic topic, List<AclEntry> oldNameEntries, List<AclEntry> newNameEntries)
+    {
         var principalsGainingAccess = newNameEntries
             .Except(oldNameEntries)
             .Where(entry => entry.Permission == AclPermission.Allow)
@@ -181,14 +197,6 @@ internal sealed class AccessRestore(
                 new Note(
                     Note.AtRisk,
                     $"These users have rights on {topic.Name} that they lack on {topic.Saved.Name}: {users}."
-                )
-            );
-        var losesAllAcls = oldNameEntries.Count > 0 && newNameEntries.Count + entriesToAdd.Count == 0;
-        if (losesAllAcls)
-            notes.Add(
-                new Note(
-                    Note.AtRisk,
-                    $"{topic.Name} has no ACL, so with allow.everyone.if.no.acl.found, every user can read it."
                 )
             );
     }

@@ -212,20 +212,29 @@ internal sealed class BackupSelector(
                 shouldSuggestCompleteBackup = false;
             }
 
+            ReportTopicsMissingFrom(chosen, other, seenTopicIds);
+        }
+    }
+
+    /// <summary>Adds a note for each selected topic of another backup whose ID has not been seen yet.</summary>
+    /// <param name="seenTopicIds">The topics that the chosen backup has, or that are already reported.</param>
+    private void ReportTopicsMissingFrom(Manifest chosen, Manifest other, HashSet<string> seenTopicIds)
+    {
+        foreach (var topic in options.SelectTopics(other))
+        {
             // The registry's topic is backed up only when its schemas cannot be exported, so its absence is not
             // reported.
-            foreach (var topic in options.SelectTopics(other).Where(topic => topic.Name != RegistryLocator.Topic))
-            {
-                if (!seenTopicIds.Add(topic.Id))
-                    continue;
+            if (topic.Name == RegistryLocator.Topic)
+                continue;
 
-                var what = chosen.Topics.Any(own => own.Name == topic.Name)
-                    ? $"Another topic named {topic.Name}"
-                    : $"Topic {topic.Name}";
-                notes.Add(
-                    new Note(Note.NotRestored, $"{what}, which this backup lacks. Use --backup {other.Id} for it.")
-                );
-            }
+            var isUnseen = seenTopicIds.Add(topic.Id);
+            if (!isUnseen)
+                continue;
+
+            var what = chosen.Topics.Any(own => own.Name == topic.Name)
+                ? $"Another topic named {topic.Name}"
+                : $"Topic {topic.Name}";
+            notes.Add(new Note(Note.NotRestored, $"{what}, which this backup lacks. Use --backup {other.Id} for it."));
         }
     }
 

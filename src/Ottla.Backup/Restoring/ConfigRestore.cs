@@ -88,11 +88,8 @@ internal static class ConfigRestore
             changesByTopic[name].Count > 0 && cluster.Topic(name) is not null
         );
         List<string> problems = [];
-        foreach (
-            var chunk in existingTopicsToChange
-                .Select(name => new ConfigResource(ConfigResourceType.Topic, name))
-                .Chunk(TopicsPerRequest)
-        )
+        var resources = existingTopicsToChange.Select(name => new ConfigResource(ConfigResourceType.Topic, name));
+        foreach (var chunk in resources.Chunk(TopicsPerRequest))
         {
             foreach (var topic in await admin.DescribeConfigs(chunk, RetentionConfigNames, cancellation))
             {

@@ -53,14 +53,7 @@ internal sealed class GroupRestore(
     /// <param name="restoresRecords">If false, the topics exist already, and the offsets must fit them.</param>
     public async Task<IEnumerable<string>> PlanOffsets(BackupStore store, bool restoresRecords)
     {
-        // Keyed by the names in the backup, which the saved offsets use.
-        var partitions = new Dictionary<TopicPartition, PlannedPartition>();
-        foreach (var topic in plan.Topics)
-        {
-            foreach (var (index, planned) in topic.Partitions.Index())
-                partitions.Add(new TopicPartition(topic.Saved.Name, index), planned);
-        }
-
+        var partitions = PlannedPartitionsBySavedName();
         if (!restoresRecords)
             partitions = await ClampToExistingPartitions(partitions);
         var groups = plan
@@ -68,26 +61,49 @@ internal sealed class GroupRestore(
             .ToList();
         if (groups.Count == 0)
             return [];
+
         // Null means that no group needs to be rewound. An empty map rewinds all consumer groups to the log start
         // offsets.
         var offsetsBeforeCut = HasTransactionsBeyondCut(plan.Manifest) ? await ReadOffsetsBeforeCut(store) : null;
         foreach (var group in groups)
-        {
-            var offsets = new List<GroupOffset>();
-            foreach (var saved in group.Offsets)
-            {
-                if (!partitions.TryGetValue(PartitionOf(saved), out var partition))
-                    continue;
-                var offset = OffsetToRestore(group, saved, partition, offsetsBeforeCut);
-
-                // The commit metadata describes the saved offset, so it is dropped if the offset has changed.
-                offsets.Add(new GroupOffset(partition.Target, offset, offset == saved.Offset ? saved.Metadata : ""));
-            }
-
-            Groups.Add(new PlannedGroup(group.Id, group.IsShareGroup, offsets) { Configs = group.Configs });
-        }
+            Groups.Add(PlanGroup(group, partitions, offsetsBeforeCut));
 
         return await FindCommitProblems();
+    }
+
+    /// <summary>The planned partitions, by their names in the backup, which the saved offsets use.</summary>
+    private Dictionary<TopicPartition, PlannedPartition> PlannedPartitionsBySavedName()
+    {
+        var partitions = new Dictionary<TopicPartition, PlannedPartition>();
+        foreach (var topic in plan.Topics)
+        {
+            foreach (var (index, planned) in topic.Partitions.Index())
+                partitions.Add(new TopicPartition(topic.Saved.Name, index), planned);
+        }
+
+        return partitions;
+    }
+
+    /// <summary>Chooses a group's offsets for those of its partitions that are restored.</summary>
+    private static PlannedGroup PlanGroup(
+        SavedGroup group,
+        Dictionary<TopicPartition, PlannedPartition> partitions,
+        Dictionary<(string Group, TopicPartition Partition), long>? offsetsBeforeCut
+    )
+    {
+        var offsets = new List<GroupOffset>();
+        foreach (var saved in group.Offsets)
+        {
+            if (!partitions.TryGetValue(PartitionOf(saved), out var partition))
+                continue;
+            var offset = OffsetToRestore(group, saved, partition, offsetsBeforeCut);
+
+            // The commit metadata describes the saved offset, so it is dropped if the offset has changed.
+            var metadata = offset == saved.Offset ? saved.Metadata : "";
+            offsets.Add(new GroupOffset(partition.Target, offset, metadata));
+        }
+
+        return new PlannedGroup(group.Id, group.IsShareGroup, offsets) { Configs = group.Configs };
     }
 
     /// <summary>Limits a saved offset to the restored range, and rewinds it if the cut removes transactions.</summary>
@@ -289,7 +305,8 @@ internal sealed class GroupRestore(
                 cancellation
             );
             BrokerException.ThrowIf(response.Groups[0].ErrorCode);
-            return (response.Groups[0].AuthorizedOperations & (1 << (int)AclOperation.Read)) != 0;
+            const int readBit = 1 << (int)AclOperation.Read;
+            return (response.Groups[0].AuthorizedOperations & readBit) != 0;
         }
         catch (BrokerException denied) when (denied.Code == ErrorCode.GroupAuthorizationFailed)
         {

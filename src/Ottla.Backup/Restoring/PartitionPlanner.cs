@@ -42,19 +42,14 @@ internal sealed class PartitionPlanner(
         var files = topic.FilesOf(index).ToList();
         var damaged = options.SkipsDamaged ? await FindDamaged(files) : [];
         var end = saved.End;
-        var cutFinder = options.UntilMs is { } untilMs ? new TimeCutFinder(_buffer, untilMs, cancellation) : null;
-        if (cutFinder is not null && await cutFinder.FindCut([.. files.Except(damaged.Keys)], saved.Start) is { } cut)
+        if (options.UntilMs is { } untilMs)
         {
-            end = cut.End;
-            if (cut.OutOfOrderCount > 0)
+            var cutFinder = new TimeCutFinder(_buffer, untilMs, cancellation);
+            if (await cutFinder.FindCut([.. files.Except(damaged.Keys)], saved.Start) is { } cut)
             {
-                notes.Add(
-                    new Note(
-                        Note.Gap,
-                        $"{topic.Name}-{index}: offset {end} has a timestamp after --until, so at least {cut.OutOfOrderCount} "
-                            + "later offset(s) with earlier timestamps are left out. Use a later time to restore them."
-                    )
-                );
+                end = cut.End;
+                if (cut.OutOfOrderCount > 0)
+                    ReportEarlierRecordsAfterCut(topic, index, end, cut.OutOfOrderCount);
             }
         }
 
@@ -63,18 +58,36 @@ internal sealed class PartitionPlanner(
         // records below its start.
         var filesBeforeEnd = saved.Files.Count(file => file.End < end);
         files = [.. files.Take(filesBeforeEnd + 1)];
+
         var damagedFilesInRange = files.Where(damaged.ContainsKey).ToHashSet();
+        foreach (var file in damagedFilesInRange)
+            ReportDamagedFile(topic, damaged[file]);
+
+        var target = new TopicPartition(options.TargetNameOf(topic), index);
+        return new PlannedPartition(target, saved, end, files) { LostFiles = damagedFilesInRange };
+    }
+
+    /// <summary>Timestamps need not be in order, so a cut can also remove records from before `--until`.</summary>
+    private void ReportEarlierRecordsAfterCut(SavedTopic topic, int index, long end, long outOfOrderCount) =>
+        notes.Add(
+            new Note(
+                Note.Gap,
+                $"{topic.Name}-{index}: offset {end} has a timestamp after --until, so at least {outOfOrderCount} "
+                    + "later offset(s) with earlier timestamps are left out. Use a later time to restore them."
+            )
+        );
+
+    private void ReportDamagedFile(SavedTopic topic, string problem)
+    {
         var compactionWarning = topic.IsCompacted
             ? " Keys that were changed or deleted there have their earlier values."
             : "";
-        notes.AddRange(
-            damagedFilesInRange.Select(file => new Note(
+        notes.Add(
+            new Note(
                 Note.Gap,
-                $"{damaged[file]} It is left out, and the transactions that were open before it are aborted.{compactionWarning}"
-            ))
+                $"{problem} It is left out, and the transactions that were open before it are aborted.{compactionWarning}"
+            )
         );
-        var target = new TopicPartition(options.TargetNameOf(topic), index);
-        return new PlannedPartition(target, saved, end, files) { LostFiles = damagedFilesInRange };
     }
 
     /// <summary>
