@@ -216,7 +216,10 @@ internal sealed class MemoryFile(MemoryFileSystem owner, bool canCrash, int page
         EnsureCapacity(to);
         var bytes = _bytes.AsSpan((int)from, (int)(to - from));
         bytes.Clear();
-        var savedCount = (int)Math.Clamp(undo.Position + undo.PreviousBytes.Length - from, 0, bytes.Length);
+
+        // The saved bytes stop at the previous end of the file, which can be before, inside or after this page.
+        var savedEnd = undo.Position + undo.PreviousBytes.Length;
+        var savedCount = (int)Math.Clamp(savedEnd - from, 0, bytes.Length);
         if (savedCount > 0)
             undo.PreviousBytes.AsSpan((int)(from - undo.Position), savedCount).CopyTo(bytes);
     }

@@ -83,7 +83,8 @@ public sealed class Turn
             ResumeOnPool(continuation);
     }
 
-    /// <summary>Runs a continuation on the thread pool, also if the calling thread is in a turn.</summary>
+    /// <summary>Runs a continuation on the thread pool, even if the calling thread is in a turn.</summary>
+    /// <remarks>It schedules the continuation exactly as an await with ForceYielding would.</remarks>
     public static void ResumeOnPool(Action continuation) =>
         Task
             .CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding)

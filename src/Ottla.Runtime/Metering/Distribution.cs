@@ -47,8 +47,10 @@ public sealed class Distribution
             }
 
             var (from, to) = Histogram.BoundsOf(i);
+            var fractionOfBucket = (rank - cumulative) / _counts[i];
+
             // Values are integers, so interpolate up to `to - 1`. A bucket of width 1 then gives its exact value.
-            return from + (to - 1 - from) * ((rank - cumulative) / _counts[i]);
+            return from + (to - 1 - from) * fractionOfBucket;
         }
 
         return 0;

@@ -32,14 +32,21 @@ public sealed class Histogram
     /// <summary>Adds all values recorded so far to a distribution.</summary>
     public void AddTo(Distribution distribution) => distribution.Add(_counts, Volatile.Read(ref _sum));
 
+    /// <summary>
+    /// Returns a value's bucket. The buckets form groups of eight. In group 0, the values 0 to 7 have a bucket each.
+    /// Each later group covers one power of two: group 1 has the values 8 to 15 in buckets of width 1, group 2 has 16
+    /// to 31 in buckets of width 2, and so on.
+    /// </summary>
     internal static int BucketOf(long value)
     {
         if (value < SubBuckets)
             return (int)value;
-        var power = BitOperations.Log2((ulong)value);
-        // The highest set bit selects a group of eight buckets, and the next three bits select the bucket in that
-        // group. For example, the values 16 to 31 share eight buckets of width 2.
-        return (power - SubBucketBits + 1) * SubBuckets + ((int)(value >> (power - SubBucketBits)) & (SubBuckets - 1));
+
+        // The highest set bit selects the group, and the next three bits select the bucket in that group.
+        var widthBits = BitOperations.Log2((ulong)value) - SubBucketBits;
+        var group = widthBits + 1;
+        var indexInGroup = (int)(value >> widthBits) & (SubBuckets - 1);
+        return group * SubBuckets + indexInGroup;
     }
 
     /// <summary>Returns a bucket's inclusive lower and exclusive upper bound.</summary>
@@ -47,8 +54,10 @@ public sealed class Histogram
     {
         if (bucket < SubBuckets)
             return (bucket, bucket + 1);
-        var shift = bucket / SubBuckets - 1;
-        var from = (long)(SubBuckets + bucket % SubBuckets) << shift;
-        return (from, from + (1L << shift));
+        var group = bucket / SubBuckets;
+        var indexInGroup = bucket % SubBuckets;
+        var width = 1L << (group - 1);
+        var from = (SubBuckets + indexInGroup) * width;
+        return (from, from + width);
     }
 }

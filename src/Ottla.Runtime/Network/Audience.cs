@@ -24,20 +24,38 @@ public sealed class Audience(string listenerHost, bool asksNobody = false)
     /// <param name="changes">Whether the request can change state, as a POST can.</param>
     public string? Refuses(string host, bool changes, string? origin, string? fetchSite)
     {
-        var isProxyHost = Proxy?.IsPublicHost(host) == true;
-        if (!isProxyHost && _isLoopback && !IsLocal(StripPort(host)))
-            return $"This address accepts only the host names localhost and 127.0.0.1, not '{Truncate(host)}'. A proxy must set the Host header to one of them.";
-        if (!isProxyHost && asksNobody && IsDomainName(StripPort(host)))
-            return $"Login is disabled, so only localhost, IP addresses and host names without a dot are accepted, not '{Truncate(host)}'.";
+        if (WhyHostIsRejected(host) is { } reason)
+            return reason;
+
         // Reads need no origin check, because the browser does not show the response to a page of another origin.
-        if (!changes)
+        return changes ? WhyChangeIsRejected(host, origin, fetchSite) : null;
+    }
+
+    /// <summary>The check against DNS rebinding. Returns null if the Host header is acceptable.</summary>
+    private string? WhyHostIsRejected(string host)
+    {
+        if (Proxy?.IsPublicHost(host) == true)
             return null;
-        if (origin is not null && !IsSameOrigin(origin, host) && Proxy?.IsPublicOrigin(origin) != true)
+        if (_isLoopback && !IsLocal(StripPort(host)))
+            return $"This address accepts only the host names localhost and 127.0.0.1, not '{Truncate(host)}'. A proxy must set the Host header to one of them.";
+        if (asksNobody && IsDomainName(StripPort(host)))
+            return $"Login is disabled, so only localhost, IP addresses and host names without a dot are accepted, not '{Truncate(host)}'.";
+        return null;
+    }
+
+    /// <summary>The check against cross-site request forgery. Returns null if the change is allowed.</summary>
+    private string? WhyChangeIsRejected(string host, string? origin, string? fetchSite)
+    {
+        if (origin is not null && !IsAllowedOrigin(origin, host))
             return $"Cross-origin changes from '{Truncate(origin)}' are not allowed.";
+
         // A Sec-Fetch-Site of "none" means that the user started the request. Clients other than browsers omit the
         // header.
         return fetchSite is null or "same-origin" or "none" ? null : "Cross-site changes are not allowed.";
     }
+
+    private bool IsAllowedOrigin(string origin, string host) =>
+        IsSameOrigin(origin, host) || Proxy?.IsPublicOrigin(origin) == true;
 
     private static bool IsDomainName(string name) => name.Contains('.') && !IPAddress.TryParse(name, out _);
 
@@ -50,6 +68,7 @@ public sealed class Audience(string listenerHost, bool asksNobody = false)
         string.Equals(name, "localhost", StringComparison.OrdinalIgnoreCase)
         || (IPAddress.TryParse(name, out var address) && IPAddress.IsLoopback(address));
 
+    /// <summary>Removes the port and any IPv6 brackets from a Host header: `[::1]:80` gives `::1`.</summary>
     private static string StripPort(string host)
     {
         if (host.StartsWith('['))

@@ -78,12 +78,7 @@ internal sealed class ConnectionBudget(long limit)
             var fitsProtectedShare = protectedAmount <= limit * 3 / 4;
             if (isProtected && fitsProtectedShare)
                 return;
-            if (!_evictableByAddress.TryGetValue(lease.Address, out var usage))
-                _evictableByAddress[lease.Address] = usage = new();
-            usage.Amount += lease.Amount;
-            _evictableAmount += lease.Amount;
-            lease.EvictionListNode = usage.Leases.AddLast(lease);
-            lease.LastUsed = ++_useCounter;
+            AddToEvictable(lease);
         }
     }
 
@@ -107,6 +102,17 @@ internal sealed class ConnectionBudget(long limit)
         var victim = largest.Oldest;
         Release(victim);
         return victim;
+    }
+
+    /// <summary>Adds a lease as the most recently used of its address. The caller must hold the lock.</summary>
+    private void AddToEvictable(ConnectionLease lease)
+    {
+        if (!_evictableByAddress.TryGetValue(lease.Address, out var usage))
+            _evictableByAddress[lease.Address] = usage = new();
+        usage.Amount += lease.Amount;
+        _evictableAmount += lease.Amount;
+        lease.EvictionListNode = usage.Leases.AddLast(lease);
+        lease.LastUsed = ++_useCounter;
     }
 
     private void RemoveFromEvictable(ConnectionLease lease)

@@ -32,12 +32,12 @@ internal sealed class ConnectionLease : IDisposable
     /// Protects the connection from eviction until the next <see cref="MarkUsed"/>, unless too much of the budget is
     /// already protected.
     /// </summary>
-    public void Protect() => _budget.SetProtected(this, true);
+    public void Protect() => _budget.SetProtected(this, isProtected: true);
 
     /// <summary>
     /// Ends the protection, and makes this the most recently used connection of its address, which is evicted last.
     /// </summary>
-    public void MarkUsed() => _budget.SetProtected(this, false);
+    public void MarkUsed() => _budget.SetProtected(this, isProtected: false);
 
     public void Dispose() => _budget.Release(this);
 }

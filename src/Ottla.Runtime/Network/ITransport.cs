@@ -53,8 +53,8 @@ public interface IByteStream : IDisposable
     int RemotePort { get; }
 
     /// <summary>
-    /// The poller iteration in which the calling thread serves this connection. Null outside one, or if it has no other
-    /// connection to batch work with.
+    /// The poller's current pass over the ready sockets, in which the caller can batch its work with that of other
+    /// connections. Null if the calling thread is not in such a pass, or if no other socket is ready.
     /// </summary>
     Turn? Turn { get; }
 

@@ -12,7 +12,7 @@ internal sealed unsafe class DirectFile(OsFile file) : ReadOnlyFile
 {
     private const int BlockBytes = 4096;
     private const int BufferBytes = (1 << 20) + BlockBytes;
-    private const int InvalidArgument = 22;
+    private const int InvalidArgument = 22; // EINVAL
 
     private void* _buffer = NativeMemory.AlignedAlloc(BufferBytes, BlockBytes);
 
@@ -24,9 +24,13 @@ internal sealed unsafe class DirectFile(OsFile file) : ReadOnlyFile
     public override int Read(long position, Span<byte> buffer)
     {
         ObjectDisposedException.ThrowIf(_buffer is null, this);
+
+        // Round the start down and the end up to block boundaries. For example, a read of 100 bytes at 5,000 reads the
+        // block from 4,096 to 8,192, and skips its first 904 bytes.
         var skipped = (int)(position % BlockBytes);
         var requested = Math.Min(buffer.Length, BufferBytes - skipped);
-        var blocks = new Span<byte>(_buffer, (skipped + requested + BlockBytes - 1) / BlockBytes * BlockBytes);
+        var blockCount = (skipped + requested + BlockBytes - 1) / BlockBytes;
+        var blocks = new Span<byte>(_buffer, blockCount * BlockBytes);
         try
         {
             var count = Math.Clamp(file.Read(position - skipped, blocks) - skipped, 0, requested);

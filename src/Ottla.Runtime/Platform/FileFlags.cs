@@ -5,14 +5,16 @@ namespace Ottla.Runtime.Platform;
 /// <summary>Sets the status flags of an open file on Linux. Each call replaces the earlier flags.</summary>
 internal static partial class FileFlags
 {
-    private const int SetFlags = 4;
-    private const int NoAccessTime = 0x40000;
+    private const int SetFlags = 4; // F_SETFL
+    private const int NoAccessTime = 0x40000; // O_NOATIME
+    private const int DirectOnX64 = 0x4000; // O_DIRECT, whose value depends on the processor
+    private const int DirectOnArm64 = 0x10000;
 
     private static Architecture Processor => RuntimeInformation.ProcessArchitecture;
 
     /// <summary>Sets O_DIRECT.</summary>
     public static bool TryBypassCache(SafeHandle file) =>
-        TrySet(file, Processor == Architecture.X64 ? 0x4000 : 0x10000);
+        TrySet(file, Processor == Architecture.X64 ? DirectOnX64 : DirectOnArm64);
 
     /// <summary>
     /// Sets O_NOATIME, which only the file's owner may do. Without it, each read after a write journals the inode

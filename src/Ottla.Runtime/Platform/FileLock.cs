@@ -106,9 +106,12 @@ internal sealed partial class FileLock : IDisposable
             throw new IOException(refused.Message, refused);
         }
 
+        if (OperatingSystem.IsWindows())
+            return true;
+
         // Use lockf: FileStream.Lock is not supported on macOS, and P/Invoke cannot call the variadic fcntl on Apple
         // silicon.
-        if (OperatingSystem.IsWindows() || LockF(_stream.SafeFileHandle, TryLockCommand, length: 0) == 0)
+        if (LockF(_stream.SafeFileHandle, TryLockCommand, length: 0) == 0)
             return true;
         var error = Marshal.GetLastPInvokeError();
         var isHeldElsewhere = error == WouldBlock || error == AccessDenied;

@@ -81,10 +81,10 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
     {
         // Count the line first and undo that if it does not fit, so that concurrent callers cannot exceed the limit
         // together.
-        var fitsInQueue = AdjustQueueSize(line, 1);
+        var fitsInQueue = AdjustQueueSize(line, lineCountChange: 1);
         if (!fitsInQueue)
         {
-            AdjustQueueSize(line, -1);
+            AdjustQueueSize(line, lineCountChange: -1);
             if (line.IsAudit)
                 Interlocked.Increment(ref _droppedAudit);
             else
@@ -99,12 +99,14 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
 
     /// <summary>
     /// Adds a line to the queue's size (1) or subtracts it (-1), and returns whether the queue is then within its
-    /// limit.
+    /// limit. Audit lines are limited by their characters, because they are never truncated. Other lines are counted.
     /// </summary>
-    private bool AdjustQueueSize(Line line, int change) =>
-        line.IsAudit
-            ? Interlocked.Add(ref _queuedAuditChars, change * line.Message.Length) <= QueuedAuditCharsMax
-            : Interlocked.Add(ref _queuedLineCount, change) <= WaitingMax;
+    private bool AdjustQueueSize(Line line, int lineCountChange)
+    {
+        if (line.IsAudit)
+            return Interlocked.Add(ref _queuedAuditChars, lineCountChange * line.Message.Length) <= QueuedAuditCharsMax;
+        return Interlocked.Add(ref _queuedLineCount, lineCountChange) <= WaitingMax;
+    }
 
     /// <summary>
     /// Formats and writes all queued lines. It takes a lock, because Dispose can call it while the background task
@@ -117,7 +119,7 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
             var text = new StringBuilder();
             while (_lines.TryDequeue(out var line))
             {
-                AdjustQueueSize(line, -1);
+                AdjustQueueSize(line, lineCountChange: -1);
                 line.AddTo(text);
             }
 

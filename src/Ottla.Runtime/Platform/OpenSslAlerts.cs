@@ -31,8 +31,12 @@ internal sealed unsafe partial class OpenSslAlerts : IDisposable
 {
     private const string Ssl = "libssl.so.3";
     private const string Crypto = "libcrypto.so.3";
-    private const int VerifyPeer = 1;
-    private const int FailWithoutCertificate = 2;
+    private const int VerifyPeer = 1; // SSL_VERIFY_PEER
+    private const int FailWithoutCertificate = 2; // SSL_VERIFY_FAIL_IF_NO_PEER_CERT
+
+    // The results of OpenSSL's verify callback.
+    private const int AbortHandshake = 0;
+    private const int ContinueHandshake = 1;
 
     private static readonly SharedTable<nint, OpenSslAlerts> _handshakesBySslHandle = new();
 
@@ -80,22 +84,22 @@ internal sealed unsafe partial class OpenSslAlerts : IDisposable
         _ssl.DangerousRelease();
     }
 
-    /// <summary>OpenSSL calls this for each certificate of the chain, and ends the handshake if it returns 0.</summary>
+    /// <summary>OpenSSL calls this for each certificate of the chain.</summary>
     [UnmanagedCallersOnly]
     private static int OnVerify(int _, nint verifyContext)
     {
         var sslHandle = GetData(verifyContext, SslDataIndex());
         if (!_handshakesBySslHandle.TryGetValue(sslHandle, out var handshake))
-            return 0;
+            return AbortHandshake;
         // The first call has already verified the whole chain.
         if (handshake._isAccepted)
-            return 1;
+            return ContinueHandshake;
         var result = handshake.Verify(verifyContext);
         handshake._isAccepted = result == CertificateVerifyResult.Accepted;
         if (handshake._isAccepted)
-            return 1;
+            return ContinueHandshake;
         SetError(verifyContext, (int)result);
-        return 0;
+        return AbortHandshake;
     }
 
     private CertificateVerifyResult Verify(nint verifyContext)

@@ -82,17 +82,18 @@ public sealed partial class OsProgram : IProgram
         var others = new List<RunningProgram>();
         foreach (var path in Directory.EnumerateDirectories("/proc"))
         {
-            if (
-                !int.TryParse(Path.GetFileName(path), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-                || id == Environment.ProcessId
-            )
+            var directoryName = Path.GetFileName(path);
+            var isProcess = int.TryParse(directoryName, NumberStyles.None, CultureInfo.InvariantCulture, out var id);
+            if (!isProcess || id == Environment.ProcessId)
                 continue;
             try
             {
                 var isSameExecutable = new FileInfo($"{path}/exe").LinkTarget == ownExecutable;
-                if (!isSameExecutable || ReadCommandLine($"{id}") is not { Count: > 0 } commandLine)
+                if (!isSameExecutable)
                     continue;
-                others.Add(new RunningProgram(id, commandLine, new FileInfo($"{path}/cwd").LinkTarget ?? "/"));
+                var commandLine = ReadCommandLine($"{id}");
+                if (commandLine.Count > 0)
+                    others.Add(new RunningProgram(id, commandLine, new FileInfo($"{path}/cwd").LinkTarget ?? "/"));
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {

@@ -62,21 +62,23 @@ public sealed class OsTransport(bool polls = true) : ITransport, IDisposable
         }
         catch (SocketException refused)
         {
-            var where = $"{(host.Length == 0 ? "*" : host)}:{port}";
-            throw new IOException(
-                refused.SocketErrorCode switch
-                {
-                    SocketError.AddressAlreadyInUse =>
-                        $"Cannot listen on {where}: the address is in use. Stop the process that holds it, or choose another port.",
-                    SocketError.AccessDenied =>
-                        $"Cannot listen on {where}: permission denied (ports below 1024 require privileges).",
-                    SocketError.AddressNotAvailable =>
-                        $"Cannot listen on {where}: this machine does not have that address. Correct the host.",
-                    _ => $"Cannot listen on {where}: {refused.Message}.",
-                },
-                refused
-            );
+            throw new IOException(DescribeListenFailure(host, port, refused), refused);
         }
+    }
+
+    private static string DescribeListenFailure(string host, int port, SocketException refused)
+    {
+        var where = $"{(host.Length == 0 ? "*" : host)}:{port}";
+        return refused.SocketErrorCode switch
+        {
+            SocketError.AddressAlreadyInUse =>
+                $"Cannot listen on {where}: the address is in use. Stop the process that holds it, or choose another port.",
+            SocketError.AccessDenied =>
+                $"Cannot listen on {where}: permission denied (ports below 1024 require privileges).",
+            SocketError.AddressNotAvailable =>
+                $"Cannot listen on {where}: this machine does not have that address. Correct the host.",
+            _ => $"Cannot listen on {where}: {refused.Message}.",
+        };
     }
 
     public ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation) =>

@@ -12,17 +12,16 @@ public static partial class PreciseSleep
         if (time <= TimeSpan.Zero)
             return;
 
-        // Windows sleeps in steps of 15.6 ms, so there a shorter wait only yields the processor.
-        if (!OperatingSystem.IsWindows())
-            _ = NanoSleep(
-                [
-                    time.Ticks / TimeSpan.TicksPerSecond,
-                    time.Ticks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick,
-                ],
-                0
-            );
-        else
+        if (OperatingSystem.IsWindows())
+        {
+            // Windows sleeps in steps of 15.6 ms, so a shorter wait only yields the processor.
             Thread.Sleep(time.TotalMilliseconds > 16 ? 1 : 0);
+            return;
+        }
+
+        var seconds = time.Ticks / TimeSpan.TicksPerSecond;
+        var nanoseconds = time.Ticks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick;
+        _ = NanoSleep([seconds, nanoseconds], remaining: 0);
     }
 
     [LibraryImport("libc", EntryPoint = "nanosleep")]

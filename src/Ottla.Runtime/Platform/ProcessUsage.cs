@@ -50,6 +50,7 @@ public static class ProcessUsage
         {
             if (!OperatingSystem.IsLinux())
                 return new(ResidentBytes, ResidentBytes, OpenFiles: 0);
+            // The fields of statm are counts of pages: the total size, the resident pages, and the file-backed ones.
             var pages = File.ReadAllText("/proc/self/statm").Split(' ');
             var resident = long.Parse(pages[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize;
             var fileBacked = long.Parse(pages[2], CultureInfo.InvariantCulture) * Environment.SystemPageSize;

@@ -15,16 +15,22 @@ internal static class SymbolicLinks
         string Follow(string absolute)
         {
             var real = Path.GetPathRoot(absolute)!;
-            foreach (
-                var name in absolute[real.Length..]
-                    .Split(Path.DirectorySeparatorChar, StringSplitOptions.RemoveEmptyEntries)
-            )
+            var names = absolute[real.Length..]
+                .Split(Path.DirectorySeparatorChar, StringSplitOptions.RemoveEmptyEntries);
+            foreach (var name in names)
             {
                 var next = Path.GetFullPath(name, real);
                 var target = new FileInfo(next).LinkTarget;
-                if (target is not null && ++links > LinksMax)
+                if (target is null)
+                {
+                    real = next;
+                    continue;
+                }
+
+                links++;
+                if (links > LinksMax)
                     throw new IOException($"{path} has too many symbolic links");
-                real = target is null ? next : Follow(Path.Combine(real, target));
+                real = Follow(Path.Combine(real, target));
             }
 
             return real;

@@ -6,7 +6,7 @@ namespace Ottla.Runtime.Platform;
 public static partial class Terminal
 {
     private const int StandardOutput = 1;
-    private const nuint GetWindowSize = 0x5413;
+    private const nuint GetWindowSize = 0x5413; // TIOCGWINSZ
 
     /// <summary>The width in columns, or 0 if it is unknown.</summary>
     /// <remarks>
@@ -19,12 +19,12 @@ public static partial class Terminal
         {
             if (!OperatingSystem.IsLinux())
                 return Console.IsOutputRedirected ? 0 : Console.WindowWidth;
-            return Ask(StandardOutput, GetWindowSize, out var size) == 0 ? size.Columns : 0;
+            return Ioctl(StandardOutput, GetWindowSize, out var size) == 0 ? size.Columns : 0;
         }
     }
 
     [LibraryImport("libc", EntryPoint = "ioctl")]
-    private static partial int Ask(int descriptor, nuint request, out WindowSize size);
+    private static partial int Ioctl(int descriptor, nuint request, out WindowSize size);
 
     [StructLayout(LayoutKind.Sequential)]
     private readonly struct WindowSize

@@ -36,9 +36,9 @@ public static class CsvReader
         var (rows, unclosedQuoteLine) = candidates
             .Select(separator => Parse(content, separator))
             .MaxBy(parsed => (parsed.Rows.Count(isData), parsed.Rows.Count(row => row.Cells.Count > 1)));
-        return unclosedQuoteLine is { } line
-            ? throw new TextFormatException(line, "a quoted cell has no closing quote")
-            : rows;
+        if (unclosedQuoteLine is { } line)
+            throw new TextFormatException(line, "a quoted cell has no closing quote");
+        return rows;
     }
 
     private static (List<CsvRow> Rows, int? UnclosedQuoteLine) Parse(string text, char separator)

@@ -123,15 +123,7 @@ public static class JavaProperties
             {
                 var digits = text.Slice(at + 1, Math.Min(HexDigits, text.Length - at - 1));
                 at += digits.Length;
-                const NumberStyles hex = NumberStyles.AllowHexSpecifier;
-                if (
-                    digits.Length == HexDigits
-                    && ushort.TryParse(digits, hex, CultureInfo.InvariantCulture, out var code)
-                )
-                    plain.Append((char)code);
-                else
-                    fault ??=
-                        $"\\u{digits} is an invalid escape: \\u needs four hexadecimal digits, and a literal backslash is written \\\\";
+                AppendUnicodeEscape(plain, digits, ref fault);
                 continue;
             }
 
@@ -151,6 +143,17 @@ public static class JavaProperties
         if (HasUnpairedSurrogate(unescaped))
             fault ??= "it has an unpaired surrogate: characters above \\uFFFF are written as two consecutive escapes";
         return unescaped;
+    }
+
+    /// <summary>Appends the character that the digits after `\u` encode, or reports that they are invalid.</summary>
+    private static void AppendUnicodeEscape(StringBuilder plain, ReadOnlySpan<char> digits, ref string? fault)
+    {
+        var isHex = ushort.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code);
+        if (isHex && digits.Length == HexDigits)
+            plain.Append((char)code);
+        else
+            fault ??=
+                $"\\u{digits} is an invalid escape: \\u needs four hexadecimal digits, and a literal backslash is written \\\\";
     }
 
     private static bool HasUnpairedSurrogate(string text)

@@ -67,17 +67,9 @@ public sealed class LineReader(Stream input)
         var scanned = 0;
         while (!cancellation.IsCancellationRequested)
         {
-            // The previous line was returned at its CR, so skip the LF of a CRLF now.
-            if (_followsCarriageReturn && _unreadStart < _unreadEnd)
-            {
-                if (_buffer[_unreadStart] == '\n')
-                    _unreadStart++;
-                _followsCarriageReturn = false;
-            }
-
-            var ending = _buffer
-                .AsSpan(_unreadStart + scanned, _unreadEnd - _unreadStart - scanned)
-                .IndexOfAny((byte)'\n', (byte)'\r');
+            SkipLineFeedOfCrLf();
+            var unscanned = _buffer.AsSpan(_unreadStart + scanned, _unreadEnd - _unreadStart - scanned);
+            var ending = unscanned.IndexOfAny((byte)'\n', (byte)'\r');
             if (ending >= 0)
                 return TakeLine(scanned + ending, hasEnding: true);
             scanned = _unreadEnd - _unreadStart;
@@ -95,6 +87,19 @@ public sealed class LineReader(Stream input)
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// A line that ends with CRLF is returned at its CR, because the LF may not have arrived yet. This skips that LF
+    /// once the next byte is available.
+    /// </summary>
+    private void SkipLineFeedOfCrLf()
+    {
+        if (!_followsCarriageReturn || _unreadStart >= _unreadEnd)
+            return;
+        if (_buffer[_unreadStart] == '\n')
+            _unreadStart++;
+        _followsCarriageReturn = false;
     }
 
     private byte[] TakeLine(int length, bool hasEnding)

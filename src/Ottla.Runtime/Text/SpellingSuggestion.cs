@@ -9,9 +9,11 @@ internal static class SpellingSuggestion
     public static string? FindClosest(string word, IEnumerable<string> names, int editsMax = int.MaxValue)
     {
         string? nearest = null;
-        var bestDistance = Math.Clamp(word.Length / 3, 1, editsMax) + 1;
+        var allowedDistance = Math.Clamp(word.Length / 3, 1, editsMax);
+        var bestDistance = allowedDistance + 1;
         foreach (var name in names)
         {
+            // The distance is at least the difference in length.
             if (Math.Abs(word.Length - name.Length) >= bestDistance)
                 continue;
             var distance = EditDistance(word, name);
@@ -29,6 +31,7 @@ internal static class SpellingSuggestion
     /// <summary>Counts insertions, deletions, substitutions and swaps of adjacent characters.</summary>
     private static int EditDistance(string a, string b)
     {
+        // rows[i, j] is the distance between the first i characters of a and the first j characters of b.
         var rows = new int[a.Length + 1, b.Length + 1];
         for (var i = 0; i <= a.Length; i++)
             rows[i, 0] = i;
@@ -39,7 +42,8 @@ internal static class SpellingSuggestion
             for (var j = 1; j <= b.Length; j++)
             {
                 var replaced = rows[i - 1, j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1);
-                rows[i, j] = Math.Min(replaced, Math.Min(rows[i - 1, j], rows[i, j - 1]) + 1);
+                var insertedOrDeleted = Math.Min(rows[i - 1, j], rows[i, j - 1]) + 1;
+                rows[i, j] = Math.Min(replaced, insertedOrDeleted);
                 var isSwap = i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1];
                 if (isSwap)
                     rows[i, j] = Math.Min(rows[i, j], rows[i - 2, j - 2] + 1);

@@ -71,13 +71,11 @@ internal static partial class LinuxSocketCalls
     /// <summary>
     /// The offset of the data field in struct epoll_event, which is packed on x86 and naturally aligned elsewhere.
     /// </summary>
-    private static readonly int EventDataOffset = RuntimeInformation.ProcessArchitecture
-        is Architecture.X64
-            or Architecture.X86
-        ? 4
-        : 8;
+    private static readonly int EventDataOffset = IsX86Family ? 4 : 8;
 
-    public static readonly int EventBytes = EventDataOffset + 8;
+    public static readonly int EventBytes = EventDataOffset + sizeof(long);
+
+    private static bool IsX86Family => RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.X86;
 
     public static Descriptor NewEpoll() => DescriptorOrThrow(EpollCreate(CloseOnExec), "epoll_create1");
 

@@ -48,10 +48,11 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
             _readiness.Reset();
             if (TryAccept(out var isOutOfResources) is { } accepted)
                 return accepted;
+
+            // Check _closed again before waiting for readiness, because the reset may have discarded the signal of a
+            // concurrent Dispose.
             if (isOutOfResources)
                 await Task.Delay(OsServerSocket.DescriptorShortageBackoff).ConfigureAwait(false);
-            // Check _closed again before waiting, because the reset may have discarded the signal of a concurrent
-            // Dispose.
             else if (!_closed)
                 await _readiness.Wait().ConfigureAwait(false);
         }
@@ -103,12 +104,7 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
             }
 
             var error = Marshal.GetLastPInvokeError();
-            isOutOfResources =
-                error
-                    is LinuxSocketCalls.TooManyFiles
-                        or LinuxSocketCalls.TooManyFilesInSystem
-                        or LinuxSocketCalls.NoBuffers
-                        or LinuxSocketCalls.NoMemory;
+            isOutOfResources = IsResourceShortage(error);
             // After any other error, the peer has aborted before the accept, so try the next connection.
             if (isOutOfResources || error == LinuxSocketCalls.WouldBlock)
                 return null;
@@ -116,6 +112,13 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
 
         return null;
     }
+
+    private static bool IsResourceShortage(int error) =>
+        error
+            is LinuxSocketCalls.TooManyFiles
+                or LinuxSocketCalls.TooManyFilesInSystem
+                or LinuxSocketCalls.NoBuffers
+                or LinuxSocketCalls.NoMemory;
 
     private PolledStream? TryCreateStream(Descriptor accepted, ReadOnlySpan<byte> address)
     {
@@ -131,7 +134,10 @@ internal sealed class PolledServerSocket : IServerSocket, IPolled
         }
     }
 
-    /// <summary>Reads a struct sockaddr_in or sockaddr_in6.</summary>
+    /// <summary>
+    /// Reads a struct sockaddr_in or sockaddr_in6. Both start with the family and the port, two bytes each. An IPv4
+    /// address follows directly. An IPv6 address follows a flow label of four bytes, and precedes the scope ID.
+    /// </summary>
     private static (string Host, int Port) ParsePeerAddress(ReadOnlySpan<byte> address)
     {
         var port = BinaryPrimitives.ReadUInt16BigEndian(address[2..]);

@@ -27,15 +27,25 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
 
     private const int NoDataYet = -1;
 
+    /// <summary>The epoll events that mean that the connection is closed in both directions, or has failed.</summary>
+    private const uint DisconnectEvents = LinuxSocketCalls.EpollHangUp | LinuxSocketCalls.EpollError;
+
+    /// <summary>The epoll events that mean that the peer will send nothing more.</summary>
+    private const uint EndOfInputEvents = LinuxSocketCalls.EpollPeerClosed | DisconnectEvents;
+
     private readonly Descriptor _socket;
     private readonly Poller _poller;
     private readonly Readiness _readable = new();
     private readonly Readiness _writable = new();
     private readonly long _registrationId;
+    private volatile Turn? _turnOfLastEvent;
+
+    // The pending receive: the cached delegate that retries it, its result, and the caller's buffer.
     private readonly Action _retryReceive;
     private ManualResetValueTaskSourceCore<int> _receiveResult;
     private Memory<byte> _receiveBuffer;
-    private volatile Turn? _turnOfLastEvent;
+
+    // The sources of PeerClosed and PeerGone. Each is created when its token is first read.
     private CancellationTokenSource? _peerClosedSource;
     private CancellationTokenSource? _peerGoneSource;
 
@@ -133,23 +143,14 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
 
     public void OnEvents(uint events, Turn turn)
     {
-        const uint EndOfInputEvents =
-            LinuxSocketCalls.EpollPeerClosed | LinuxSocketCalls.EpollHangUp | LinuxSocketCalls.EpollError;
         _turnOfLastEvent = turn;
         if ((events & EndOfInputEvents) != 0)
-        {
-            _hasPeerFinishedSending = true;
-            _isFullyDisconnected |= (events & (LinuxSocketCalls.EpollHangUp | LinuxSocketCalls.EpollError)) != 0;
-            // Write the flags before reading the sources. The token getters do the reverse, so one side always cancels.
-            Interlocked.MemoryBarrier();
-            if (_isFullyDisconnected)
-                _peerGoneSource?.Cancel();
-            _peerClosedSource?.Cancel();
-        }
+            OnEndOfInput(isDisconnected: (events & DisconnectEvents) != 0);
 
+        // A close or a failure also wakes the pending operations that it affects, so that they can report it.
         if ((events & (LinuxSocketCalls.EpollIn | EndOfInputEvents)) != 0)
             _readable.Signal();
-        if ((events & (LinuxSocketCalls.EpollOut | LinuxSocketCalls.EpollHangUp | LinuxSocketCalls.EpollError)) != 0)
+        if ((events & (LinuxSocketCalls.EpollOut | DisconnectEvents)) != 0)
             _writable.Signal();
     }
 
@@ -183,6 +184,18 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
         short token,
         ValueTaskSourceOnCompletedFlags flags
     ) => _receiveResult.OnCompleted(continuation, state, token, flags);
+
+    private void OnEndOfInput(bool isDisconnected)
+    {
+        _hasPeerFinishedSending = true;
+        _isFullyDisconnected |= isDisconnected;
+
+        // Write the flags before reading the sources. The token getters do the reverse, so one side always cancels.
+        Interlocked.MemoryBarrier();
+        if (_isFullyDisconnected)
+            _peerGoneSource?.Cancel();
+        _peerClosedSource?.Cancel();
+    }
 
     /// <summary>
     /// Completes the pending receive if the socket has data. Otherwise it registers itself to run again when the poller
@@ -309,6 +322,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     /// </summary>
     private int TrySend(ReadOnlySpan<byte> bytes, bool more)
     {
+        var flags = more ? LinuxSocketCalls.MsgNoSignal | LinuxSocketCalls.MsgMore : LinuxSocketCalls.MsgNoSignal;
         var sent = 0;
         while (sent < bytes.Length)
         {
@@ -317,13 +331,7 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
             _writable.Reset();
             try
             {
-                var count = (int)
-                    LinuxSocketCalls.Send(
-                        _socket,
-                        bytes[sent..],
-                        bytes.Length - sent,
-                        more ? LinuxSocketCalls.MsgNoSignal | LinuxSocketCalls.MsgMore : LinuxSocketCalls.MsgNoSignal
-                    );
+                var count = (int)LinuxSocketCalls.Send(_socket, bytes[sent..], bytes.Length - sent, flags);
                 if (count >= 0)
                 {
                     sent += count;

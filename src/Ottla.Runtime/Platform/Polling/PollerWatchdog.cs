@@ -95,7 +95,7 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
     public void OnTurnStarted()
     {
         // The caller has just incremented its turn counter. The barrier orders that write before the read of the flag.
-        // Check clears the flag and then reads the counters, so at least one side sees the other's write.
+        // TryMarkAsleep clears the flag and then reads the counters, so at least one side sees the other's write.
         Interlocked.MemoryBarrier();
         if (_isAwake)
             return;
@@ -152,15 +152,24 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
             onOverloaded();
         if (isActive)
             return true;
+
+        var isAsleep = TryMarkAsleep();
+        return !isAsleep;
+    }
+
+    /// <summary>
+    /// Clears the awake flag, so that the next turn wakes the watchdog. Returns false, with the flag set again, if a
+    /// turn has begun since the last check: that turn may have seen the flag still set, and so sent no wake-up.
+    /// </summary>
+    private bool TryMarkAsleep()
+    {
         _isAwake = false;
         Interlocked.MemoryBarrier();
-
-        // A turn that began meanwhile saw the flag still set, and so did not wake this thread.
         var hasNewTurn = Array.Exists(_threads, thread =>
             thread.TurnBoundaryCount != thread.CountsAtLastCheck.TurnBoundaries
         );
         if (hasNewTurn)
             _isAwake = true;
-        return hasNewTurn;
+        return !hasNewTurn;
     }
 }
