@@ -49,8 +49,14 @@ public sealed class Connection : IDisposable
     /// </summary>
     private readonly IConnectionOwner? _owner;
     private readonly Lock _lock = new();
+
+    /// <summary>The requests that await a response, in request order. They may not have been written yet.</summary>
     private readonly List<PendingRequest> _inFlight = [];
+
+    /// <summary>The serialized requests that the send loop has not written yet.</summary>
     private readonly Queue<RequestFrame> _outgoing = new();
+
+    /// <summary>A request takes a slot before it is queued, and releases it when it completes or fails.</summary>
     private readonly SemaphoreSlim _inFlightSlots = new(InFlightMax, InFlightMax);
     private readonly ITimer _timer;
 
@@ -62,6 +68,8 @@ public sealed class Connection : IDisposable
 
     private bool _isSendLoopRunning;
     private int _lastCorrelationId;
+
+    /// <summary>Why the connection was closed. It is null while the connection is open.</summary>
     private LinkError? _closeReason;
     private SaslSession? _sasl;
 
@@ -139,10 +147,17 @@ public sealed class Connection : IDisposable
     /// An error message suffix if the peer may have closed the connection for lack of SASL. Before authentication, a
     /// SASL listener responds to ApiVersions and closes the connection on any other request.
     /// </summary>
-    private string SaslHint =>
-        !_hasServedRequest && _platform.Security?.Sasl is null && Versions != PeerVersions.Unknown
-            ? " at the first request: the listener may require SASL (security.protocol)"
-            : "";
+    private string SaslHint
+    {
+        get
+        {
+            var hasOnlyNegotiatedVersions = !_hasServedRequest && Versions != PeerVersions.Unknown;
+            var usesSasl = _platform.Security?.Sasl is not null;
+            return hasOnlyNegotiatedVersions && !usesSasl
+                ? " at the first request: the listener may require SASL (security.protocol)"
+                : "";
+        }
+    }
 
     /// <summary>Connects and negotiates API versions.</summary>
     public static ValueTask<Opened> Open(
@@ -150,7 +165,7 @@ public sealed class Connection : IDisposable
         LinkOptions options,
         NetworkPlatform platform,
         CancellationToken cancellation
-    ) => Open(address, options, platform, null, cancellation);
+    ) => Open(address, options, platform, owner: null, cancellation);
 
     /// <summary>Connects and negotiates API versions, and reports the connection's events to an owner.</summary>
     public static async ValueTask<Opened> Open(
@@ -327,10 +342,13 @@ public sealed class Connection : IDisposable
             return ValueTask.FromException<Answer<TResponse>>(serializationError);
         }
 
-        if (error is null)
-            return cancellation.CanBeCanceled ? pending.WaitUnlessCanceled(cancellation) : new(pending.Response);
-        _inFlightSlots.Release();
-        return ValueTask.FromResult(new Answer<TResponse>(error));
+        if (error is not null)
+        {
+            _inFlightSlots.Release();
+            return ValueTask.FromResult(new Answer<TResponse>(error));
+        }
+
+        return cancellation.CanBeCanceled ? pending.WaitUnlessCanceled(cancellation) : new(pending.Response);
     }
 
     /// <summary>Pauses sending for the peer's throttle time, capped at the request timeout.</summary>
@@ -409,9 +427,7 @@ public sealed class Connection : IDisposable
             // The response comes after those of earlier requests, which may be allowed to take longer.
             foreach (var earlier in _inFlight)
                 pending.Deadline = Math.Max(pending.Deadline, earlier.Deadline);
-            _inFlight.Add(pending);
-            if (pending.Deadline < _timerDeadline)
-                SetTimer(pending.Deadline);
+            AddInFlight(pending);
         }
 
         // Start waiting before the request is sent, so that even an immediate response is checked on the receiving
@@ -532,9 +548,7 @@ public sealed class Connection : IDisposable
                 // The remaining throttle time does not count against the request's timeout.
                 if (_throttledUntil > 0)
                     pending.Deadline += Math.Max(0, _throttledUntil - _platform.Time.GetTimestamp());
-                _inFlight.Add(pending);
-                if (pending.Deadline < _timerDeadline)
-                    SetTimer(pending.Deadline);
+                AddInFlight(pending);
             }
             else
             {
@@ -562,8 +576,8 @@ public sealed class Connection : IDisposable
             while (true)
             {
                 RequestFrame? frame;
-                bool hasMore,
-                    mustLogIn;
+                bool hasMore;
+                bool mustLogIn;
                 var throttle = new Deadline(_platform.Time, Volatile.Read(ref _throttledUntil));
                 if (!throttle.Passed)
                     await throttle.Pause(throttle.Left, CancellationToken.None).ConfigureAwait(false);
@@ -646,6 +660,14 @@ public sealed class Connection : IDisposable
         _owner?.Answered();
     }
 
+    /// <summary>Adds a request, and moves the timer up to its deadline if needed. The caller holds the lock.</summary>
+    private void AddInFlight(PendingRequest pending)
+    {
+        _inFlight.Add(pending);
+        if (pending.Deadline < _timerDeadline)
+            SetTimer(pending.Deadline);
+    }
+
     private PendingRequest? RemoveInFlight(int correlationId)
     {
         lock (_lock)
@@ -701,33 +723,41 @@ public sealed class Connection : IDisposable
             if (_closeReason is not null)
                 return;
             var now = _platform.Time.GetTimestamp();
-            var next = _inFlight.Count == 0 ? _idleDeadline : NoDeadline;
+
+            // The idle deadline applies only while no request is in flight.
+            var nextDeadline = _inFlight.Count == 0 ? _idleDeadline : NoDeadline;
+            var isIdleTooLong = nextDeadline <= now;
             foreach (var pending in _inFlight)
             {
                 if (pending.Deadline <= now)
                     expired ??= pending;
                 else
-                    next = Math.Min(next, pending.Deadline);
+                    nextDeadline = Math.Min(nextDeadline, pending.Deadline);
             }
 
-            if (expired is null && next > now)
+            if (expired is null && !isIdleTooLong)
             {
-                if (next != NoDeadline)
-                    SetTimer(next);
+                if (nextDeadline != NoDeadline)
+                    SetTimer(nextDeadline);
                 return;
             }
         }
 
-        // No request has expired, so the idle deadline has.
         if (expired is null)
-        {
-            Abort(
-                new LinkError(LinkFailure.ClosedHere, Address, $"The idle connection to {Address} was closed"),
-                isIntentional: true
-            );
-            return;
-        }
+            CloseAsIdle();
+        else
+            AbortAfterTimeout(expired);
+    }
 
+    private void CloseAsIdle() =>
+        Abort(
+            new LinkError(LinkFailure.ClosedHere, Address, $"The idle connection to {Address} was closed"),
+            isIntentional: true
+        );
+
+    /// <summary>Fails the expired request as timed out, and all other requests as closed locally.</summary>
+    private void AbortAfterTimeout(PendingRequest expired)
+    {
         var text = $"{Address} did not respond to {expired.Key} before the timeout";
         expired.Fail(new LinkError(LinkFailure.TimedOut, Address, text));
         Abort(new LinkError(LinkFailure.ClosedHere, Address, $"The connection to {Address} was aborted: {text}"));

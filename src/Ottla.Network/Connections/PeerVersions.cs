@@ -68,15 +68,19 @@ public sealed class PeerVersions
             return (null, firstReply.Error);
         if (firstReply.Message.ErrorCode != ErrorCode.UnsupportedVersion)
             return FromResponse(connection, firstReply.Message);
-        var peerMaxVersion = firstReply
-            .Message.ApiKeys.Find(served => served.ApiKey == (short)ApiKey.ApiVersions)
-            ?.MaxVersion
-            ?? 0;
-        var fallbackVersion = Math.Clamp(peerMaxVersion, (short)0, VersionWithoutIdentityCheck);
+        var fallbackVersion = FallbackVersionOf(firstReply.Message);
         using var fallbackReply = await connection
             .Send(api, fallbackVersion, request, deadline, cancellation)
             .ConfigureAwait(false);
         return fallbackReply.HasMessage ? FromResponse(connection, fallbackReply.Message) : (null, fallbackReply.Error);
+    }
+
+    /// <summary>The version for the second attempt: the peer's highest, or 0 if its response lists none.</summary>
+    private static short FallbackVersionOf(ApiVersionsResponse rejection)
+    {
+        var peerRange = rejection.ApiKeys.Find(served => served.ApiKey == (short)ApiKey.ApiVersions);
+        var peerMaxVersion = peerRange?.MaxVersion ?? 0;
+        return Math.Clamp(peerMaxVersion, (short)0, VersionWithoutIdentityCheck);
     }
 
     private static (PeerVersions? Versions, LinkError? Error) FromResponse(
@@ -84,25 +88,17 @@ public sealed class PeerVersions
         ApiVersionsResponse response
     )
     {
+        var address = connection.Address;
         if (response.ErrorCode == ErrorCode.RebootstrapRequired)
-            return (
-                null,
-                new LinkError(
-                    LinkFailure.OtherNode,
-                    connection.Address,
-                    $"{connection.Address} is now a different node, or belongs to a different cluster"
-                )
-            );
+        {
+            var text = $"{address} is now a different node, or belongs to a different cluster";
+            return (null, new LinkError(LinkFailure.OtherNode, address, text));
+        }
+
         if (response.ErrorCode != ErrorCode.None)
         {
-            return (
-                null,
-                new LinkError(
-                    LinkFailure.UnsupportedVersion,
-                    connection.Address,
-                    $"{connection.Address} did not return its API versions: {response.ErrorCode.ProtocolName()}"
-                )
-            );
+            var text = $"{address} did not return its API versions: {response.ErrorCode.ProtocolName()}";
+            return (null, new LinkError(LinkFailure.UnsupportedVersion, address, text));
         }
 
         var ranges = new Dictionary<ApiKey, VersionRange>(response.ApiKeys.Count);

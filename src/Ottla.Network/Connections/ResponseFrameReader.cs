@@ -47,20 +47,7 @@ internal sealed class ResponseFrameReader(
             _unreadEnd += count;
         }
 
-        var length = BinaryPrimitives.ReadInt32BigEndian(_buffer.AsSpan(_unreadStart));
-        if (
-            _isFirstFrame
-            && ProtocolDetector.DescribeOtherProtocol(_buffer.AsSpan(_unreadStart, LengthBytes)) is { } otherProtocol
-        )
-            throw new OtherProtocolException(otherProtocol);
-        _isFirstFrame = false;
-        if (length < FrameBytesMin || length > frameBytesMax)
-            throw new MalformedMessageException(
-                $"a response of {length:N0} bytes; the allowed range is {FrameBytesMin} to {frameBytesMax:N0}"
-            );
-        if (hasMemoryFor?.Invoke(length) == false)
-            throw new IOException($"not enough memory for a response of {length:N0} bytes");
-        _unreadStart += LengthBytes;
+        var length = ReadFrameLength();
         var frame = new ResponseFrame(length, bufferPool);
         try
         {
@@ -72,6 +59,25 @@ internal sealed class ResponseFrameReader(
             frame.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Consumes the length prefix from the buffer, and throws if such a frame must not be received.</summary>
+    private int ReadFrameLength()
+    {
+        var prefix = _buffer.AsSpan(_unreadStart, LengthBytes);
+        if (_isFirstFrame && ProtocolDetector.DescribeOtherProtocol(prefix) is { } otherProtocol)
+            throw new OtherProtocolException(otherProtocol);
+        _isFirstFrame = false;
+
+        var length = BinaryPrimitives.ReadInt32BigEndian(prefix);
+        if (length < FrameBytesMin || length > frameBytesMax)
+            throw new MalformedMessageException(
+                $"a response of {length:N0} bytes; the allowed range is {FrameBytesMin} to {frameBytesMax:N0}"
+            );
+        if (hasMemoryFor?.Invoke(length) == false)
+            throw new IOException($"not enough memory for a response of {length:N0} bytes");
+        _unreadStart += LengthBytes;
+        return length;
     }
 
     private async ValueTask Fill(ResponseFrame frame)

@@ -44,10 +44,8 @@ internal static class StreamConnector
         }
         catch (ConnectException connectFailure)
         {
-            return (
-                null,
-                new LinkError(FailureOf(connectFailure.Fault), address, connectFailure.Message, connectFailure)
-            );
+            var failure = FailureOf(connectFailure.Fault);
+            return (null, new LinkError(failure, address, connectFailure.Message, connectFailure));
         }
         catch (IOException failed)
         {
@@ -55,27 +53,13 @@ internal static class StreamConnector
         }
         catch (ArgumentException invalidAddress)
         {
-            return (
-                null,
-                new LinkError(
-                    LinkFailure.UnknownName,
-                    address,
-                    $"{address} is not a valid address: {invalidAddress.Message}",
-                    invalidAddress
-                )
-            );
+            var text = $"{address} is not a valid address: {invalidAddress.Message}";
+            return (null, new LinkError(LinkFailure.UnknownName, address, text, invalidAddress));
         }
         catch (OperationCanceledException timedOut) when (!cancellation.IsCancellationRequested)
         {
-            return (
-                null,
-                new LinkError(
-                    LinkFailure.TimedOut,
-                    address,
-                    $"{address} did not accept a connection within {timeoutMs} ms",
-                    timedOut
-                )
-            );
+            var text = $"{address} did not accept a connection within {timeoutMs} ms";
+            return (null, new LinkError(LinkFailure.TimedOut, address, text, timedOut));
         }
     }
 
@@ -101,15 +85,8 @@ internal static class StreamConnector
             if (failure is not TlsException)
             {
                 var hint = stream.HasReceived ? "" : ": the listener may not use TLS";
-                return (
-                    null,
-                    new LinkError(
-                        LinkFailure.Reset,
-                        address,
-                        $"{address} closed the connection during the TLS handshake{hint}",
-                        failure
-                    )
-                );
+                var closedText = $"{address} closed the connection during the TLS handshake{hint}";
+                return (null, new LinkError(LinkFailure.Reset, address, closedText, failure));
             }
 
             var text = $"The TLS handshake with {address} failed: {failure.Message}";

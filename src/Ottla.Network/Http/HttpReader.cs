@@ -82,7 +82,7 @@ public sealed class HttpReader(IByteStream stream)
             }
 
             // Skip the trailers.
-            await ReadHeaders(0).ConfigureAwait(false);
+            await ReadHeaders(headBytesRead: 0).ConfigureAwait(false);
         }
         else if (head["Content-Length"] is { } length)
         {
@@ -145,17 +145,21 @@ public sealed class HttpReader(IByteStream stream)
             headBytesRead += line.Length;
             if (headBytesRead > HeadBytesMax)
                 throw HeadTooLongError();
-            if (
-                line.Split(':', 2) is not [var name, var value]
-                || name.Length == 0
-                || name.AsSpan().ContainsAny(' ', '\t')
-            )
-                throw new HttpFormatException("A header is invalid.");
-            headers[name] = headers.TryGetValue(name, out var earlier) ? $"{earlier}, {value.Trim()}" : value.Trim();
+            AddHeader(headers, line);
         }
 
         return headers;
     }
+
+    /// <summary>Parses a header line. A repeated header's value is appended to the earlier one.</summary>
+    private static void AddHeader(Dictionary<string, string> headers, string line)
+    {
+        if (line.Split(':', 2) is not [var name, var value] || !IsValidHeaderName(name))
+            throw new HttpFormatException("A header is invalid.");
+        headers[name] = headers.TryGetValue(name, out var earlier) ? $"{earlier}, {value.Trim()}" : value.Trim();
+    }
+
+    private static bool IsValidHeaderName(string name) => name.Length > 0 && !name.AsSpan().ContainsAny(' ', '\t');
 
     private async ValueTask<string> ReadLine()
     {

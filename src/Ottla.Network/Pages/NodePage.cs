@@ -34,7 +34,7 @@ public sealed class NodePage
         string path,
         int bytesMax,
         CancellationToken cancellation
-    ) => Get(transport, address, path, bytesMax, null, null, cancellation);
+    ) => Get(transport, address, path, bytesMax, tls: null, token: null, cancellation);
 
     /// <summary>
     /// The same over HTTPS if <paramref name="tls"/> is set, and with a bearer token if <paramref name="token"/> is.
