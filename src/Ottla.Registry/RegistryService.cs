@@ -106,9 +106,11 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
         try
         {
             if (forwardedWrite is not null)
-                return PeerMessages.Reply(
-                    await WriteAsLeader(forwardedWrite, earlier: null, cancellation).ConfigureAwait(false)
-                );
+            {
+                var response = await WriteAsLeader(forwardedWrite, earlier: null, cancellation).ConfigureAwait(false);
+                return PeerMessages.Reply(response);
+            }
+
             if (fromOffset == PeerMessages.LeadershipCheckOffset)
                 await topic.ConfirmLeadership(cancellation).ConfigureAwait(false);
             return PeerMessages.Reply(topic.Read(fromOffset));

@@ -39,7 +39,8 @@ internal static class Md5
 
     private static void ProcessBlocks(Span<uint> state, ReadOnlySpan<byte> blocks)
     {
-        for (var sines = _sines; !blocks.IsEmpty; blocks = blocks[BlockBytes..])
+        var sines = _sines;
+        for (; !blocks.IsEmpty; blocks = blocks[BlockBytes..])
         {
             var (a, b, c, d) = (state[0], state[1], state[2], state[3]);
             for (var step = 0; step < sines.Length; step++)
@@ -53,8 +54,8 @@ internal static class Md5
                     2 => (b ^ c ^ d, (3 * step) + 5),
                     _ => (c ^ (b | ~d), 7 * step),
                 };
-                var sum =
-                    a + mixed + sines[step] + BinaryPrimitives.ReadUInt32LittleEndian(blocks[(4 * (word & 15))..]);
+                var input = BinaryPrimitives.ReadUInt32LittleEndian(blocks[(sizeof(uint) * (word & 15))..]);
+                var sum = a + mixed + sines[step] + input;
                 // Each round cycles through its own four shifts.
                 var shift = Shifts[(4 * round) + (step & 3)];
                 var nextB = b + BitOperations.RotateLeft(sum, shift);

@@ -96,11 +96,7 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
             : [previous];
         foreach (var version in newestFirst)
         {
-            if (
-                groupProperty is not null
-                && DataContract.Of(version.Content).MetadataProperty(groupProperty)
-                    != contract.MetadataProperty(groupProperty)
-            )
+            if (groupProperty is not null && !IsInSameGroup(version, contract, groupProperty))
                 continue;
             var old = _stored.Parse(version);
             var oldSchemaLabel = $"version {version.Version}";
@@ -114,6 +110,9 @@ internal sealed class CompatibilityApi(RegistryState state, RestRequest request,
 
         return (null, reasons);
     }
+
+    private static bool IsInSameGroup(SchemaVersion version, DataContract contract, string groupProperty) =>
+        DataContract.Of(version.Content).MetadataProperty(groupProperty) == contract.MetadataProperty(groupProperty);
 
     private static List<string> ReservedFieldConflicts(
         SubmittedSchema submitted,

@@ -33,12 +33,8 @@ internal sealed class ConfigMemberValidator(SubjectAccess access, string? subjec
             (SubjectSettings.AliasConfigName, JsonValueKind.String) => ValidateAlias(value.ToString()),
             ("compatibilityGroup", JsonValueKind.String) => value.ToString(),
             ("compatibilityPolicy", JsonValueKind.String) when value.ValueEquals("STRICT") => value.ToString(),
-            ("defaultMetadata" or "overrideMetadata", JsonValueKind.Object) => DataContractValidator
-                .Validate(DataContract.Of(value, null))
-                .Metadata,
-            ("defaultRuleSet" or "overrideRuleSet", JsonValueKind.Object) => DataContractValidator
-                .Validate(DataContract.Of(null, value))
-                .RuleSet,
+            ("defaultMetadata" or "overrideMetadata", JsonValueKind.Object) => ValidateMetadata(value),
+            ("defaultRuleSet" or "overrideRuleSet", JsonValueKind.Object) => ValidateRuleSet(value),
 
             // Accept `false` for an unknown config: it turns off a feature that this registry does not have anyway.
             (_, JsonValueKind.False) => null,
@@ -59,6 +55,12 @@ internal sealed class ConfigMemberValidator(SubjectAccess access, string? subjec
         access.Require(Operation.AlterConfigs, target);
         return alias;
     }
+
+    private static JsonObject? ValidateMetadata(JsonElement metadata) =>
+        DataContractValidator.Validate(DataContract.Of(metadata, ruleSet: null)).Metadata;
+
+    private static JsonObject? ValidateRuleSet(JsonElement ruleSet) =>
+        DataContractValidator.Validate(DataContract.Of(metadata: null, ruleSet)).RuleSet;
 
     private static string ValidateLevel(JsonElement value) =>
         Array.Find(_levels, level => level.Equals(value.ToString(), StringComparison.OrdinalIgnoreCase))

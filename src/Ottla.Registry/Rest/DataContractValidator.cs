@@ -97,13 +97,9 @@ internal static class DataContractValidator
         var hasTwoActions = $"{rule["onSuccess"]}{rule["onFailure"]}".Contains(',', StringComparison.Ordinal);
         if (hasTwoActions && $"{rule["mode"]}" is not ("" or "WRITEREAD" or "UPDOWN"))
             return "two actions need the mode WRITEREAD or UPDOWN";
-        return FindEnumError(rule, "kind", "TRANSFORM", ["TRANSFORM", "CONDITION"])
-            ?? FindEnumError(
-                rule,
-                "mode",
-                "WRITEREAD",
-                isMigration ? ["UPGRADE", "DOWNGRADE", "UPDOWN"] : ["WRITE", "READ", "WRITEREAD"]
-            );
+        string[] allowedModes = isMigration ? ["UPGRADE", "DOWNGRADE", "UPDOWN"] : ["WRITE", "READ", "WRITEREAD"];
+        return FindEnumError(rule, "kind", defaultValue: "TRANSFORM", ["TRANSFORM", "CONDITION"])
+            ?? FindEnumError(rule, "mode", defaultValue: "WRITEREAD", allowedModes);
     }
 
     /// <summary>Returns a message if the member, or its default when it is missing, is not an allowed value.</summary>

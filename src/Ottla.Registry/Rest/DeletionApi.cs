@@ -46,11 +46,8 @@ internal sealed class DeletionApi(RegistryState state, RestRequest request, Subj
         Authorize(subject);
         // For a soft delete, `latest` means the latest version that is not deleted. An explicit number also finds a
         // soft-deleted version, so that the error below can report that it is already deleted.
-        var version = _stored.RequireVersion(
-            subject,
-            number,
-            withDeleted: _isPermanent || StoredSchemas.ParseVersionNumber(number) is not null
-        );
+        var hasExplicitNumber = StoredSchemas.ParseVersionNumber(number) is not null;
+        var version = _stored.RequireVersion(subject, number, withDeleted: _isPermanent || hasExplicitNumber);
         var what = $"Subject '{subject}' Version {version.Version}";
         if (_isPermanent && !version.IsDeleted)
             throw new RestException(
@@ -71,7 +68,7 @@ internal sealed class DeletionApi(RegistryState state, RestRequest request, Subj
 
     public Decision DeleteContext(string name)
     {
-        access.Require(Operation.AlterConfigs, null);
+        access.Require(Operation.AlterConfigs, subject: null);
         var context = SubjectNames.PrefixOfContext(name);
         new SubjectSettings(state, context).RequireWritable();
         if (state.Subjects().Any(subject => SubjectNames.ContextOf(subject) == context))
@@ -127,5 +124,5 @@ internal sealed class DeletionApi(RegistryState state, RestRequest request, Subj
     private IEnumerable<RegistryRecord> SettingTombstones(string subject, params string[] types) =>
         types
             .Where(type => state.FindSetting(type, subject) is not null)
-            .Select(type => RegistryRecord.Of(type, subject, null));
+            .Select(type => RegistryRecord.Of(type, subject, value: null));
 }

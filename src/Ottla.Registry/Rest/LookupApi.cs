@@ -54,24 +54,32 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     public RestResponse Schemas() =>
         RestResponse.Ok(writer =>
         {
-            // With `aliases=true`, also list the subjects to which the matching aliases point, and show each subject's
-            // aliases. An alias is part of a subject's config, so only a subject that has a config can be an alias.
-            string[] possibleAliases = request.QueryFlag("aliases") ? state.ScopesWithSetting(RecordKey.Config) : [];
-            var aliasesByTarget = FilterSubjects(possibleAliases)
-                .ToLookup(subject => new SubjectSettings(state, subject).AliasTarget);
-            var targets = aliasesByTarget.Select(group => group.Key).OfType<string>().Where(access.MayRead);
-            var versions = FilterSubjects(state.Subjects())
-                .Union(targets)
+            var aliasesByTarget = RequestedAliasesByTarget();
+            var aliasTargets = aliasesByTarget.Select(group => group.Key).OfType<string>().Where(access.MayRead);
+            var subjects = FilterSubjects(state.Subjects())
+                .Union(aliasTargets)
                 .OrderBy(SubjectNames.ContextOf, StringComparer.Ordinal)
-                .ThenBy(subject => subject, StringComparer.Ordinal)
-                .SelectMany(ListedVersions);
+                .ThenBy(subject => subject, StringComparer.Ordinal);
+            var versions = subjects.SelectMany(ListedVersions);
             if (request.QueryValue("ruleType") is { } type)
                 versions = versions.Where(one => DataContract.Of(one.Content).HasRuleOfType(type));
+
             writer.WriteStartArray();
             foreach (var version in request.Page(versions))
                 _storedSchemas.WriteVersion(writer, version, withId: true, [.. aliasesByTarget[version.Subject]]);
             writer.WriteEndArray();
         });
+
+    /// <summary>
+    /// With `aliases=true`, a list of schemas also includes the subjects to which the matching aliases point, and shows
+    /// each subject's aliases. Without it, the result is empty. Subjects that are not aliases are under the key null.
+    /// </summary>
+    private ILookup<string?, string> RequestedAliasesByTarget()
+    {
+        // An alias is part of a subject's config, so only a subject that has a config can be an alias.
+        string[] possibleAliases = request.QueryFlag("aliases") ? state.ScopesWithSetting(RecordKey.Config) : [];
+        return FilterSubjects(possibleAliases).ToLookup(subject => new SubjectSettings(state, subject).AliasTarget);
+    }
 
     public RestResponse Versions(string subject)
     {
@@ -199,25 +207,26 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
     private SchemaVersion FindById(string id)
     {
         // An ID that is not a number becomes -1, which matches no schema.
-        var requested = new SchemaId(
-            int.TryParse(id, CultureInfo.InvariantCulture, out var number) ? number : -1,
-            null
-        );
+        var idNumber = int.TryParse(id, CultureInfo.InvariantCulture, out var number) ? number : -1;
+        var requested = new SchemaId(idNumber, null);
         var hint = SubjectHint;
-        var inHintedSubject = state.Find(hint, requested);
-        if (inHintedSubject is null && hint.Length > 0)
-            inHintedSubject = state
-                .VersionsWithId(requested)
-                .Find(match => SubjectNames.WithoutContext(match.Subject) == hint);
+        var inHintedSubject = FindInHintedSubject(hint, requested);
         if (inHintedSubject is not null && access.MayRead(inHintedSubject.Subject))
             return inHintedSubject;
+
         // Within a context, an ID means the same schema in every subject, so any readable subject will do.
-        var versions = ReadableVersionsInContext(
-            inHintedSubject?.Context ?? SubjectNames.ContextOf(hint),
-            requested,
-            id
-        );
+        var context = inHintedSubject?.Context ?? SubjectNames.ContextOf(hint);
+        var versions = ReadableVersionsInContext(context, requested, id);
         return versions.FirstOrDefault(match => !match.IsDeleted) ?? versions.First();
+    }
+
+    /// <summary>Looks in the subject that the client named, and then in that subject of any other context.</summary>
+    private SchemaVersion? FindInHintedSubject(string hint, SchemaId requested)
+    {
+        var found = state.Find(hint, requested);
+        if (found is not null || hint.Length == 0)
+            return found;
+        return state.VersionsWithId(requested).Find(match => SubjectNames.WithoutContext(match.Subject) == hint);
     }
 
     /// <summary>The readable subject versions that have this schema ID.</summary>

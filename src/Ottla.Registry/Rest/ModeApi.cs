@@ -48,13 +48,20 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
     /// <summary>Sets the mode. A request with an empty body removes it.</summary>
     public Decision Set()
     {
-        access.Require(Operation.AlterConfigs, null);
+        access.Require(Operation.AlterConfigs, subject: null);
         if (subject is not null && !SubjectNames.IsValid(subject))
             throw RestException.BadSubject();
         var body = request.ParseJsonBody();
         if (body.Count == 0)
-            return new(ModeResponse(null), HasOwnMode ? [Tombstone(subject)] : []);
+            return new(ModeResponse(mode: null), HasOwnMode ? [Tombstone(subject)] : []);
+
         var mode = body.GetValueOrDefault("mode").ToString().ToUpperInvariant();
+        RequireAllowedMode(mode);
+        return new(ModeResponse(mode), [RegistryRecord.Of(RecordKey.Mode, subject, new() { ["mode"] = mode })]);
+    }
+
+    private void RequireAllowedMode(string mode)
+    {
         if (!_modes.Contains(mode))
             throw new RestException(
                 RestException.InvalidMode,
@@ -62,15 +69,14 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
             );
         if (mode == ForwardMode && subject != SubjectNames.GlobalContext)
             throw new RestException(RestException.InvalidMode, "Forward mode only supported on global level");
+
         // Imported schema IDs could collide with existing ones, so switching to IMPORT needs an empty scope unless it
         // is forced.
         var mustBeEmpty = mode == ImportMode && !_settings.IsImporting && !request.QueryFlag("force");
-        bool IsLiveInScope(string name) => IsInScope(name) && state.LatestVersion(name, withDeleted: false) is not null;
         if (mustBeEmpty && state.Subjects().Any(IsLiveInScope))
             throw RestException.Refused(
                 "Cannot import since found existing subjects. Add force=true to import beside them."
             );
-        return new(ModeResponse(mode), [RegistryRecord.Of(RecordKey.Mode, subject, new() { ["mode"] = mode })]);
     }
 
     /// <summary>
@@ -79,7 +85,7 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
     /// </summary>
     public Decision Delete()
     {
-        access.Require(Operation.AlterConfigs, null);
+        access.Require(Operation.AlterConfigs, subject: null);
         var isRecursive = request.QueryFlag("recursive");
         if (!HasOwnMode && !IsGlobal && !isRecursive)
             throw RestException.NoSubject(subject!);
@@ -92,9 +98,12 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
         return new(ModeResponse(previousMode), [.. scopes.Distinct().Select(Tombstone)]);
     }
 
+    private bool IsLiveInScope(string name) =>
+        IsInScope(name) && state.LatestVersion(name, withDeleted: false) is not null;
+
     private bool IsInScope(string name) => IsGlobal || name == subject || SubjectNames.ContextOf(name) == subject;
 
-    private static RegistryRecord Tombstone(string? scope) => RegistryRecord.Of(RecordKey.Mode, scope, null);
+    private static RegistryRecord Tombstone(string? scope) => RegistryRecord.Of(RecordKey.Mode, scope, value: null);
 
     private static RestResponse ModeResponse(string? mode) =>
         RestResponse.Ok(mode is null ? new JsonObject() : new() { ["mode"] = mode });

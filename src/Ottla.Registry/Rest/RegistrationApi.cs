@@ -107,18 +107,8 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         access.Require(Operation.Describe, subject);
         var withDeleted = request.QueryFlag("deleted");
         var found = _storedSchemas.FindInAnyContext(subject, access, candidate =>
-        {
-            if (state.LatestVersion(candidate, withDeleted) is not { } latest)
-                return null;
-            var submitted = new SubmittedSchema(state, request, access, candidate);
-            var search = new VersionSearch(state, submitted, withDeleted);
-            // From the strictest match to the most lenient: the contract as sent, the contract that a registration
-            // would store, only the parts that were sent, and a Protobuf descriptor as an older release stored it.
-            return search.Find(submitted.Contract)
-                ?? search.Find(submitted.EffectiveContractAfter(latest))
-                ?? search.FindIgnoringOmittedParts()
-                ?? search.FindLegacyDescriptor();
-        });
+            FindSubmitted(candidate, withDeleted)
+        );
         if (found is not null)
             return _storedSchemas.VersionResponse(found) with
             {
@@ -127,6 +117,22 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         throw state.LatestVersion(subject, withDeleted) is null
             ? NoSubject(subject)
             : new RestException(SchemaNotFound, "Schema not found.");
+    }
+
+    /// <summary>Finds the version of a subject that has the request's schema. Returns null if there is none.</summary>
+    private SchemaVersion? FindSubmitted(string subject, bool withDeleted)
+    {
+        if (state.LatestVersion(subject, withDeleted) is not { } latest)
+            return null;
+        var submitted = new SubmittedSchema(state, request, access, subject);
+        var search = new VersionSearch(state, submitted, withDeleted);
+
+        // From the strictest match to the most lenient: the contract as sent, the contract that a registration would
+        // store, only the parts that were sent, and a Protobuf descriptor as an older release stored it.
+        return search.Find(submitted.Contract)
+            ?? search.Find(submitted.EffectiveContractAfter(latest))
+            ?? search.FindIgnoringOmittedParts()
+            ?? search.FindLegacyDescriptor();
     }
 
     /// <summary>
@@ -154,8 +160,7 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         if (submitted.MustBeLatest)
         {
             var matchesAsSent = !hasConfiguredContract && submitted.Contract.MatchesStored(latest);
-            var hasSameContract =
-                matchesAsSent || contract.WithVersionProperty(latest.Version).IsSameAs(DataContract.Of(latest.Content));
+            var hasSameContract = matchesAsSent || WouldBeStoredAs(contract, latest);
             return hasSameContract && search.HasSubmittedSchema(latest) ? latest : null;
         }
 
@@ -165,6 +170,10 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         var inheritsVersionProperty = contract.VersionProperty != submitted.Contract.VersionProperty;
         return search.Find(inheritsVersionProperty ? contract.WithoutVersionProperty() : contract);
     }
+
+    /// <summary>Whether the contract, with the version's number added to its metadata, is that version's own.</summary>
+    private static bool WouldBeStoredAs(DataContract contract, SchemaVersion version) =>
+        contract.WithVersionProperty(version.Version).IsSameAs(DataContract.Of(version.Content));
 
     /// <summary>
     /// An explicit version number acts as a compare-and-set, so a second request for the same number must normally
@@ -248,9 +257,13 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
         old.IsDeleted
         && new SubjectSettings(state, old.Subject).IsImporting
         && state.Referrers(old).Count == 0
-        && !submitted
-            .ContentAsSent.ToSource(submitted.Subject)
-            .References.Any(one => one.Subject == old.Subject && one.Version == old.Version);
+        && !RefersTo(submitted, old);
+
+    private static bool RefersTo(SubmittedSchema submitted, SchemaVersion version)
+    {
+        var references = submitted.ContentAsSent.ToSource(submitted.Subject).References;
+        return references.Any(one => one.Subject == version.Subject && one.Version == version.Version);
+    }
 
     /// <summary>Builds the records that add a version, and the response that describes it.</summary>
     private Decision AddVersion(string subject, int version, int id, SchemaContent content)
@@ -268,14 +281,11 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
 
         // Permanently delete this subject's older soft-deleted versions with the same ID, which the new version
         // replaces. The new version's record comes first, so that the ID can be resolved at all times.
-        records.AddRange(
-            state
-                .VersionsWithId(new SchemaId(id, null))
-                .Where(old =>
-                    old.Subject == subject && old.IsDeleted && old.Version < version && state.Referrers(old).Count == 0
-                )
-                .Select(RegistryRecord.HardDelete)
-        );
+        bool IsReplaced(SchemaVersion old) =>
+            old.Subject == subject && old.IsDeleted && old.Version < version && state.Referrers(old).Count == 0;
+        var replaced = state.VersionsWithId(new SchemaId(id, null)).Where(IsReplaced);
+        records.AddRange(replaced.Select(RegistryRecord.HardDelete));
+
         var addedVersion = SchemaVersion.Read(subject, version, record.Value!);
         return new Decision(_storedSchemas.VersionResponse(addedVersion), records);
     }

@@ -117,16 +117,8 @@ internal static class RestRoutes
     private static Handler? FindHandler(string method, string[] path) =>
         (method, Array.ConvertAll(path, SubjectNames.WithoutDefaultContext)) switch
         {
-            ("GET" or "POST", []) => (_, _, _) =>
-                RestResponse.Ok(new JsonObject()) with
-                {
-                    RequiredFreshness = Freshness.Any,
-                },
-            ("GET", ["schemas", "types"]) => (_, _, _) =>
-                RestResponse.List([Schema.JsonFormat, Schema.ProtobufFormat, Schema.AvroFormat]) with
-                {
-                    RequiredFreshness = Freshness.Any,
-                },
+            ("GET" or "POST", []) => (_, _, _) => RootResponse(),
+            ("GET", ["schemas", "types"]) => (_, _, _) => SchemaTypesResponse(),
             ("GET", ["contexts"]) => Lookup(api => api.Contexts()),
             ("GET", ["schemas"]) => Lookup(api => api.Schemas()),
             ("GET", ["schemas", "ids", var id]) => Lookup(api => api.ById(id, isTextOnly: false)),
@@ -177,6 +169,18 @@ internal static class RestRoutes
             ("PUT", _) => (state, request, access) => new ModeApi(state, request, access, subject).Set(),
             ("DELETE", _) => (state, request, access) => new ModeApi(state, request, access, subject).Delete(),
             _ => null,
+        };
+
+    private static RestResponse RootResponse() =>
+        RestResponse.Ok(new JsonObject()) with
+        {
+            RequiredFreshness = Freshness.Any,
+        };
+
+    private static RestResponse SchemaTypesResponse() =>
+        RestResponse.List([Schema.JsonFormat, Schema.ProtobufFormat, Schema.AvroFormat]) with
+        {
+            RequiredFreshness = Freshness.Any,
         };
 
     private static Handler Lookup(Func<LookupApi, Decision> run) =>

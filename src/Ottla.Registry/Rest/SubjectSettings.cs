@@ -4,6 +4,10 @@ using Ottla.Registry.State;
 
 namespace Ottla.Registry.Rest;
 
+/// <summary>
+/// A compatibility level of the schema registry: NONE, or BACKWARD, FORWARD or FULL with an optional _TRANSITIVE. FULL
+/// is both backward and forward.
+/// </summary>
 internal readonly record struct CompatibilityLevel(string Name)
 {
     public bool IsBackward => Name != "NONE" && !Name.StartsWith("FORWARD", StringComparison.Ordinal);

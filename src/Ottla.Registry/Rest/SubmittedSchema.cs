@@ -177,18 +177,25 @@ internal sealed class SubmittedSchema
     {
         try
         {
-            return Array.ConvertAll(SchemaReference.ListOf(_body.GetValueOrDefault("references")), reference =>
-            {
-                var target = SubjectNames.Resolve(reference.Subject, Subject);
-                access.Require(Operation.Describe, target);
-                // Version -1 refers to the latest version.
-                var latest = reference.Version == -1 ? _state.LatestVersion(target, withDeleted: false) : null;
-                return latest is null ? reference : reference with { Version = latest.Version };
-            });
+            var references = SchemaReference.ListOf(_body.GetValueOrDefault("references"));
+            return Array.ConvertAll(references, reference => AuthorizeAndPinVersion(reference, access));
         }
         catch (FormatException invalid)
         {
             throw new SchemaException(invalid.Message);
         }
+    }
+
+    /// <summary>
+    /// Requires the right to read the referenced subject, and replaces version -1 with the latest version's number.
+    /// </summary>
+    private SchemaReference AuthorizeAndPinVersion(SchemaReference reference, SubjectAccess access)
+    {
+        var target = SubjectNames.Resolve(reference.Subject, Subject);
+        access.Require(Operation.Describe, target);
+        if (reference.Version != -1)
+            return reference;
+        var latest = _state.LatestVersion(target, withDeleted: false);
+        return latest is null ? reference : reference with { Version = latest.Version };
     }
 }

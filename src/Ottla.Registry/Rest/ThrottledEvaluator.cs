@@ -5,10 +5,13 @@ namespace Ottla.Registry.Rest;
 
 /// <summary>
 /// Limits how many expensive schema registry requests are evaluated at once, so that they do not take the CPU from
-/// cheap reads or from the broker. Evaluating a request yields a decision: its response and the records to append to
-/// `_schemas`. A slot is a permit of one of three semaphores, for parsing, for full listings and for compatibility
-/// checks. Cheap requests need no slot. It is thread-safe.
+/// cheap reads or from the broker. It is thread-safe.
 /// </summary>
+/// <remarks>
+/// Evaluating a request yields a <see cref="Decision"/>: its response and the records to append to `_schemas`. There is
+/// one semaphore for each kind of expensive work: parsing a schema, listing the whole registry, and checking
+/// compatibility. A slot is a permit of one of them. Cheap requests need no slot.
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphores hold no system resource.")]
 internal sealed class ThrottledEvaluator
 {

@@ -112,9 +112,13 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         var mayBeInlined = version.Content.References.Length > 0 && submitted.ContentAsSent.References.Length == 0;
         if (mayBeInlined || version.Fingerprints is not null)
             return true;
-        var isAmongNewestUnparsed = _unparsedSeen++ < AlwaysParsedCount;
-        if (isAmongNewestUnparsed)
-            return true;
+        var isAmongNewestUnparsed = _unparsedSeen < AlwaysParsedCount;
+        _unparsedSeen++;
+        return isAmongNewestUnparsed || ContainsRequiredWords(version);
+    }
+
+    private bool ContainsRequiredWords(SchemaVersion version)
+    {
         var text = version.Content.TextJson.Span;
         var words = RequiredWords;
         for (var at = 0; at < words.Count; at++)
@@ -172,9 +176,12 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         );
     }
 
-    private static string[] WordsOf(string text) =>
-        new string([.. text.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_' ? letter : ' ')]).Split(
-            ' ',
-            StringSplitOptions.RemoveEmptyEntries
-        );
+    /// <summary>Splits a text into its runs of ASCII letters, digits and underscores.</summary>
+    private static string[] WordsOf(string text)
+    {
+        var wordsAndSpaces = new string([.. text.Select(letter => IsWordCharacter(letter) ? letter : ' ')]);
+        return wordsAndSpaces.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    private static bool IsWordCharacter(char letter) => char.IsAsciiLetterOrDigit(letter) || letter == '_';
 }

@@ -128,9 +128,8 @@ public sealed partial class RegistryListener(
             }
         }
 
-        await connection
-            .Respond(BuildResponseHead(response, request, keepsAlive), response.Body, request?.Method == "HEAD")
-            .ConfigureAwait(false);
+        var head = BuildResponseHead(response, request, keepsAlive);
+        await connection.Respond(head, response.Body, omitsBody: request?.Method == "HEAD").ConfigureAwait(false);
         return keepsAlive;
     }
 
@@ -141,22 +140,15 @@ public sealed partial class RegistryListener(
     {
         var origin = request.Headers["Origin"];
 
-        // Unless a login is required, only the origin check keeps a web page that a local user visits from using the
-        // registry.
+        // Without a login, only this check keeps a web page that a local user visits from using the registry. With a
+        // login, it applies only to requests that have an Origin header, which browsers send.
+        if (security.RequiresLogin && origin is null)
+            return null;
+
+        var requestHost = request.Headers["Host"] ?? "localhost";
         var isMutating = request.Method is not ("GET" or "HEAD");
-        var checksOrigin = !security.RequiresLogin || origin is not null;
-        if (checksOrigin)
-        {
-            var refusalReason = _hostOriginPolicy.Refuses(
-                request.Headers["Host"] ?? "localhost",
-                isMutating,
-                origin,
-                null
-            );
-            if (refusalReason is not null)
-                return RestResponse.Error(403, refusalReason);
-        }
-        return null;
+        var refusalReason = _hostOriginPolicy.Refuses(requestHost, isMutating, origin, fetchSite: null);
+        return refusalReason is null ? null : RestResponse.Error(403, refusalReason);
     }
 
     /// <summary>Returns null if the client is logged in afterwards, and otherwise the error response.</summary>

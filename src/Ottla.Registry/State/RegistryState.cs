@@ -38,9 +38,8 @@ internal sealed class RegistryState
     private Dictionary<int, List<SchemaVersion>>? _byTextHash;
 
     /// <summary>
-    /// The highest schema ID from a NOOP record that names no context. Such
-    /// a record keeps the IDs of deleted schemas from being reused. Their context is unknown, so this value applies to
-    /// all contexts.
+    /// The highest schema ID from a NOOP record that names no context. Such a record keeps the IDs of deleted schemas
+    /// from being reused. Their context is unknown, so this value applies to all contexts.
     /// </summary>
     private int _maxIdOfUnknownContext;
     private long _bytes;
@@ -165,11 +164,11 @@ internal sealed class RegistryState
             return FindLast(subject, version => version.Guid == id.Guid);
         lock (_gate)
         {
-            if (
-                !_byId.TryGetValue(number, out var versionsWithId)
-                || !_versionsBySubject.TryGetValue(subject, out var versions)
-            )
+            if (!_byId.TryGetValue(number, out var versionsWithId))
                 return null;
+            if (!_versionsBySubject.TryGetValue(subject, out var versions))
+                return null;
+
             // Search the shorter of the two lists.
             return versionsWithId.Count <= versions.Count
                 ? versionsWithId.Where(candidate => candidate.Subject == subject).MaxBy(candidate => candidate.Version)
@@ -292,25 +291,34 @@ internal sealed class RegistryState
                 SetSetting(key, value is null ? (JsonElement?)null : JsonElement.Parse(json));
                 break;
             case { Type: RecordKey.DeleteSubject, Subject: { } subject } when value is not null:
-                // Soft-delete the subject's versions up to the given number.
-                var lastDeletedVersion = JsonElement.Parse(json).GetProperty("version").GetInt32();
-                UpdateVersions([subject], old =>
-                    old.Version <= lastDeletedVersion ? old with { IsDeleted = true } : old
-                );
+                SoftDeleteUpTo(subject, lastVersion: JsonElement.Parse(json).GetProperty("version").GetInt32());
                 break;
             case { Type: RecordKey.ClearSubject } when value is not null:
-                // Permanently remove the soft-deleted versions.
-                UpdateVersions(key.Subject is null ? Subjects() : [key.Subject], old => old.IsDeleted ? null : old);
+                RemoveSoftDeleted(key.Subject is null ? Subjects() : [key.Subject]);
                 break;
-            // Ottla stores the highest assigned ID in a NOOP record, which other registries ignore.
             case { Type: RecordKey.Noop }:
-                var isJsonObject = json is [(byte)'{', ..];
-                if (!isJsonObject || !JsonElement.Parse(json).TryGetProperty(RegistryRecord.MaxIdName, out var id))
-                    break;
-                lock (_gate)
-                    RaiseMaxId(key.Subject is null ? null : SubjectNames.ContextOf(key.Subject), id.GetInt32());
+                ApplyHighestIdMarker(key, json);
                 break;
         }
+    }
+
+    private void SoftDeleteUpTo(string subject, int lastVersion) =>
+        UpdateVersions([subject], old => old.Version <= lastVersion ? old with { IsDeleted = true } : old);
+
+    private void RemoveSoftDeleted(string[] subjects) => UpdateVersions(subjects, old => old.IsDeleted ? null : old);
+
+    /// <summary>
+    /// Ottla stores the highest assigned ID in a NOOP record, which other registries ignore. A NOOP record without that
+    /// ID has no effect.
+    /// </summary>
+    private void ApplyHighestIdMarker(RecordKey key, ReadOnlySpan<byte> json)
+    {
+        var isJsonObject = json is [(byte)'{', ..];
+        if (!isJsonObject || !JsonElement.Parse(json).TryGetProperty(RegistryRecord.MaxIdName, out var id))
+            return;
+        var context = key.Subject is null ? null : SubjectNames.ContextOf(key.Subject);
+        lock (_gate)
+            RaiseMaxId(context, id.GetInt32());
     }
 
     /// <summary>
@@ -372,12 +380,10 @@ internal sealed class RegistryState
         if (_byGuid is { } byGuid)
             UpdateIndex(byGuid, version.Guid, version, isAdded);
         foreach (var reference in version.Content.References)
-            UpdateIndex(
-                _referrers,
-                (SubjectNames.Resolve(reference.Subject, version.Subject), reference.Version),
-                version,
-                isAdded
-            );
+        {
+            var referencedSubject = SubjectNames.Resolve(reference.Subject, version.Subject);
+            UpdateIndex(_referrers, (referencedSubject, reference.Version), version, isAdded);
+        }
     }
 
     private static void UpdateIndex<TKey>(

@@ -44,18 +44,17 @@ internal static class PeerMessages
 
     /// <summary>The offset of a read, or the request of a write.</summary>
     /// <exception cref="MalformedMessageException">It is neither.</exception>
-    public static (long From, RestRequest? Write) ParseRequest(ReadOnlyMemory<byte> message) =>
-        Split(message) switch
-        {
-            ([ReadKind, var from], _) when long.TryParse(from, out var offset) && offset >= 0 => (offset, null),
-            ([WriteKind, var method, var target], var body) => (
-                0,
-                new RestRequest(method, target, body).AsAliasResolved()
-            ),
-            _ => throw new MalformedMessageException(
-                "an Envelope that is not for the schema registry; brokers serve no other"
-            ),
-        };
+    public static (long From, RestRequest? Write) ParseRequest(ReadOnlyMemory<byte> message)
+    {
+        var (words, body) = Split(message);
+        if (words is [ReadKind, var from] && long.TryParse(from, out var offset) && offset >= 0)
+            return (From: offset, Write: null);
+
+        // The node that forwards a write has already resolved its alias.
+        if (words is [WriteKind, var method, var target])
+            return (From: 0, Write: new RestRequest(method, target, body).AsAliasResolved());
+        throw new MalformedMessageException("an Envelope that is not for the schema registry; brokers serve no other");
+    }
 
     /// <exception cref="StoreException">The leader reports a failure.</exception>
     public static TopicChunk ParseChunk(ReadOnlyMemory<byte> reply)

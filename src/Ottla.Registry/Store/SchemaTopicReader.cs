@@ -132,10 +132,12 @@ internal sealed partial class SchemaTopicReader(
         }
     }
 
-    /// <summary>
-    /// Waits for the previous read, and then replays up to the high watermark. It starts again from offset 0 if the
-    /// topic was recreated or truncated, or if compaction has removed unread records.
-    /// </summary>
+    /// <summary>Waits for the previous read, and then replays the topic up to the high watermark.</summary>
+    /// <remarks>
+    /// An incremental read adds new records to the published state. A full load starts at offset 0 with an empty state,
+    /// and publishes it only at the end. An incremental read turns into a full load if the topic was recreated or
+    /// truncated, or if compaction has removed records that were not read here.
+    /// </remarks>
     private async Task<LoadedState> ReadAfter(Task previous)
     {
         // Always yield, because the caller holds the lock. A failure of the previous read concerns only its own
@@ -163,10 +165,12 @@ internal sealed partial class SchemaTopicReader(
             var mustReload = wasRecreated || wasTruncated;
             if (!mustReload)
             {
+                var replayedCount = Replay(loaded, chunk.Batches, retainsChunk);
+                var offsetCount = chunk.Next - loaded.EndOffset;
+
                 // A gap means that compaction removed records that were not read here, and one of them may have been a
                 // tombstone for a version that is in this state. A full load starts empty, so gaps do not affect it.
-                var replayedCount = Replay(loaded, chunk.Batches, retainsChunk);
-                var hasGap = replayedCount != chunk.Next - loaded.EndOffset;
+                var hasGap = replayedCount != offsetCount;
                 mustReload = hasGap && !isFullLoad;
             }
 
