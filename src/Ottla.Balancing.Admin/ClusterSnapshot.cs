@@ -123,45 +123,10 @@ public sealed class ClusterSnapshot
     public ClusterLayout Layout(IReadOnlyCollection<int> drained, bool ignoreRacks = false)
     {
         var brokerIds = _logDirsByBroker.Keys.Concat(OfflineBrokers).Order();
-        return new ClusterLayout([.. brokerIds.Select(BuildBrokerLayout)], _partitions)
+        return new ClusterLayout([.. brokerIds.Select(id => BuildBrokerLayout(id, drained, ignoreRacks))], _partitions)
         {
             MinReplicationFactors = InternalTopics.TargetReplicationFactors,
         };
-
-        BrokerLayout BuildBrokerLayout(int id)
-        {
-            var onlineDirectories = _logDirsByBroker
-                .GetValueOrDefault(id, [])
-                .Where(directory => directory.Error == ErrorCode.None)
-                .OrderBy(directory => directory.Path, StringComparer.Ordinal)
-                .ToList();
-            var partitionsWithFutureReplica = onlineDirectories
-                .SelectMany(directory => directory.Replicas)
-                .Where(replica => replica.IsFuture)
-                .Select(replica => replica.Partition)
-                .ToHashSet();
-            var rack = Metadata.Brokers.GetValueOrDefault(id)?.Rack
-                ?? _registeredBrokers.FirstOrDefault(node => node.Id == id)?.Rack;
-            var isCordoned =
-                onlineDirectories.Count > 0 && onlineDirectories.TrueForAll(directory => directory.IsCordoned);
-            return new BrokerLayout(id, ignoreRacks ? null : rack, isCordoned || drained.Contains(id))
-            {
-                Disks = onlineDirectories.ConvertAll(BuildDiskLayout),
-            };
-
-            // A replica that is moving between directories counts only in its future directory.
-            DiskLayout BuildDiskLayout(LogDirDescription directory)
-            {
-                var counted = directory.Replicas.Where(replica =>
-                    replica.IsFuture || !partitionsWithFutureReplica.Contains(replica.Partition)
-                );
-                return new DiskLayout(
-                    directory.Path,
-                    directory.IsCordoned,
-                    [.. counted.Select(replica => replica.Partition)]
-                );
-            }
-        }
     }
 
     /// <summary>
@@ -177,6 +142,42 @@ public sealed class ClusterSnapshot
         var isFreeSpaceKnown =
             usableDirectories.Count > 0 && usableDirectories.TrueForAll(directory => directory.UsableBytes >= 0);
         return isFreeSpaceKnown ? usableDirectories.Sum(directory => directory.UsableBytes) : null;
+    }
+
+    private BrokerLayout BuildBrokerLayout(int id, IReadOnlyCollection<int> drained, bool ignoreRacks)
+    {
+        var onlineDirectories = _logDirsByBroker
+            .GetValueOrDefault(id, [])
+            .Where(directory => directory.Error == ErrorCode.None)
+            .OrderBy(directory => directory.Path, StringComparer.Ordinal)
+            .ToList();
+        var rack = Metadata.Brokers.GetValueOrDefault(id)?.Rack
+            ?? _registeredBrokers.FirstOrDefault(node => node.Id == id)?.Rack;
+        var isCordoned = onlineDirectories.Count > 0 && onlineDirectories.TrueForAll(directory => directory.IsCordoned);
+        return new BrokerLayout(id, ignoreRacks ? null : rack, IsDraining: isCordoned || drained.Contains(id))
+        {
+            Disks = BuildDiskLayouts(onlineDirectories),
+        };
+    }
+
+    /// <summary>
+    /// Lists the replicas in each of a broker's log directories. A replica that is moving between directories counts
+    /// only in its future directory.
+    /// </summary>
+    private static List<DiskLayout> BuildDiskLayouts(List<LogDirDescription> directories)
+    {
+        var partitionsWithFutureReplica = directories
+            .SelectMany(directory => directory.Replicas)
+            .Where(replica => replica.IsFuture)
+            .Select(replica => replica.Partition)
+            .ToHashSet();
+        return directories.ConvertAll(directory =>
+        {
+            var counted = directory
+                .Replicas.Where(replica => replica.IsFuture || !partitionsWithFutureReplica.Contains(replica.Partition))
+                .Select(replica => replica.Partition);
+            return new DiskLayout(directory.Path, IsDraining: directory.IsCordoned, [.. counted]);
+        });
     }
 
     /// <summary>

@@ -41,17 +41,17 @@ internal sealed class ClusterThrottles
     {
         var throttles = new ClusterThrottles(admin);
         foreach (var topics in metadata.Topics.Keys.Chunk(MoveQueue.BatchMax))
-            await throttles
-                .LoadConfigs(
-                    [.. topics.Select(topic => ThrottleConfig.OfTopic(topic, NoConfigName))],
-                    ThrottleConfig.TopicNames,
-                    cancellation
-                )
-                .ConfigureAwait(false);
+        {
+            List<ThrottleConfig> resources = [.. topics.Select(topic => ThrottleConfig.OfTopic(topic, NoConfigName))];
+            await throttles.LoadConfigs(resources, ThrottleConfig.TopicNames, cancellation).ConfigureAwait(false);
+        }
+
         foreach (var broker in metadata.Brokers.Keys)
-            await throttles
-                .LoadConfigs([ThrottleConfig.OfBroker(broker, NoConfigName)], ThrottleConfig.BrokerNames, cancellation)
-                .ConfigureAwait(false);
+        {
+            var resource = ThrottleConfig.OfBroker(broker, NoConfigName);
+            await throttles.LoadConfigs([resource], ThrottleConfig.BrokerNames, cancellation).ConfigureAwait(false);
+        }
+
         // An offline broker cannot report its rates. If an earlier run left a marker for one of its rates, assume that
         // the rate is still set.
         var marked = MoveThrottles.MarkedRates(throttles._currentConfigs).ToList();
@@ -97,11 +97,7 @@ internal sealed class ClusterThrottles
             moves.Count == 0
                 ? []
                 : await MoveBatch.DescribePartitions(_admin, moves, cancellation).ConfigureAwait(false);
-        var replicasByTopic = partitions
-            .SelectMany(entry =>
-                entry.Value.Replicas.Select(broker => (entry.Key.Topic, entry.Key.Partition, Broker: broker))
-            )
-            .ToLookup(replica => replica.Topic, replica => (replica.Partition, replica.Broker));
+        var replicasByTopic = ReplicasByTopic(partitions);
         var changes = _changePlanner.Update(_currentConfigs, moves, bytesPerSecond, topic => replicasByTopic[topic]);
 
         bool IsForOfflineBroker(ThrottleChange change) =>
@@ -121,6 +117,17 @@ internal sealed class ClusterThrottles
         return [.. unremovedRates.Select(config => config.Broker).Distinct()];
     }
 
+    private static ILookup<string, (int Partition, int Broker)> ReplicasByTopic(
+        Dictionary<TopicPartition, PartitionDescription> partitions
+    )
+    {
+        var replicas =
+            from entry in partitions
+            from broker in entry.Value.Replicas
+            select (entry.Key.Topic, entry.Key.Partition, Broker: broker);
+        return replicas.ToLookup(replica => replica.Topic, replica => (replica.Partition, replica.Broker));
+    }
+
     private static ConfigResource ResourceOf(ThrottleConfig config) =>
         config.Topic is { } topic
             ? new(ConfigResourceType.Topic, topic)
@@ -137,18 +144,21 @@ internal sealed class ClusterThrottles
     )
     {
         var byResource = resources.ToDictionary(ResourceOf);
-        foreach (
-            var described in await _admin.DescribeConfigs(byResource.Keys, names, cancellation).ConfigureAwait(false)
-        )
+        var results = await _admin.DescribeConfigs(byResource.Keys, names, cancellation).ConfigureAwait(false);
+        foreach (var described in results)
         {
             if (described.Error == ErrorCode.TopicAuthorizationFailed)
                 DeniedTopics.Add(described.Resource.Name);
             else if (described.Error != ErrorCode.UnknownTopicOrPartition)
                 BrokerException.ThrowIf(described.Error, described.Message);
-            // Older Kafka versions report the rates as sensitive, without a value.
+
             foreach (var entry in described.Entries.Where(entry => !entry.IsDefault && names.Contains(entry.Name)))
-                _currentConfigs[byResource[described.Resource] with { Name = entry.Name }] = entry.Value
-                    ?? UnknownValue;
+            {
+                var config = byResource[described.Resource] with { Name = entry.Name };
+
+                // Older Kafka versions report the rates as sensitive, without a value.
+                _currentConfigs[config] = entry.Value ?? UnknownValue;
+            }
         }
     }
 

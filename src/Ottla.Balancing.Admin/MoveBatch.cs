@@ -171,9 +171,8 @@ internal sealed class MoveBatch(AdminClient admin, IReadOnlyList<PartitionMove> 
                 (move, disk) => (Replica: new PlacedReplica(move.Partition, disk.Broker), disk.To)
             )
             .ToDictionary(target => target.Replica, target => target.To);
-        foreach (
-            var (replica, error) in await admin.Replicas.MoveToDirectories(targets, cancellation).ConfigureAwait(false)
-        )
+        var errors = await admin.Replicas.MoveToDirectories(targets, cancellation).ConfigureAwait(false);
+        foreach (var (replica, error) in errors)
         {
             // REPLICA_NOT_AVAILABLE means that the replica does not exist yet. The broker remembers the directory for
             // it.

@@ -83,13 +83,7 @@ public sealed class PlanExecutor
         var moves = active.Select(found => found.Move).ToList();
         await ReplaceThrottles(moves.FindAll(move => _throttles.IsThrottledByBalancer(move.Partition)), cancellation)
             .ConfigureAwait(false);
-        var progress = new MoveProgress(
-            Completed: 0,
-            Total: moves.Count,
-            CopiedBytes: 0,
-            TotalBytes: moves.Sum(move => move.BytesToCopy)
-        );
-        await WaitForBatch(new MoveBatch(_admin, moves), progress, cancellation).ConfigureAwait(false);
+        await WaitForBatch(new MoveBatch(_admin, moves), InitialProgress(moves), cancellation).ConfigureAwait(false);
     }
 
     /// <returns>
@@ -98,13 +92,9 @@ public sealed class PlanExecutor
     /// </returns>
     public async Task<int> Execute(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
     {
-        var progress = new MoveProgress(
-            Completed: 0,
-            Total: moves.Count,
-            CopiedBytes: 0,
-            TotalBytes: moves.Sum(move => move.BytesToCopy)
-        );
-        for (var queue = new MoveQueue(moves); queue.Count > 0; )
+        var progress = InitialProgress(moves);
+        var queue = new MoveQueue(moves);
+        while (queue.Count > 0)
         {
             // Every queued move is eligible for the batch.
             var planned = queue.TakeBatch(_ => true);
@@ -211,6 +201,9 @@ public sealed class PlanExecutor
 
     public Task RemoveThrottles(CancellationToken cancellation) => ReplaceThrottles([], cancellation);
 
+    private static MoveProgress InitialProgress(IReadOnlyList<PartitionMove> moves) =>
+        new(Completed: 0, Total: moves.Count, CopiedBytes: 0, TotalBytes: moves.Sum(move => move.BytesToCopy));
+
     /// <summary>Throttles these moves, and removes the throttles of earlier batches.</summary>
     private async Task ReplaceThrottles(IReadOnlyList<PartitionMove> moves, CancellationToken cancellation)
     {
@@ -266,21 +259,19 @@ public sealed class PlanExecutor
                 .ConfigureAwait(false);
             foreach (var result in results.Values)
             {
-                if (
-                    result.Error
-                    is ErrorCode.ElectionNotNeeded
-                        or ErrorCode.PreferredLeaderNotAvailable
-                        or ErrorCode.UnknownTopicOrPartition
-                )
-                    continue;
-
                 if (result.Error == ErrorCode.None)
                     elected++;
-                else
+                else if (!IsHarmlessElectionError(result.Error))
                     result.ThrowIfFailed();
             }
         }
 
         return elected;
     }
+
+    private static bool IsHarmlessElectionError(ErrorCode error) =>
+        error
+            is ErrorCode.ElectionNotNeeded
+                or ErrorCode.PreferredLeaderNotAvailable
+                or ErrorCode.UnknownTopicOrPartition;
 }

@@ -28,8 +28,8 @@ public sealed class MoveQueue(IEnumerable<PartitionMove> moves)
     /// <param name="isReady">Moves for which it returns false stay in the queue.</param>
     public List<PartitionMove> TakeBatch(Func<PartitionMove, bool> isReady)
     {
-        List<PartitionMove> batch = [],
-            rest = [];
+        List<PartitionMove> batch = [];
+        List<PartitionMove> rest = [];
         var copies = new Dictionary<int, int>();
         foreach (var move in _pending)
         {

@@ -49,11 +49,17 @@ public sealed class MoveThrottles
     /// <summary>
     /// Whether the balancer has throttled this partition, which shows that the balancer started its move.
     /// </summary>
-    public static bool Covers(IReadOnlyDictionary<ThrottleConfig, string> current, TopicPartition partition) =>
-        ThrottleConfig.TopicNames.Any(name =>
-            BalancerEntries(current.GetValueOrDefault(ThrottleConfig.OfTopic(partition.Topic, name)))
-                .Any(entry => entry.Partition == partition.Partition)
-        );
+    public static bool Covers(IReadOnlyDictionary<ThrottleConfig, string> current, TopicPartition partition)
+    {
+        foreach (var name in ThrottleConfig.TopicNames)
+        {
+            var list = current.GetValueOrDefault(ThrottleConfig.OfTopic(partition.Topic, name));
+            if (BalancerEntries(list).Any(entry => entry.Partition == partition.Partition))
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>The rates that the balancer set, according to the markers.</summary>
     public static IEnumerable<ThrottleConfig> MarkedRates(IReadOnlyDictionary<ThrottleConfig, string> current) =>
@@ -105,19 +111,9 @@ public sealed class MoveThrottles
         var replicaLists = BuildReplicaLists(current, copyingMoves, ratesToSet, replicasOf);
 
         var rateValue = bytesPerSecond.ToString(CultureInfo.InvariantCulture);
-        var obsoleteLists = current.Where(config =>
-            config.Key.Topic is not null && !replicaLists.ContainsKey(config.Key) && BalancerEntries(config.Value).Any()
-        );
-        // A rate is set only after its marker is written, and removed before its marker is. A null value deletes the
-        // config.
-        List<ThrottleChange> changes =
-        [
-            .. _balancerRates.Except(ratesToSet).Select(config => new ThrottleChange(config, null)),
-            .. replicaLists.Select(list => new ThrottleChange(list.Key, list.Value)),
-            .. ratesToSet.Select(config => new ThrottleChange(config, rateValue)),
-            .. obsoleteLists.Select(config => new ThrottleChange(config.Key, WithoutBalancerEntries(config.Value))),
-        ];
+        var changes = ChangesInSafeOrder(current, replicaLists, ratesToSet, rateValue);
         _balancerRates = ratesToSet;
+
         // The other rates that the moves need belong to the operator, and apply instead of the requested rate.
         var overridingRates = copyingMoves
             .SelectMany(RateConfigsOf)
@@ -126,6 +122,30 @@ public sealed class MoveThrottles
             .ToList();
         OverrideWarning = DescribeOverrides(overridingRates, current, rateValue);
         return changes.FindAll(change => change.Value != current.GetValueOrDefault(change.Config));
+    }
+
+    /// <summary>
+    /// Lists the changes from the previous batch's throttles to the new ones. A rate is set only after its marker is
+    /// written, and is removed before its marker is.
+    /// </summary>
+    private List<ThrottleChange> ChangesInSafeOrder(
+        IReadOnlyDictionary<ThrottleConfig, string> current,
+        Dictionary<ThrottleConfig, string> replicaLists,
+        HashSet<ThrottleConfig> ratesToSet,
+        string rateValue
+    )
+    {
+        var obsoleteRates = _balancerRates.Except(ratesToSet);
+        var obsoleteLists = current.Where(config =>
+            config.Key.Topic is not null && !replicaLists.ContainsKey(config.Key) && BalancerEntries(config.Value).Any()
+        );
+        return
+        [
+            .. obsoleteRates.Select(config => new ThrottleChange(config, Value: null)),
+            .. replicaLists.Select(list => new ThrottleChange(list.Key, list.Value)),
+            .. ratesToSet.Select(config => new ThrottleChange(config, rateValue)),
+            .. obsoleteLists.Select(config => new ThrottleChange(config.Key, WithoutBalancerEntries(config.Value))),
+        ];
     }
 
     /// <summary>
@@ -230,6 +250,7 @@ public sealed class MoveThrottles
         return operatorEntries.Length > 0 ? string.Join(',', operatorEntries) : null;
     }
 
+    /// <summary>Decodes the markers of one list. It is the reverse of <see cref="MarkerOf"/>.</summary>
     private static IEnumerable<ThrottleConfig> MarkedRates(string list) =>
         from entry in BalancerEntries(list)
         let index = FirstRateMarker - entry.Partition

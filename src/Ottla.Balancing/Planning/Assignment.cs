@@ -61,15 +61,12 @@ internal sealed class Assignment
         // Gives each distinct topic name an index.
         var topics = new Numbering();
         _rows = new Row[Partitions.Length];
-        for (int partition = 0, start = 0; partition < Partitions.Length; partition++)
+        var start = 0;
+        for (var partition = 0; partition < Partitions.Length; partition++)
         {
-            var replicaCount = Partitions[partition].OriginalNodes.Length;
-            _rows[partition] = new Row(
-                Partitions[partition].Bytes,
-                topics.Of(Partitions[partition].Topic),
-                start,
-                replicaCount
-            );
+            var item = Partitions[partition];
+            var replicaCount = item.OriginalNodes.Length;
+            _rows[partition] = new Row(item.Bytes, topics.Of(item.Topic), start, replicaCount);
             start += replicaCount;
         }
 
@@ -175,14 +172,16 @@ internal sealed class Assignment
         var replicas = ReplicasOf(partition);
         Invariant.That(Nodes[to].AcceptsReplicas && !replicas.Contains(to) && !IsPinned(partition));
         _replicas[_rows[partition].Start + replicas.IndexOf(from)] = to;
-        // The lists stay sorted. For a missing entry, BinarySearch returns the complement of its insertion point.
         _partitionsByNode[from].RemoveAt(_partitionsByNode[from].BinarySearch(partition));
-        _partitionsByNode[to].Insert(~_partitionsByNode[to].BinarySearch(partition), partition);
+        InsertSorted(_partitionsByNode[to], partition);
+
+        // A replica counts as moved only while it is on a node that the partition did not have originally.
         var arrivalIndex = _movedPartitionsByNode[from].BinarySearch(partition);
         if (arrivalIndex >= 0)
             _movedPartitionsByNode[from].RemoveAt(arrivalIndex);
         if (!Partitions[partition].OriginalNodes.Contains(to))
-            _movedPartitionsByNode[to].Insert(~_movedPartitionsByNode[to].BinarySearch(partition), partition);
+            InsertSorted(_movedPartitionsByNode[to], partition);
+
         AddToTotals(partition, from, sign: -1);
         AddToTotals(partition, to, sign: 1);
     }
@@ -205,6 +204,10 @@ internal sealed class Assignment
 
         return rackCount;
     }
+
+    /// <summary>For a missing entry, BinarySearch returns the complement of its insertion point.</summary>
+    private static void InsertSorted(List<int> partitions, int partition) =>
+        partitions.Insert(~partitions.BinarySearch(partition), partition);
 
     private void AddToTotals(int partition, int node, int sign)
     {

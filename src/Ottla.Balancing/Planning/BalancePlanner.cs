@@ -41,19 +41,7 @@ public static class BalancePlanner
             .Where(broker => !broker.Item.IsDraining)
             .SelectMany(broker => DiskPlanner.Plan(cluster, assignment, broker.Index, byteTolerance));
         var plan = BalanceLeadersAndBuildPlan(cluster, assignment, diskMoves);
-        var blockedInLayoutOrder = blocked
-            .Select(entry => (LayoutIndex: assignment.Partitions[entry.Partition].LayoutIndex, entry.Reason))
-            .Order();
-        return plan with
-        {
-            Blocked =
-            [
-                .. blockedInLayoutOrder.Select(entry => new BlockedPartition(
-                    cluster.Partitions[entry.LayoutIndex].Partition,
-                    entry.Reason
-                )),
-            ],
-        };
+        return plan with { Blocked = [.. InLayoutOrder(blocked, cluster, assignment)] };
     }
 
     /// <summary>
@@ -72,6 +60,17 @@ public static class BalancePlanner
 
         return BalanceLeadersAndBuildPlan(cluster, assignment, diskMoves: []);
     }
+
+    /// <summary>Converts blocked partitions from the planner's numbering to the caller's names and order.</summary>
+    private static IEnumerable<BlockedPartition> InLayoutOrder(
+        List<(int Partition, BlockReason Reason)> blocked,
+        ClusterLayout cluster,
+        Assignment assignment
+    ) =>
+        blocked
+            .Select(entry => (assignment.Partitions[entry.Partition].LayoutIndex, entry.Reason))
+            .Order()
+            .Select(entry => new BlockedPartition(cluster.Partitions[entry.LayoutIndex].Partition, entry.Reason));
 
     private static BalancePlan BalanceLeadersAndBuildPlan(
         ClusterLayout cluster,
@@ -134,7 +133,8 @@ public static class BalancePlanner
     }
 
     /// <summary>
-    /// Replicas that stay keep their position in the list, even if a step moved them away and a later one back.
+    /// Orders the new replicas so that those that stay keep their position in the list, even if a step moved them away
+    /// and a later one back. For example, [1, 2, 3] before and [3, 4, 1] after give [1, 4, 3].
     /// </summary>
     private static int[] KeepReplicaOrder(int[] before, ReadOnlySpan<int> after)
     {
@@ -165,13 +165,12 @@ public static class BalancePlanner
         foreach (var (partition, plannerPartition) in assignment.Partitions.Index())
         {
             var target = targetReplicas[partition];
-            if (
-                target.AsSpan().SequenceEqual(plannerPartition.OriginalNodes)
-                && !diskMoves.Contains(plannerPartition.LayoutIndex)
-            )
+            var layoutIndex = plannerPartition.LayoutIndex;
+            var keepsReplicas = target.AsSpan().SequenceEqual(plannerPartition.OriginalNodes);
+            if (keepsReplicas && !diskMoves.Contains(layoutIndex))
                 continue;
             Invariant.That(assignment.CountRacks(target) >= assignment.CountRacks(plannerPartition.OriginalNodes));
-            var layout = cluster.Partitions[plannerPartition.LayoutIndex];
+            var layout = cluster.Partitions[layoutIndex];
 
             // A pinned partition keeps its replicas. Its target can still contain the placeholder node, which is no
             // broker.
@@ -179,14 +178,9 @@ public static class BalancePlanner
                 ? layout.Replicas
                 : Array.ConvertAll(target, node => cluster.Brokers[node].Id);
             Invariant.That(brokers.Distinct().Count() == brokers.Count && brokers.Count >= layout.Replicas.Count);
-            moves[plannerPartition.LayoutIndex] = new PartitionMove(
-                layout.Partition,
-                layout.Replicas,
-                brokers,
-                layout.Bytes
-            )
+            moves[layoutIndex] = new PartitionMove(layout.Partition, layout.Replicas, brokers, layout.Bytes)
             {
-                Disks = [.. diskMoves[plannerPartition.LayoutIndex]],
+                Disks = [.. diskMoves[layoutIndex]],
             };
         }
 

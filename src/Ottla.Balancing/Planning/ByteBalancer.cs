@@ -71,9 +71,12 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
                 if (hasNoUsefulStep[heavy, light] || !assignment.MayMoveAny(heavy, light))
                     continue;
                 var step = FindCheapestStep(heavy, light);
-                hasNoUsefulStep[heavy, light] = step.Gain < _gainMin;
-                if (hasNoUsefulStep[heavy, light])
+                if (step.Gain < _gainMin)
+                {
+                    hasNoUsefulStep[heavy, light] = true;
                     continue;
+                }
+
                 assignment.Move(step.Large, heavy, light);
                 if (step.Small != NoPartition)
                     assignment.Move(step.Small, light, heavy);
@@ -139,13 +142,17 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
         var smallest = FindNearestInSize(onLightNode, bytes: 0, from: light, to: heavy);
         if (smallest == NoPartition)
             return default;
-        // The search starts with the pair that closes the gap with the least copying. It tries smaller replicas while
-        // they could beat the best gain, and larger ones only until the gain reaches 80% of the ideal, which is half of
-        // the gap.
+
+        // Swapping the replica at this index for the smallest one would close the gap with the least copying.
         var start = IndexOfFirstAtLeast(onHeavyNode, Size(smallest) + (gap / 2));
         Step best = default;
+
+        // Try the smaller replicas for as long as one could beat the best gain.
         for (var at = start - 1; at >= 0 && Size(onHeavyNode[at]) - Size(smallest) > best.Gain; at--)
             Consider(onHeavyNode[at]);
+
+        // Larger replicas cost more copying, so try them only until the gain reaches 80% of the ideal, which is half of
+        // the gap.
         var goodEnoughGain = Math.Max(_gainMin, gap * 2 / 5);
         for (var at = start; at < onHeavyNode.Count && best.Gain < goodEnoughGain; at++)
             Consider(onHeavyNode[at]);

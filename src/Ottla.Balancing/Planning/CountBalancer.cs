@@ -53,10 +53,10 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
         while (true)
         {
             SortNodesByCount();
-            var at = Array.FindLastIndex(_nodesByCount, node => !hasNothingToGive[node]);
-            if (at < 0)
+            var fullestIndex = Array.FindLastIndex(_nodesByCount, node => !hasNothingToGive[node]);
+            if (fullestIndex < 0)
                 return;
-            var from = _nodesByCount[at];
+            var from = _nodesByCount[fullestIndex];
             hasNothingToGive[from] = !TryMoveDirectlyFrom(from, hasSearchFailed);
         }
     }
@@ -70,9 +70,12 @@ internal abstract class CountBalancer(int[] openNodes, int[] counts, long[] weig
             if (hasSearchFailed[from, to])
                 continue;
             var partition = FindMovablePartition(from, to);
-            hasSearchFailed[from, to] = partition == NoPartition;
             if (partition == NoPartition)
+            {
+                hasSearchFailed[from, to] = true;
                 continue;
+            }
+
             Move(partition, from, to);
             return true;
         }

@@ -7,5 +7,14 @@ internal sealed class Numbering
 
     public int Count => _numbers.Count;
 
-    public int Of(string name) => _numbers.TryGetValue(name, out var number) ? number : _numbers[name] = Count;
+    public int Of(string name)
+    {
+        if (!_numbers.TryGetValue(name, out var number))
+        {
+            number = Count;
+            _numbers[name] = number;
+        }
+
+        return number;
+    }
 }

@@ -31,7 +31,7 @@ internal sealed class ReplicaBalancer(Assignment assignment)
     protected override void Move(int partition, int from, int to) => assignment.Move(partition, from, to);
 
     /// <summary>
-    /// Samples the movable partitions and returns the one with the lowest cost, or None. The cost rises with the
+    /// Samples the movable partitions and returns the one with the lowest cost, or NoPartition. The cost rises with the
     /// distance from the ideal size, and with the number of replicas of the same topic that the target has compared to
     /// the source.
     /// </summary>

@@ -16,14 +16,18 @@ internal struct ScatteredRange
     /// <param name="skip">The position in that order at which to start.</param>
     public ScatteredRange(int count, long skip)
     {
-        (_count, _left, _stride) = (count, count, Math.Max(1, (int)(count * GoldenRatio)));
+        _count = count;
+        _left = count;
+        _stride = Math.Max(1, (int)(count * GoldenRatio));
         if (count == 0)
             return;
+
         // A stride near the golden ratio of the count spreads the numbers evenly. It must be coprime with the count to
         // reach every number.
         while (GreatestCommonDivisor(_stride, count) != 1)
             _stride++;
-        Current = (int)(skip % count * _stride % count);
+        var skippedStrides = skip % count;
+        Current = (int)(skippedStrides * _stride % count);
     }
 
     public int Current { get; private set; }

@@ -54,7 +54,7 @@ internal sealed class TopicLeaderBalancer
         _isDeadEnd = new bool[nodes, nodes];
         _reachedBy = new Transfer?[nodes];
         for (var partition = 0; partition < replicas.Length; partition++)
-            AddToCounts(partition, 1);
+            AddToCounts(partition, sign: 1);
     }
 
     /// <summary>One transfer in a chain: the node `From` gives up its leadership of the partition.</summary>
@@ -123,22 +123,31 @@ internal sealed class TopicLeaderBalancer
         _reached.Clear();
         _reachedBy[follower] = new Transfer(source, partition);
         _reached.Add(follower);
-        var node = FindChainEnd(source, follower);
-        if (node == NoNode)
+        var chainEnd = FindChainEnd(source, follower);
+        if (chainEnd == NoNode)
         {
             foreach (var reached in _reached)
                 _isDeadEnd[source, reached] = true;
             return false;
         }
 
-        // Apply the chain backwards, from its last node to the source.
+        ApplyChain(source, chainEnd);
+        return true;
+    }
+
+    /// <summary>
+    /// Applies the transfers backwards, from the chain's last node to the source. The last node can be the source
+    /// itself, so the first transfer is applied unconditionally.
+    /// </summary>
+    private void ApplyChain(int source, int chainEnd)
+    {
+        var node = chainEnd;
         do
         {
             var transfer = _reachedBy[node]!.Value;
             TransferLeadership(transfer, node);
             node = transfer.From;
         } while (node != source);
-        return true;
     }
 
     /// <summary>
@@ -201,10 +210,10 @@ internal sealed class TopicLeaderBalancer
     {
         var replicas = _replicas[transfer.Partition];
         Invariant.That(replicas[0] == transfer.From && _assignment.Nodes[to].AcceptsReplicas);
-        AddToCounts(transfer.Partition, -1);
+        AddToCounts(transfer.Partition, sign: -1);
         replicas[Array.IndexOf(replicas, to)] = transfer.From;
         replicas[0] = to;
-        AddToCounts(transfer.Partition, 1);
+        AddToCounts(transfer.Partition, sign: 1);
     }
 
     private void AddToCounts(int partition, int sign)
