@@ -31,11 +31,15 @@ internal sealed class ClusterDiagnosis(ClientOptions connection, NetworkPlatform
     public async Task<DiagnosisResult> Examine(long elapsedMs, CancellationToken cancellation)
     {
         var nowMs = platform.Time.MonotonicMs();
-        var cluster = await _gatherer.Gather(nowMs - elapsedMs, cancellation);
+        var deadlineStartMs = nowMs - elapsedMs;
+        var cluster = await _gatherer.Gather(deadlineStartMs, cancellation);
+
+        // Some rules compare two samples of the offsets to see progress. A repeated diagnosis takes the first sample
+        // from an earlier run, whereas a single run must take both.
         if (options.IsRepeated)
             cluster.EarlierOffsets = ExchangeSample(cluster.Offsets, nowMs);
         else if (AllRules.NeedSecondSample(cluster))
-            await _gatherer.SampleAgain(cluster, nowMs - elapsedMs, cancellation);
+            await _gatherer.SampleAgain(cluster, deadlineStartMs, cancellation);
         return new DiagnosisResult(AllRules.Apply(cluster), cluster);
     }
 
@@ -45,9 +49,17 @@ internal sealed class ClusterDiagnosis(ClientOptions connection, NetworkPlatform
     private OffsetSample? ExchangeSample(OffsetSample current, long runStartedMs)
     {
         _samples.RemoveAll(sample => runStartedMs - sample.AtMs > SampleAgeMsMax);
-        var usable = _samples.FindLastIndex(sample => runStartedMs - sample.AtMs >= OffsetSample.IntervalMs);
-        _samples.RemoveRange(0, Math.Max(0, usable));
+        var usableIndex = _samples.FindLastIndex(sample => runStartedMs - sample.AtMs >= OffsetSample.IntervalMs);
+        OffsetSample? earlier = null;
+        if (usableIndex >= 0)
+        {
+            earlier = _samples[usableIndex].Offsets;
+
+            // No later run needs a sample that is older than this one.
+            _samples.RemoveRange(0, usableIndex);
+        }
+
         _samples.Add((current.CompletedAtMs(), current));
-        return usable < 0 ? null : _samples[0].Offsets;
+        return earlier;
     }
 }

@@ -21,7 +21,8 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
     {
         using var examinationCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var examination = Examine(examinationCancellation.Token);
-        if (await new QuorumCheck(_platform, cancellation).FindOutage(connection.BootstrapServers) is not { } outage)
+        var outage = await new QuorumCheck(_platform, cancellation).FindOutage(connection.BootstrapServers);
+        if (outage is null)
             return await examination;
 
         // Every other check would time out or report a consequence of the outage.

@@ -162,10 +162,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
                 linked.Token
             );
             // The header shows that the page comes from this broker, and not from another process at that address.
-            if (
-                !page.IsOk
-                || !page.HasHeader(NodePage.IdentityHeader, $"{scope.Cluster.Metadata.ClusterId}/{broker.Id}")
-            )
+            var expectedIdentity = $"{scope.Cluster.Metadata.ClusterId}/{broker.Id}";
+            if (!page.IsOk || !page.HasHeader(NodePage.IdentityHeader, expectedIdentity))
                 return;
 
             var slow = MetricSamples

@@ -47,7 +47,7 @@ internal sealed class ClusterReader(ReadScope scope)
         scope.RunRequiredRead("offline brokers and hidden topics", RequiredPermission.DescribeTopics, async () =>
         {
             Cluster.FencedBrokers = await Admin.Nodes.ListFenced(scope.Deadline);
-            var hidden = await HiddenTopics.Find(Admin, Cluster.Metadata.Topics.Keys, [], scope.Deadline);
+            var hidden = await HiddenTopics.Find(Admin, Cluster.Metadata.Topics.Keys, stored: [], scope.Deadline);
             Cluster.SeesAllTopics = hidden is { IsComplete: true, Names: [] };
             if (hidden.Names.Count > 0)
                 scope.SkipCheckAsDenied(Phrases.Named("topic", hidden.Names), RequiredPermission.DescribeTopics);

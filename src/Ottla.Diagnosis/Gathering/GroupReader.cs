@@ -109,15 +109,10 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
         var states = listings.ToDictionary(listing => listing.Id, listing => listing.State);
         foreach (var result in response.Groups)
         {
-            var committed =
-                from topic in result.Topics
-                from partition in topic.Partitions
-                where partition is { ErrorCode: ErrorCode.None, CommittedOffset: >= 0 }
-                select (new TopicPartition(topic.Name, partition.PartitionIndex), partition.CommittedOffset);
             if (result.ErrorCode == ErrorCode.None)
                 sample.Groups[result.GroupId] = new GroupSample(
                     states[result.GroupId],
-                    committed.ToDictionary(),
+                    CommittedOffsetsOf(result),
                     scope.NowMs
                 );
             else if (result.ErrorCode.IsDenial())
@@ -128,6 +123,18 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
                     $"the coordinator returned {result.ErrorCode.ProtocolName()}"
                 );
         }
+    }
+
+    private static Dictionary<TopicPartition, long> CommittedOffsetsOf(
+        OffsetFetchResponse.OffsetFetchResponseGroup result
+    )
+    {
+        var committed =
+            from topic in result.Topics
+            from partition in topic.Partitions
+            where partition is { ErrorCode: ErrorCode.None, CommittedOffset: >= 0 }
+            select (new TopicPartition(topic.Name, partition.PartitionIndex), partition.CommittedOffset);
+        return committed.ToDictionary();
     }
 
     private async Task ReadClassicGroupMembers(List<string> ids)

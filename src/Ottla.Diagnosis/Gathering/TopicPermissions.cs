@@ -32,12 +32,18 @@ internal sealed class TopicPermissions(ReadScope scope)
             scope.Deadline
         );
         var existing = response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None);
-        var isAllowed = existing.ToLookup(
-            topic => (topic.TopicAuthorizedOperations & (1 << (int)operation)) != 0,
+        var namesByIsAllowed = existing.ToLookup(
+            topic => Includes(topic.TopicAuthorizedOperations, operation),
             topic => topic.Name!
         );
-        if (isAllowed[false].Any())
-            scope.SkipCheckAsDenied($"{what} of {NameList.Of(isAllowed[false])}", $"{operation} on these topics");
-        return [.. isAllowed[true]];
+        var allowed = namesByIsAllowed[true];
+        var denied = namesByIsAllowed[false];
+        if (denied.Any())
+            scope.SkipCheckAsDenied($"{what} of {NameList.Of(denied)}", $"{operation} on these topics");
+        return [.. allowed];
     }
+
+    /// <summary>In the bit field of authorized operations, an operation's code is its bit's position.</summary>
+    private static bool Includes(int authorizedOperations, AclOperation operation) =>
+        (authorizedOperations & (1 << (int)operation)) != 0;
 }

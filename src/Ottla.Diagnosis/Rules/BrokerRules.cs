@@ -36,17 +36,17 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             .Order(StringComparer.Ordinal);
 
     public static bool ReportsFullDisk(string alert, int broker, string directory) =>
-        AlertBrokerIdPattern.Match(alert).Groups[1].Value == $"{broker}"
-        && (
-            alert.Contains($"{directory} is full", StringComparison.Ordinal)
-            || alert.Contains($"{directory}: the disk is full", StringComparison.Ordinal)
-        );
+        AlertBrokerIdPattern.Match(alert).Groups[1].Value == $"{broker}" && MentionsFullDirectory(alert, directory);
 
     public IEnumerable<Finding> Find() =>
         [
             .. HealthAlerts(cluster).Where(alert => !IsReportedAsFullDirectory(alert)).Select(HealthFinding),
             .. cluster.Brokers.Values.SelectMany(CheckBroker),
         ];
+
+    private static bool MentionsFullDirectory(string alert, string directory) =>
+        alert.Contains($"{directory} is full", StringComparison.Ordinal)
+        || alert.Contains($"{directory}: the disk is full", StringComparison.Ordinal);
 
     /// <summary>Such an alert is left to <see cref="DiskRules"/>, so that a full disk is reported only once.</summary>
     private bool IsReportedAsFullDirectory(string alert) =>

@@ -47,7 +47,10 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     /// <summary>Null if there is no such limit.</summary>
     private long? RetentionBytes => ReadRetentionLimit("retention.bytes");
 
-    /// <summary>Retention deletes whole segments, so only twice the limit counts as exceeding it.</summary>
+    /// <summary>
+    /// Whether the oldest record is more than twice as old as the limit, plus a grace period. Retention deletes whole
+    /// segments, so a smaller excess is normal.
+    /// </summary>
     private bool ExceedsRetentionMs => (OldestAgeMs - GraceMs) / 2 > RetentionMs;
 
     /// <summary>Whether the partition is larger than twice the limit plus one segment of the smallest size.</summary>
@@ -92,7 +95,13 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         return value >= 0 ? value : null;
     }
 
-    private Finding? Find() => _configs.IsEmpty ? null : CheckRetention() ?? CheckCompaction();
+    private Finding? Find()
+    {
+        if (_configs.IsEmpty)
+            return null;
+
+        return CheckRetention() ?? CheckCompaction();
+    }
 
     private Finding? CheckRetention()
     {

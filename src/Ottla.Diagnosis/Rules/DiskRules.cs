@@ -40,11 +40,7 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
         }
 
         // Without the right to describe directories, an offline replica on a running broker still shows the failure.
-        if (
-            broker.Directories is null
-            && broker.IsReachable
-            && cluster.Partitions.Any(partition => partition.State.OfflineReplicas.Contains(broker.Id))
-        )
+        if (broker.Directories is null && broker.IsReachable && HasOfflineReplica(broker.Id))
             yield return OfflineFinding(broker.Id, "a log directory");
 
         foreach (var path in broker.SlowDirectories)
@@ -62,6 +58,13 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
             };
         }
     }
+
+    private bool HasOfflineReplica(int broker) =>
+        cluster.Partitions.Any(partition => partition.State.OfflineReplicas.Contains(broker));
+
+    /// <summary>Whether one of Ottla's health alerts reports this directory as full.</summary>
+    private bool HasFullDiskAlert(int broker, string directory) =>
+        BrokerRules.HealthAlerts(cluster).Any(alert => BrokerRules.ReportsFullDisk(alert, broker, directory));
 
     private Finding OfflineFinding(int broker, string directory) =>
         new(Severity.Failure, OfflineRule, $"{directory} of broker {broker} is offline")
@@ -81,11 +84,8 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
 
         var logBytes = directory.Replicas.Sum(replica => replica.Bytes);
         var usedBytes = directory.TotalBytes - directory.UsableBytes;
-        var isFull =
-            directory.UsableBytes < FullBelowBytes
-            || BrokerRules
-                .HealthAlerts(cluster)
-                .Any(alert => BrokerRules.ReportsFullDisk(alert, broker, directory.Path));
+        var isFull = directory.UsableBytes < FullBelowBytes || HasFullDiskAlert(broker, directory.Path);
+
         // A developer's disk is often mostly full of other files, and still has far more space than the logs need.
         // So a high usage alone is no reason for a warning.
         var isMostlyUsed = usedBytes >= directory.TotalBytes * NearlyFullShare;

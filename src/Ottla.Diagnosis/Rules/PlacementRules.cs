@@ -148,12 +148,13 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         if (!cluster.SeesAllTopics || !isSettled || partitions.Count < PartitionsPerBrokerMin * cluster.Brokers.Count)
             return null;
 
-        var preferred = partitions.Select(partition => partition.Replicas[0]).ToHashSet();
+        var preferredLeaders = partitions.Select(partition => partition.Replicas[0]).ToHashSet();
         var idle = UncordonedBrokerIds().Except(partitions.Select(partition => partition.Leader)).ToList();
 
+        // With automatic leader rebalancing, a broker that is the preferred leader of a partition will soon lead it.
         var restoresPreferredLeaders = cluster.BrokerConfigs.Text("auto.leader.rebalance.enable") != "false";
         if (restoresPreferredLeaders)
-            idle.RemoveAll(preferred.Contains);
+            idle.RemoveAll(preferredLeaders.Contains);
         if (idle.Count == 0)
             return null;
 
@@ -166,7 +167,7 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             Subjects = [.. idle.Select(Subject.Broker)],
             Effect = "The other brokers serve all clients.",
         };
-        if (idle.TrueForAll(preferred.Contains))
+        if (idle.TrueForAll(preferredLeaders.Contains))
         {
             return finding with
             {

@@ -41,12 +41,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     /// </summary>
     public void AddTo(List<Finding> findings)
     {
-        var unhealthy = cluster
-            .Partitions.Where(partition =>
-                !partition.State.HasLeader || partition.State.InSyncReplicas.Count < partition.State.Replicas.Count
-            )
-            .Select(partition => partition.Name)
-            .ToList();
+        var unhealthy = FindLeaderlessOrUnderReplicated();
         var offlineBrokers = FindOfflineBrokers(unhealthy);
         var withOfflineReplica = unhealthy.FindAll(partition =>
             StateOf(partition).Replicas.Any(offlineBrokers.Contains)
@@ -59,12 +54,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         if (moving.Count > 0)
             findings.Add(ReassignmentFinding(moving));
 
-        var byBroker =
-            from partition in unhealthy.Except(moving)
-            from broker in RunningBrokersOutOfSync(partition)
-            group partition by broker;
-        foreach (var partitions in byBroker.OrderBy(partitions => partitions.Key))
-            AddForRunningBroker(findings, partitions.Key, [.. partitions]);
+        AddForRunningBrokers(findings, unhealthy.Except(moving));
 
         // If no broker is offline or out of sync, the partition can only be unhealthy because it has no leader.
         var withoutEligibleLeader = withAllBrokersRunning
@@ -77,6 +67,14 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         // An offline broker also holds back the removal of tombstones, but it has already been reported.
         if (offlineBrokers.Count == 0)
             findings.AddRange(CheckRetainedTombstones());
+    }
+
+    private List<TopicPartition> FindLeaderlessOrUnderReplicated()
+    {
+        var unhealthy = cluster.Partitions.Where(partition =>
+            !partition.State.HasLeader || partition.State.InSyncReplicas.Count < partition.State.Replicas.Count
+        );
+        return [.. unhealthy.Select(partition => partition.Name)];
     }
 
     /// <summary>
@@ -168,6 +166,17 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             Remedy = $"Start {names}. If a broker or its disk is lost, see docs/recovery.md.",
             Explains = _errorsCausedByMissingReplicas,
         };
+    }
+
+    /// <summary>Reports each running broker that is out of sync in any of the partitions.</summary>
+    private void AddForRunningBrokers(List<Finding> findings, IEnumerable<TopicPartition> partitions)
+    {
+        var byBroker =
+            from partition in partitions
+            from broker in RunningBrokersOutOfSync(partition)
+            group partition by broker;
+        foreach (var ofBroker in byBroker.OrderBy(ofBroker => ofBroker.Key))
+            AddForRunningBroker(findings, ofBroker.Key, [.. ofBroker]);
     }
 
     private void AddForRunningBroker(List<Finding> findings, int broker, List<TopicPartition> partitions)

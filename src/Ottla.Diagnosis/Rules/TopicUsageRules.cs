@@ -62,11 +62,11 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
     private TopicPartition? HotPartitionOf(TopicMetadata topic)
     {
         var total = RecordsIn(topic.Name);
-        if (
-            topic.Partitions.Count < 2
-            || total < StoredRecordsMin
-            || !PartitionsOf(topic.Name).All(cluster.Offsets.Partitions.ContainsKey)
-        )
+        if (topic.Partitions.Count < 2 || total < StoredRecordsMin)
+            return null;
+
+        // A partition whose offsets could not be read would count as empty, and make the topic look skewed.
+        if (!PartitionsOf(topic.Name).All(cluster.Offsets.Partitions.ContainsKey))
             return null;
 
         var largest = PartitionsOf(topic.Name).MaxBy(RecordsIn);

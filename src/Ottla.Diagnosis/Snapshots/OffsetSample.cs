@@ -39,6 +39,7 @@ internal sealed class OffsetSample
     }
 }
 
+/// <summary>A place in a partition from which a group would continue to read.</summary>
 internal readonly record struct Position(TopicPartition Partition, long Offset);
 
 /// <summary>The next record that a consumer at some position would receive.</summary>

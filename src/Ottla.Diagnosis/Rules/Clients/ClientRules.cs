@@ -172,28 +172,38 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         if (incident.ClientIds is ["ottla-console"] && incident.Cause.Kind != IncidentKind.FailedLogin)
             return false;
 
-        var eventsPerActiveSecond = incident.Count / (double)Math.Max(1, incident.ActiveSeconds);
-
-        var isOngoing = incident.LastAgoMs <= Math.Max(QuietMsMin, 3 * incident.RecentGapMs);
-        var isFrequent = incident.RecentGapMs <= ChurnGapMsMax || eventsPerActiveSecond >= ChurnPerSecondMin;
-        var isChurning = isOngoing && incident.UninterruptedMs >= ChurnMsMin && isFrequent;
-
-        switch (incident.Cause.Kind)
+        return incident.Cause.Kind switch
         {
             // A broker reports open connections only if a client holds many.
-            case IncidentKind.OpenConnection:
-                return true;
-            case IncidentKind.NewProducer or IncidentKind.ShortTopicConnection:
-                return isChurning;
-            case IncidentKind.ShortConnection:
-                return isChurning && eventsPerActiveSecond >= ConnectionsWithoutTopicPerSecondMin;
-        }
+            IncidentKind.OpenConnection => true,
+            IncidentKind.NewProducer or IncidentKind.ShortTopicConnection => IsChurning(incident),
+            IncidentKind.ShortConnection => IsChurning(incident)
+                && EventsPerActiveSecond(incident) >= ConnectionsWithoutTopicPerSecondMin,
+            _ => IsPersistent(incident),
+        };
+    }
 
+    /// <summary>Whether the client has been creating producers or connections at a high rate, and still is.</summary>
+    private static bool IsChurning(ClientIncident incident)
+    {
+        var isFrequent = incident.RecentGapMs <= ChurnGapMsMax || EventsPerActiveSecond(incident) >= ChurnPerSecondMin;
+        return IsOngoing(incident) && incident.UninterruptedMs >= ChurnMsMin && isFrequent;
+    }
+
+    /// <summary>Whether an error, a denial or a similar event has kept recurring for long enough to report.</summary>
+    private bool IsPersistent(ClientIncident incident)
+    {
         if (IsTransient(incident.Cause))
             return incident.LastAgoMs <= QuietMsMin && incident.UninterruptedMs >= TransientMsMax;
 
-        return isOngoing && incident.ActiveSeconds >= ActiveSecondsMin;
+        return IsOngoing(incident) && incident.ActiveSeconds >= ActiveSecondsMin;
     }
+
+    private static bool IsOngoing(ClientIncident incident) =>
+        incident.LastAgoMs <= Math.Max(QuietMsMin, 3 * incident.RecentGapMs);
+
+    private static double EventsPerActiveSecond(ClientIncident incident) =>
+        incident.Count / (double)Math.Max(1, incident.ActiveSeconds);
 
     /// <summary>
     /// Whether the error is normal for a short time, during an election, a rebalance or the creation of a topic. This

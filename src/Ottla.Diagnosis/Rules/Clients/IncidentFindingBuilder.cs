@@ -29,73 +29,81 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
         {
             IncidentKind.ErrorResponse => ErrorResponseFinding(),
             IncidentKind.Denial => DenialFinding(),
-            IncidentKind.FailedLogin => Warning(
-                "client-login",
-                $"authentication on listener {Incident.Action} keeps failing for {clients.Names}"
-            ) with
-            {
-                Effect = $"The client cannot connect. It has tried {clients.Frequency}.",
-                Remedy =
-                    "Correct the client's security.protocol, sasl.mechanism, credentials or trust store, "
-                    + "as the cause says.",
-            },
-            IncidentKind.RefusedConnection => Warning(
-                "client-connection-refused",
-                $"listener {Incident.Action} keeps refusing connections from {clients.Names}"
-            ) with
-            {
-                Effect = $"Clients there are disconnected at once. That has happened {clients.Frequency}.",
-                Remedy =
-                    "Close the connections that are not needed, or raise the limit. ottla clients lists the open ones.",
-            },
-            IncidentKind.InvalidRequest => Warning(
-                "client-invalid-request",
-                $"listener {Incident.Action} keeps getting invalid requests from {clients.Names}"
-            ) with
-            {
-                Effect = $"The broker closes the connection without a response. That has happened {clients.Frequency}.",
-                Remedy = "Check the client's port, security.protocol, version and max.request.size, as the cause says.",
-            },
-            IncidentKind.Throttling => Warning(
-                "client-throttled",
-                $"a quota on {Incident.Action} keeps throttling {clients.Names}"
-            ) with
-            {
-                Effect = $"The client is slow without getting an error. It was delayed {clients.Frequency}.",
-                Remedy =
-                    "Raise or delete that quota with ottla configs --alter, or let the client send and fetch less.",
-            },
-            IncidentKind.NewProducer => Warning(
-                "client-new-producers",
-                $"new producers keep being created by {clients.Names}"
-            ) with
-            {
-                Effect =
-                    "Each message waits for a new producer, nothing is batched, "
-                    + "and the brokers must remember every producer ID.",
-                Cause = $"The client has requested a producer ID {clients.Frequency}.",
-                Remedy = ReuseRemedy,
-            },
-            IncidentKind.OpenConnection => Warning(
-                "client-connection-leak",
-                $"{clients.Count:N0} connections are held open by {clients.Names}"
-            ) with
-            {
-                Effect = "Each takes memory and a file descriptor, until the broker refuses new connections.",
-                Cause = "The application creates clients without closing them, or that address is a proxy.",
-                Remedy = ReuseRemedy,
-            },
+            IncidentKind.FailedLogin => FailedLoginFinding(),
+            IncidentKind.RefusedConnection => RefusedConnectionFinding(),
+            IncidentKind.InvalidRequest => InvalidRequestFinding(),
+            IncidentKind.Throttling => ThrottlingFinding(),
+            IncidentKind.NewProducer => NewProducersFinding(),
+            IncidentKind.OpenConnection => ConnectionLeakFinding(),
             // The remaining kinds are ShortConnection and ShortTopicConnection.
-            _ => Warning("client-new-connections", $"short-lived connections keep being opened by {clients.Names}") with
-            {
-                Effect = "Each message waits for a new connection and its login.",
-                Cause = $"The client has connected for only a few seconds {clients.Frequency}.",
-                Remedy = ReuseRemedy,
-            },
+            _ => ShortConnectionsFinding(),
         };
 
     private Finding Warning(string rule, string summary) =>
         new(Severity.Warning, rule, summary) { Subjects = [.. clients.Subjects], Cause = BrokerMessage };
+
+    private Finding FailedLoginFinding() =>
+        Warning("client-login", $"authentication on listener {Incident.Action} keeps failing for {clients.Names}") with
+        {
+            Effect = $"The client cannot connect. It has tried {clients.Frequency}.",
+            Remedy =
+                "Correct the client's security.protocol, sasl.mechanism, credentials or trust store, "
+                + "as the cause says.",
+        };
+
+    private Finding RefusedConnectionFinding() =>
+        Warning(
+            "client-connection-refused",
+            $"listener {Incident.Action} keeps refusing connections from {clients.Names}"
+        ) with
+        {
+            Effect = $"Clients there are disconnected at once. That has happened {clients.Frequency}.",
+            Remedy =
+                "Close the connections that are not needed, or raise the limit. ottla clients lists the open ones.",
+        };
+
+    private Finding InvalidRequestFinding() =>
+        Warning(
+            "client-invalid-request",
+            $"listener {Incident.Action} keeps getting invalid requests from {clients.Names}"
+        ) with
+        {
+            Effect = $"The broker closes the connection without a response. That has happened {clients.Frequency}.",
+            Remedy = "Check the client's port, security.protocol, version and max.request.size, as the cause says.",
+        };
+
+    private Finding ThrottlingFinding() =>
+        Warning("client-throttled", $"a quota on {Incident.Action} keeps throttling {clients.Names}") with
+        {
+            Effect = $"The client is slow without getting an error. It was delayed {clients.Frequency}.",
+            Remedy = "Raise or delete that quota with ottla configs --alter, or let the client send and fetch less.",
+        };
+
+    private Finding NewProducersFinding() =>
+        Warning("client-new-producers", $"new producers keep being created by {clients.Names}") with
+        {
+            Effect =
+                "Each message waits for a new producer, nothing is batched, "
+                + "and the brokers must remember every producer ID.",
+            Cause = $"The client has requested a producer ID {clients.Frequency}.",
+            Remedy = ReuseRemedy,
+        };
+
+    private Finding ConnectionLeakFinding() =>
+        Warning("client-connection-leak", $"{clients.Count:N0} connections are held open by {clients.Names}") with
+        {
+            Effect = "Each takes memory and a file descriptor, until the broker refuses new connections.",
+            Cause = "The application creates clients without closing them, or that address is a proxy.",
+            Remedy = ReuseRemedy,
+        };
+
+    private Finding ShortConnectionsFinding() =>
+        Warning("client-new-connections", $"short-lived connections keep being opened by {clients.Names}") with
+        {
+            Effect = "Each message waits for a new connection and its login.",
+            Cause = $"The client has connected for only a few seconds {clients.Frequency}.",
+            Remedy = ReuseRemedy,
+        };
 
     private Finding ErrorResponseFinding()
     {

@@ -139,10 +139,7 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         foreach (var topicLags in RelevantLags.Where(IsBelowLogStart).GroupBy(lag => lag.Partition.Topic))
             yield return BelowLogStartFinding([.. topicLags]);
-        var beyondEnd = RelevantLags.Where(lag =>
-            lag.ConsumedBetweenSamples == 0 && lag.Committed > lag.LogOffsets.End
-        );
-        foreach (var topicLags in beyondEnd.GroupBy(lag => lag.Partition.Topic))
+        foreach (var topicLags in RelevantLags.Where(IsBeyondLogEnd).GroupBy(lag => lag.Partition.Topic))
             yield return BeyondEndFinding([.. topicLags]);
     }
 
@@ -200,8 +197,11 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// <summary>
     /// Whether a record has waited for longer than the group's commit interval can explain, without the offset moving.
     /// </summary>
-    private static bool ExceedsStuckThreshold(PartitionLag lag) =>
-        StuckForMs(lag) >= Math.Clamp(2L * (lag.CommitHistory?.IntervalMs ?? 0), StuckMsMin, StuckMsMax);
+    private static bool ExceedsStuckThreshold(PartitionLag lag)
+    {
+        var twoCommitIntervalsMs = 2L * (lag.CommitHistory?.IntervalMs ?? 0);
+        return StuckForMs(lag) >= Math.Clamp(twoCommitIntervalsMs, StuckMsMin, StuckMsMax);
+    }
 
     private static bool IsNextRecordLate(PartitionLag lag) =>
         lag.NextRecordAgeMs >= LateMsMin + (2L * (lag.CommitHistory?.IntervalMs ?? 0));
@@ -224,6 +224,10 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         var mayHaveReadThem = group.HasMembers && lag.CommitHistory?.UnchangedMs < StuckMsMin;
         return isBelowStart && (!mayHaveReadThem || WasFetchedOutOfRange(lag.Partition));
     }
+
+    /// <summary>Whether the committed offset is the same in both samples, and beyond the end offset.</summary>
+    private static bool IsBeyondLogEnd(PartitionLag lag) =>
+        lag.ConsumedBetweenSamples == 0 && lag.Committed > lag.LogOffsets.End;
 
     private bool WasFetchedOutOfRange(TopicPartition partition)
     {

@@ -180,13 +180,8 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
 
     private Finding LoopFinding(string rule, List<MemberEvent> occurrences, string action, string remedy)
     {
-        var clients = NameList.Of(
-            occurrences
-                .AsEnumerable()
-                .Reverse()
-                .Select(occurrence => ClientAt(occurrence.ClientId, occurrence.Host))
-                .Distinct()
-        );
+        var newestFirst = Enumerable.Reverse(occurrences);
+        var clients = NameList.Of(newestFirst.Select(change => ClientAt(change.ClientId, change.Host)).Distinct());
         return new Finding(
             Severity.Warning,
             rule,
@@ -208,21 +203,30 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         if (!IsRebalancingIn(cluster.Offsets) || !HasRebalanceLasted(awaited.Count))
             return null;
 
-        return new Finding(Severity.Warning, "group-rebalancing", $"group {group.Id} is rebalancing ({group.State})")
+        var finding = new Finding(
+            Severity.Warning,
+            "group-rebalancing",
+            $"group {group.Id} is rebalancing ({group.State})"
+        )
         {
             Subjects = [Subject.Group(group.Id)],
             Effect = "The partitions that change their owner are not consumed until the rebalance ends.",
-            Cause =
-                awaited.Count == 0
-                    ? null
-                    : $"The coordinator waits for {NameList.Of(awaited)}, "
-                        + "which has not polled since the rebalance began.",
-            Remedy =
-                awaited.Count == 0
-                    ? "This is normal during a deployment. "
-                        + "If it lasts, the coordinator's log names the member and its reason."
-                    : "Restart that consumer. Otherwise the group waits for its max.poll.interval.ms.",
             Explains = _errorsCausedByRebalances,
+        };
+        if (awaited.Count == 0)
+            return finding with
+            {
+                Remedy =
+                    "This is normal during a deployment. "
+                    + "If it lasts, the coordinator's log names the member and its reason.",
+            };
+
+        return finding with
+        {
+            Cause =
+                $"The coordinator waits for {NameList.Of(awaited)}, "
+                + "which has not polled since the rebalance began.",
+            Remedy = "Restart that consumer. Otherwise the group waits for its max.poll.interval.ms.",
         };
     }
 
