@@ -72,7 +72,8 @@ internal sealed class AclIndex
                 _rules.TryRemove(key, out _);
         }
 
-        if (--resource.RuleCount > 0)
+        resource.RuleCount--;
+        if (resource.RuleCount > 0)
             return;
         table.TryRemove(rule.Name, out _);
         UpdatePrefixLengths(rule, change: -1);
@@ -89,11 +90,8 @@ internal sealed class AclIndex
         {
             if (length > name.Length)
                 break;
-            if (
-                _prefixedResources
-                    .GetAlternateLookup<ReadOnlySpan<char>>()
-                    .TryGetValue(name.AsSpan(0, length), out resource)
-            )
+            var prefixedBySpan = _prefixedResources.GetAlternateLookup<ReadOnlySpan<char>>();
+            if (prefixedBySpan.TryGetValue(name.AsSpan(0, length), out resource))
                 CollectMatchesOfPattern(resource, requester, operation, ref matches);
         }
 

@@ -121,18 +121,7 @@ public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
     {
         if (requester.IsSuperUser)
             return new AccessDecision(IsAllowed: true, DecisionBasis.SuperUser);
-        var index = _indexByResourceType[(int)type];
-        var version = Version;
-        var matches = index.Find(requester, operation, name);
-        // A sequence lock: the barrier keeps the lookup's reads before the second read of the version.
-        Volatile.ReadBarrier();
-        var overlappedUpdate = (version & 1) != 0 || version != Version;
-        if (overlappedUpdate)
-        {
-            lock (_gate)
-                matches = index.Find(requester, operation, name);
-        }
-
+        var matches = FindWithoutPartialUpdate(_indexByResourceType[(int)type], requester, operation, name);
         var rule = matches.Deny ?? matches.Allow;
         if (rule is not null)
             return new AccessDecision(IsAllowed: rule.Effect == Effect.Allow, DecisionBasis.MatchingAcl, rule);
@@ -161,6 +150,24 @@ public sealed class Authorizer(string? superUsers, bool allowsIfNoAcls)
             );
 
         bool MayWrite(string topic) => Authorize(requester, Operation.Write, ResourceType.Topic, topic).IsAllowed;
+    }
+
+    /// <summary>
+    /// Looks up the ACLs under a sequence lock: it reads without locking, and repeats the lookup under the writer's
+    /// lock if an update was running at the start or has begun since.
+    /// </summary>
+    private AclMatches FindWithoutPartialUpdate(AclIndex index, Requester requester, Operation operation, string name)
+    {
+        var version = Version;
+        var matches = index.Find(requester, operation, name);
+
+        // The barrier keeps the lookup's reads before the second read of the version.
+        Volatile.ReadBarrier();
+        var overlappedUpdate = int.IsOddInteger(version) || version != Version;
+        if (!overlappedUpdate)
+            return matches;
+        lock (_gate)
+            return index.Find(requester, operation, name);
     }
 
     /// <summary>

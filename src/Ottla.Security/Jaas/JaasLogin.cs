@@ -52,7 +52,12 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
             (modules, source) = ReadSectionFromFile(properties, mechanism, sections);
         foreach (var module in modules)
             CheckAllowed(module.ClassName, source, properties.Environment);
+        return new JaasLogin(SelectModule(modules, mechanism, source), source);
+    }
 
+    /// <summary>Chooses the module that configures a mechanism from all those of a property or section.</summary>
+    private static JaasModule SelectModule(List<JaasModule> modules, string mechanism, string source)
+    {
         var moduleClass = mechanism switch
         {
             "PLAIN" => JaasModule.Plain,
@@ -65,7 +70,7 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
         {
             // Merge the PLAIN modules. As in Kafka, a user that several of them define is taken from the first.
             var options = matchingModules.SelectMany(module => module.Options).DistinctBy(option => option.Key);
-            return new JaasLogin(new JaasModule(moduleClass, options.ToDictionary()), source);
+            return new JaasModule(moduleClass, options.ToDictionary());
         }
 
         var found = matchingModules.FirstOrDefault();
@@ -80,7 +85,7 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
                 $"the mechanism {mechanism} needs the login module {moduleClass}"
             );
 
-        return new JaasLogin(found, source);
+        return found;
     }
 
     /// <summary>

@@ -18,8 +18,11 @@ public sealed class JaasModule(string className, IReadOnlyDictionary<string, str
     public bool IsTrue(string option) => string.Equals(this[option], "true", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Writes a value for `sasl.jaas.config`.</summary>
-    public static string Format(string className, params IEnumerable<(string Name, string Value)> options) =>
-        $"{className} required{string.Concat(options.Select(option => $" {NameOf(option.Name)}={Quote(option.Value)}"))};";
+    public static string Format(string className, params IEnumerable<(string Name, string Value)> options)
+    {
+        var assignments = options.Select(option => $" {NameOf(option.Name)}={Quote(option.Value)}");
+        return $"{className} required{string.Concat(assignments)};";
+    }
 
     private static string NameOf(string name) =>
         name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_') ? name : Quote(name);

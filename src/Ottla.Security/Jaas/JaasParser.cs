@@ -96,15 +96,21 @@ public sealed class JaasParser
     private string ReadQuoted(char quote)
     {
         var value = new StringBuilder();
-        for (_position++; _position < _text.Length && _text[_position] is not ('\n' or '\r'); _position++)
+
+        // Skip the opening quote. A quoted value cannot span lines.
+        _position++;
+        while (_position < _text.Length && _text[_position] is not ('\n' or '\r'))
         {
-            if (_text[_position] == quote)
+            var character = _text[_position];
+            if (character == quote)
             {
                 _position++;
                 return value.ToString();
             }
 
-            value.Append(_text[_position] == '\\' && _position + 1 < _text.Length ? ReadEscape() : _text[_position]);
+            var startsEscape = character == '\\' && _position + 1 < _text.Length;
+            value.Append(startsEscape ? ReadEscape() : character);
+            _position++;
         }
 
         throw Error("the closing quote is missing");

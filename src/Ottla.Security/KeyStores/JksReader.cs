@@ -54,11 +54,7 @@ internal ref struct JksReader(ReadOnlySpan<byte> file)
             entries.Add(reader.ReadEntry(version));
         var content = file[..^reader._rest.Length];
         var digest = reader.Take(DigestBytes);
-        // "Mighty Aphrodite" is the fixed phrase that the format prescribes.
-        if (
-            password is not null
-            && !CryptographicOperations.FixedTimeEquals(digest, Hash(password, [.. "Mighty Aphrodite"u8, .. content]))
-        )
+        if (password is not null && !IsDigestValid(digest, content, password))
             throw new KeyStoreException("the password is incorrect, or the file is damaged");
         return entries;
     }
@@ -103,6 +99,10 @@ internal ref struct JksReader(ReadOnlySpan<byte> file)
             throw Damaged();
         }
     }
+
+    /// <summary>Checks the file's digest. "Mighty Aphrodite" is the fixed phrase that the format prescribes.</summary>
+    private static bool IsDigestValid(ReadOnlySpan<byte> digest, ReadOnlySpan<byte> content, string password) =>
+        CryptographicOperations.FixedTimeEquals(digest, Hash(password, [.. "Mighty Aphrodite"u8, .. content]));
 
     private static byte[] Hash(string password, ReadOnlySpan<byte> data) =>
         SHA1.HashData([.. Encoding.BigEndianUnicode.GetBytes(password), .. data]);

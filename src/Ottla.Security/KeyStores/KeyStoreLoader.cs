@@ -90,26 +90,29 @@ internal static class KeyStoreLoader
     private static List<X509Certificate2> ReadKeyEntries(byte[] file, string? password, string? keyPassword)
     {
         if (JksReader.IsJks(file))
-        {
-            var entries = JksReader.Read(file, password).FindAll(entry => entry.ProtectedKey is not null);
-            if (entries.Count == 0)
-                throw NoKey();
-            var secret = keyPassword ?? password ?? throw new KeyStoreException("ssl.keystore.password is not set");
-            return
-            [
-                .. DecryptKeyWithChain(entries[0], secret),
-                .. entries.Skip(1).SelectMany(entry => LoadAdditionalKey(entry, secret)),
-            ];
-        }
-
+            return ReadJksKeyEntries(file, password, keyPassword);
         if (ReadPemUnlessPkcs12(file) is { } blocks)
             return AttachKey(PrivateKeys.SingleKeyBlock(blocks), keyPassword, Certificates(blocks));
-        var all = Pkcs12Reader.Read(file, password ?? keyPassword);
-        var mainCertificate = all.Find(certificate => certificate.HasPrivateKey) ?? throw NoKey();
-        return [mainCertificate, .. all.Where(certificate => certificate != mainCertificate)];
 
-        static KeyStoreException NoKey() => new("it contains no private key; it may be a trust store");
+        var all = Pkcs12Reader.Read(file, password ?? keyPassword);
+        var mainCertificate = all.Find(certificate => certificate.HasPrivateKey) ?? throw NoKeyError();
+        return [mainCertificate, .. all.Where(certificate => certificate != mainCertificate)];
     }
+
+    private static List<X509Certificate2> ReadJksKeyEntries(byte[] file, string? password, string? keyPassword)
+    {
+        var entries = JksReader.Read(file, password).FindAll(entry => entry.ProtectedKey is not null);
+        if (entries.Count == 0)
+            throw NoKeyError();
+        var secret = keyPassword ?? password ?? throw new KeyStoreException("ssl.keystore.password is not set");
+        return
+        [
+            .. DecryptKeyWithChain(entries[0], secret),
+            .. entries.Skip(1).SelectMany(entry => LoadAdditionalKey(entry, secret)),
+        ];
+    }
+
+    private static KeyStoreException NoKeyError() => new("it contains no private key; it may be a trust store");
 
     private static List<X509Certificate2> DecryptKeyWithChain(JksEntry entry, string password)
     {

@@ -59,15 +59,7 @@ internal sealed record RevocationList(string Issuer, DateTimeOffset? NextUpdate,
         {
             // DER starts with an ASN.1 sequence of more than 127 bytes.
             var isDer = file is [0x30, >= 0x80, ..];
-            var der = isDer
-                ? file
-                :
-                [
-                    .. PemReader
-                        .Read(TextDecoder.Decode(file))
-                        .Where(block => block.Label == PemLabel)
-                        .SelectMany(block => block.Data),
-                ];
+            var der = isDer ? file : DecodePem(file);
             List<RevocationList> lists = [];
             var reader = new AsnReader(der, AsnEncodingRules.BER);
             while (reader.HasData)
@@ -83,6 +75,13 @@ internal sealed record RevocationList(string Issuer, DateTimeOffset? NextUpdate,
         {
             throw new KeyStoreException("it is not a certificate revocation list in PEM or DER", invalid);
         }
+    }
+
+    /// <summary>Returns the DER encodings of all lists in a PEM file, back to back.</summary>
+    private static byte[] DecodePem(byte[] file)
+    {
+        var blocks = PemReader.Read(TextDecoder.Decode(file)).Where(block => block.Label == PemLabel);
+        return [.. blocks.SelectMany(block => block.Data)];
     }
 
     /// <summary>Reads a TBSCertList, the signed part of a list.</summary>
@@ -136,10 +135,8 @@ internal sealed record RevocationList(string Issuer, DateTimeOffset? NextUpdate,
             // Skip the optional `critical` flag.
             if (IsNext(extension, Asn1Tag.Boolean))
                 extension.ReadBoolean();
-            reason = new AsnReader(
-                extension.ReadOctetString(),
-                AsnEncodingRules.BER
-            ).ReadEnumeratedValue<X509RevocationReason>();
+            var value = new AsnReader(extension.ReadOctetString(), AsnEncodingRules.BER);
+            reason = value.ReadEnumeratedValue<X509RevocationReason>();
         }
 
         return reason;

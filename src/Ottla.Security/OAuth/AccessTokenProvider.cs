@@ -263,23 +263,28 @@ internal sealed class AccessTokenProvider
 
         if (properties.Bool("sasl.oauthbearer.header.urlencode"))
             (clientId, secret) = (WebUtility.UrlEncode(clientId), WebUtility.UrlEncode(secret));
-        var basic = assertion is null
-            ? new AuthenticationHeaderValue(
-                "Basic",
-                Convert.ToBase64String(Encoding.UTF8.GetBytes($"{clientId}:{secret}"))
-            )
-            : null;
+
+        // A client without an assertion authenticates with its ID and secret.
+        var basic = assertion is null ? BasicAuthorization(clientId, secret) : null;
         return async () =>
         {
             var form = BuildTokenRequestForm(assertion, clientId, scope, usesJwtBearer);
 
             var body = await endpoint.Request(form, basic, CancellationToken.None).ConfigureAwait(false);
-            var response = JwtText.ParseObject(body);
-            var token = JwtText.Text(response?["access_token"])
-                ?? JwtText.Text(response?["id_token"])
-                ?? throw new IOException("the response of the token endpoint has no access_token");
-            return (token, JwtText.Number(response!["expires_in"]));
+            return ParseTokenResponse(body);
         };
+    }
+
+    private static AuthenticationHeaderValue BasicAuthorization(string? clientId, string? secret) =>
+        new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{clientId}:{secret}")));
+
+    private static (string Token, double? LifetimeSeconds) ParseTokenResponse(string body)
+    {
+        var response = JwtText.ParseObject(body);
+        var token = JwtText.Text(response?["access_token"])
+            ?? JwtText.Text(response?["id_token"])
+            ?? throw new IOException("the response of the token endpoint has no access_token");
+        return (token, JwtText.Number(response!["expires_in"]));
     }
 
     private static Dictionary<string, string> BuildTokenRequestForm(

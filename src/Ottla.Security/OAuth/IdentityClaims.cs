@@ -128,10 +128,19 @@ internal sealed class IdentityClaims
     /// <summary>
     /// The contact claim whose value is the user's name, or null. `sub` is exempt, because the provider assigns it.
     /// </summary>
-    private string? ContactClaimOf(JsonElement token) =>
-        _userClaim == "sub"
-            ? null
-            : Array.Find(_contactClaims, name =>
-                UserOf(token).Equals(TextOf(token, name)?.Trim(_javaTrimCharacters), StringComparison.OrdinalIgnoreCase)
-            );
+    private string? ContactClaimOf(JsonElement token)
+    {
+        if (_userClaim == "sub")
+            return null;
+
+        foreach (var name in _contactClaims)
+        {
+            var user = UserOf(token);
+            var contact = TextOf(token, name)?.Trim(_javaTrimCharacters);
+            if (user.Equals(contact, StringComparison.OrdinalIgnoreCase))
+                return name;
+        }
+
+        return null;
+    }
 }

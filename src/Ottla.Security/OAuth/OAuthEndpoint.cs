@@ -35,16 +35,9 @@ public sealed class OAuthEndpoint
     {
         _environment = properties.Environment;
         var text = properties.Text(name) ?? throw properties.Invalid(name, "it is required");
-        // The colon is required because, on Unix, Uri also accepts a plain path as a file URL.
-        if (
-            !Uri.TryCreate(text, UriKind.Absolute, out var url)
-            || !text.Contains(':', StringComparison.Ordinal)
-            || url.Scheme is not ("http" or "https" or "file")
-        )
-            throw properties.Invalid(name, "it must be an http, https or file URL");
-        Url = url;
+        Url = ParseUrl(text) ?? throw properties.Invalid(name, "it must be an http, https or file URL");
         RequireAllowed(properties, name, SystemProperties.AllowedUrls);
-        if (url.Scheme == "https")
+        if (Url.Scheme == "https")
             _tls = new TlsContext(new SecurityProperties(option => module[option], _environment));
         _timeout = properties.Duration("sasl.login.read.timeout.ms", 10_000);
         _backoff = properties.Duration(backoffPrefix + "backoff.ms", 100);
@@ -115,6 +108,17 @@ public sealed class OAuthEndpoint
             name,
             $"its value is not allowed. Add it to the list in {SystemProperties.Variable}=-D{allowListProperty}=VALUE,..."
         );
+    }
+
+    /// <summary>Returns null unless the text is an http, https or file URL.</summary>
+    private static Uri? ParseUrl(string text)
+    {
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var url))
+            return null;
+
+        // On Unix, Uri also accepts a plain path as a file URL.
+        var namesScheme = text.Contains(':', StringComparison.Ordinal);
+        return namesScheme && url.Scheme is ("http" or "https" or "file") ? url : null;
     }
 
     private async Task<(string? Body, string? Failure, bool IsRetriable)> Send(
