@@ -45,50 +45,82 @@ internal sealed class RulePattern
 
     public bool Matches(string text) => _whole.IsMatch(text);
 
+    /// <summary>Replaces the first match, or all of them, like Java's `replaceFirst` and `replaceAll`.</summary>
     public string Replace(string text, string replacement, bool all) =>
-        _anywhere.Replace(text, match => Expand(match, replacement), all ? -1 : 1);
+        _anywhere.Replace(text, match => Expand(match, replacement), count: all ? -1 : 1);
 
     /// <summary>
-    /// `$1` and `${name}` insert a group, a backslash escapes, and a reference to a missing group stays text.
+    /// Builds the replacement for one match. `$1` and `${name}` insert a group, and a backslash escapes the next
+    /// character. A number for which the pattern has no group is copied as text.
     /// </summary>
     private static string Expand(Match match, string replacement)
     {
         var result = new StringBuilder();
         var numberedGroupCount = match.Groups.Keys.Count(name => char.IsAsciiDigit(name[0]));
-        for (var at = 0; at < replacement.Length; at++)
+        var rest = replacement.AsSpan();
+        while (!rest.IsEmpty)
         {
-            var rest = replacement.AsSpan(at);
             if (rest is ['\\', var escaped, ..])
             {
                 result.Append(escaped);
-                at++;
+                rest = rest[2..];
             }
-            else if (rest is ['$', '{', ..] && rest.IndexOf('}') is > 2 and var close)
+            else if (TryReadGroupName(ref rest, out var groupName))
             {
-                result.Append(match.Groups[rest[2..close].ToString()].Value);
-                at += close;
+                result.Append(match.Groups[groupName].Value);
             }
-            else if (rest is ['$', >= '0' and <= '9', ..] && rest[1] - '0' < numberedGroupCount)
+            else if (TryReadGroupNumber(ref rest, numberedGroupCount, out var groupNumber))
             {
-                var group = replacement[++at] - '0';
-                // As in Java, take further digits for as long as they form the number of an existing group.
-                while (at + 1 < replacement.Length && char.IsAsciiDigit(replacement[at + 1]))
-                {
-                    var withNextDigit = (group * 10) + (replacement[at + 1] - '0');
-                    if (withNextDigit >= numberedGroupCount)
-                        break;
-                    group = withNextDigit;
-                    at++;
-                }
-
-                result.Append(match.Groups[group].Value);
+                result.Append(match.Groups[groupNumber].Value);
             }
             else
             {
                 result.Append(rest[0]);
+                rest = rest[1..];
             }
         }
 
         return result.ToString();
+    }
+
+    /// <summary>Consumes `${name}` if the text starts with it. The name must not be empty.</summary>
+    private static bool TryReadGroupName(ref ReadOnlySpan<char> rest, out string name)
+    {
+        const string opening = "${";
+        name = "";
+        if (!rest.StartsWith(opening))
+            return false;
+        var closingBrace = rest.IndexOf('}');
+        if (closingBrace <= opening.Length)
+            return false;
+        name = rest[opening.Length..closingBrace].ToString();
+        rest = rest[(closingBrace + 1)..];
+        return true;
+    }
+
+    /// <summary>
+    /// Consumes `$` and, as in Java, as many digits as form the number of an existing group. With three groups, `$12`
+    /// is group 1 followed by the text `2`.
+    /// </summary>
+    private static bool TryReadGroupNumber(ref ReadOnlySpan<char> rest, int groupCount, out int number)
+    {
+        number = 0;
+        if (rest[0] != '$')
+            return false;
+
+        var end = 1;
+        while (end < rest.Length && char.IsAsciiDigit(rest[end]))
+        {
+            var withNextDigit = (number * 10) + (rest[end] - '0');
+            if (withNextDigit >= groupCount)
+                break;
+            number = withNextDigit;
+            end++;
+        }
+
+        var hasNumber = end > 1;
+        if (hasNumber)
+            rest = rest[end..];
+        return hasNumber;
     }
 }

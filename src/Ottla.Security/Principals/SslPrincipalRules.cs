@@ -3,7 +3,8 @@ using System.Text.RegularExpressions;
 namespace Ottla.Security.Principals;
 
 /// <summary>
-/// `ssl.principal.mapping.rules`: a list of `RULE:pattern/replacement/[L|U]` and `DEFAULT`. The first match wins.
+/// Maps the subject of a client certificate to a user name, by `ssl.principal.mapping.rules`: a comma-separated list of
+/// `RULE:pattern/replacement/[L|U]` and `DEFAULT`. The first match wins. Kafka's counterpart is SslPrincipalMapper.
 /// </summary>
 public sealed class SslPrincipalRules
 {
@@ -29,14 +30,7 @@ public sealed class SslPrincipalRules
             else if (rest.StartsWith(RulePrefix))
             {
                 rest = rest[RulePrefix.Length..];
-                var pattern = new RulePattern(ReadToSlash(ref rest), translate);
-                var replacement = ReadToSlash(ref rest);
-                var caseFlag = rest is ['L' or 'U', ..] ? rest[0] : KeepCase;
-                _rules.Add(new(pattern, replacement, caseFlag));
-
-                // Kafka ignores whatever else precedes the comma.
-                var comma = rest.IndexOf(',');
-                rest = comma >= 0 ? rest[comma..] : [];
+                _rules.Add(ReadRule(ref rest, translate));
             }
             else
             {
@@ -72,6 +66,19 @@ public sealed class SslPrincipalRules
 
     private static FormatException Malformed(int number) =>
         new($"rule {number} is neither DEFAULT nor RULE:pattern/replacement/[L|U]");
+
+    /// <summary>Consumes `pattern/replacement/[L|U]`, up to the next comma.</summary>
+    private Rule ReadRule(ref ReadOnlySpan<char> rest, PatternTranslator translate)
+    {
+        var pattern = new RulePattern(ReadToSlash(ref rest), translate);
+        var replacement = ReadToSlash(ref rest);
+        var caseFlag = rest is ['L' or 'U', ..] ? rest[0] : KeepCase;
+
+        // Kafka ignores whatever else precedes the comma.
+        var comma = rest.IndexOf(',');
+        rest = comma >= 0 ? rest[comma..] : [];
+        return new Rule(pattern, replacement, caseFlag);
+    }
 
     /// <summary>Reads up to the next slash that is not escaped with a backslash, and consumes that slash.</summary>
     private string ReadToSlash(ref ReadOnlySpan<char> rest)

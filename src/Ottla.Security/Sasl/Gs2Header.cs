@@ -13,16 +13,20 @@ internal readonly record struct Gs2Header(int Length, string? AuthorizationId)
     {
         if (message.StartsWith(Empty, StringComparison.Ordinal))
             return new Gs2Header(Empty.Length, AuthorizationId: null);
-        if (!message.StartsWith("n,", StringComparison.Ordinal))
+
+        const string idPrefix = "n,a=";
+        if (!message.StartsWith(idPrefix, StringComparison.Ordinal))
             return null;
-        var end = message.IndexOf(',', 2);
-        if (end < 0 || !message.AsSpan(2).StartsWith("a="))
+        var closingComma = message.IndexOf(',', idPrefix.Length);
+        if (closingComma < 0)
             return null;
-        if (DecodeName(message[4..end]) is not { } id)
+        var id = DecodeName(message[idPrefix.Length..closingComma]);
+        if (id is null)
             return null;
-        return new(end + 1, id.Length > 0 ? id : null);
+        return new Gs2Header(Length: closingComma + 1, AuthorizationId: id.Length > 0 ? id : null);
     }
 
+    /// <summary>Escapes the two characters that separate the fields of a SASL message.</summary>
     public static string EncodeName(string name) =>
         name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal);
 

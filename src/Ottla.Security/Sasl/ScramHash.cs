@@ -57,7 +57,10 @@ public sealed class ScramHash
     internal byte[] Hmac(ReadOnlySpan<byte> key, ReadOnlySpan<byte> data) =>
         CryptographicOperations.HmacData(_algorithm, key, data);
 
-    /// <summary>Turns a client key into the proof of an exchange, or that proof back into the client key.</summary>
+    /// <summary>
+    /// XORs the input with the stored key's signature of the exchange's messages. This turns a client key into the
+    /// client's proof. A second XOR undoes the first, so it also turns that proof back into the client key.
+    /// </summary>
     internal byte[] Mask(ReadOnlySpan<byte> keyOrProof, ScramKeySet keys, byte[] transcript)
     {
         var result = Hmac(keys.StoredKey.Span, transcript);

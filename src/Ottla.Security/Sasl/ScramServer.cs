@@ -20,8 +20,15 @@ public interface IScramAccounts
 
 /// <summary>The server's side of one SCRAM exchange (RFC 5802).</summary>
 /// <remarks>
+/// <para>
+/// The exchange has two rounds. In the first, the client sends its user name and a nonce, and the server responds with
+/// the user's salt and iteration count. In the second, the client proves that it knows the password, and the server
+/// responds with a signature that proves that it has the user's keys.
+/// </para>
+/// <para>
 /// To hide which users exist, an unknown user gets a fake (decoy) salt that is the same at every attempt. The login
 /// then fails at the last step, as it does for a wrong password.
+/// </para>
 /// </remarks>
 /// <param name="hash">The mechanism.</param>
 /// <param name="accounts">The credentials.</param>
@@ -92,16 +99,7 @@ internal sealed class ScramServer(
             throw Failure("malformed final message");
 
         var finalWithoutProof = message[..proofAt];
-        if (finalWithoutProof.Split(',') is not [['c', '=', ..] bindingField, ['r', '=', ..] nonceField, ..])
-            throw Failure("malformed final message");
-        if (FieldValue(bindingField) != Convert.ToBase64String(Encoding.UTF8.GetBytes(first.Header)))
-            throw Failure("the final message has another GS2 header");
-
-        // librdkafka before 2.6.1 repeats its client nonce in front of the full nonce, so that form is accepted too.
-        // Both forms contain the server's part, which must be verified (CVE-2024-56128).
-        var nonce = FieldValue(nonceField);
-        if (nonce != first.Nonce && nonce != first.ClientNonce + first.Nonce)
-            throw Failure("the final message has another nonce");
+        RequireSameExchange(first, finalWithoutProof);
 
         // The transcript is the RFC's AuthMessage. The proof is the client key XORed with a signature of the
         // transcript, so Mask recovers the key by applying the same XOR. The key's hash must equal the stored key.
@@ -115,6 +113,21 @@ internal sealed class ScramServer(
             throw Failure("invalid credentials");
         var signature = Convert.ToBase64String(hash.Hmac(first.Keys.ServerKey.Span, transcript));
         return new SaslStep(Encoding.UTF8.GetBytes($"v={signature}"), account.Principal, account.ExpiresAtMs);
+    }
+
+    /// <summary>Checks that the final message repeats the GS2 header and the nonce of the first round.</summary>
+    private void RequireSameExchange(FirstRound first, string finalWithoutProof)
+    {
+        if (finalWithoutProof.Split(',') is not [['c', '=', ..] bindingField, ['r', '=', ..] nonceField, ..])
+            throw Failure("malformed final message");
+        if (FieldValue(bindingField) != Convert.ToBase64String(Encoding.UTF8.GetBytes(first.Header)))
+            throw Failure("the final message has another GS2 header");
+
+        // librdkafka before 2.6.1 repeats its client nonce in front of the full nonce, so that form is accepted too.
+        // Both forms contain the server's part, which must be verified (CVE-2024-56128).
+        var nonce = FieldValue(nonceField);
+        if (nonce != first.Nonce && nonce != first.ClientNonce + first.Nonce)
+            throw Failure("the final message has another nonce");
     }
 
     /// <summary>Removes the one-letter name and the equals sign from a field such as `n=alice`.</summary>

@@ -44,6 +44,7 @@ public static class SystemProperties
         return properties;
     }
 
+    /// <summary>Splits at whitespace outside single or double quotes, and removes the quotes.</summary>
     private static IEnumerable<string> Words(string text)
     {
         var word = new StringBuilder();

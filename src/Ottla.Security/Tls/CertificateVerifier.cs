@@ -6,10 +6,11 @@ using Ottla.Security.Settings;
 namespace Ottla.Security.Tls;
 
 /// <summary>
-/// Decides whether a peer's certificate is trusted, by Java's rules: every certificate of a trust store is an anchor.
+/// Decides whether a peer's certificate is trusted, by Java's rules: every certificate of the trust store is a trust
+/// anchor, even if it is not a self-signed root. A chain is trusted as soon as it reaches an anchor.
 /// </summary>
 /// <remarks>Thread-safe. No certificates or revocation lists are downloaded.</remarks>
-/// <param name="trustAnchors">The anchors.</param>
+/// <param name="trustAnchors">The certificates that are trusted directly.</param>
 /// <param name="trustsSystem">Whether the operating system's authorities are trusted as well.</param>
 /// <param name="environment">The time and the revoked certificates.</param>
 internal sealed class CertificateVerifier(
@@ -134,27 +135,14 @@ internal sealed class CertificateVerifier(
         foreach (var element in chain.ChainElements)
         {
             var certificate = element.Certificate;
-            var statusFlags = element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, (all, status) =>
-                all | status.Status
-            );
-            var problems = statusFlags & ~MissingRootFlags;
-            if (problems == X509ChainStatusFlags.NotTimeValid)
-                return new TlsException(
-                    TlsFailure.Expired,
-                    $"the certificate {certificate.Subject} {DescribeValidity(certificate)}"
-                );
-            if (problems != X509ChainStatusFlags.NoError)
-                return new TlsException(
-                    TlsFailure.Untrusted,
-                    $"the certificate {certificate.Subject} is invalid ({problems})"
-                );
-            var isAnchor = trustAnchors.Any(anchor =>
-                anchor.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span)
-            );
+            if (VerifyStatus(element) is { } statusFailure)
+                return statusFailure;
+
+            var isAnchor = IsTrustAnchor(certificate);
             var isSystemRoot = trustsSystem && element == chain.ChainElements[^1];
             if (CertificateStrength.WeaknessOf(certificate, isAnchor || isSystemRoot) is { } weakness)
                 return new TlsException(TlsFailure.Untrusted, $"the certificate {certificate.Subject} {weakness}");
-            if (environment.RevokedCertificates?.Current.Contains(CertificateId.Of(certificate)) == true)
+            if (IsRevoked(certificate))
                 return new TlsException(
                     TlsFailure.Untrusted,
                     $"the certificate {certificate.Subject} (serial {certificate.SerialNumber}) is revoked"
@@ -174,6 +162,31 @@ internal sealed class CertificateVerifier(
         );
     }
 
+    /// <summary>Returns the problem that the platform found with one certificate of a chain, or null.</summary>
+    private TlsException? VerifyStatus(X509ChainElement element)
+    {
+        var problems = X509ChainStatusFlags.NoError;
+        foreach (var status in element.ChainElementStatus)
+            problems |= status.Status;
+        problems &= ~MissingRootFlags;
+        if (problems == X509ChainStatusFlags.NoError)
+            return null;
+
+        var certificate = element.Certificate;
+        if (problems == X509ChainStatusFlags.NotTimeValid)
+            return new TlsException(
+                TlsFailure.Expired,
+                $"the certificate {certificate.Subject} {DescribeValidity(certificate)}"
+            );
+        return new TlsException(TlsFailure.Untrusted, $"the certificate {certificate.Subject} is invalid ({problems})");
+    }
+
+    private bool IsTrustAnchor(X509Certificate2 certificate) =>
+        trustAnchors.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span));
+
+    private bool IsRevoked(X509Certificate2 certificate) =>
+        environment.RevokedCertificates is { } revoked && revoked.Current.Contains(CertificateId.Of(certificate));
+
     private static TlsException? VerifyHost(X509Certificate2 certificate, string host)
     {
         // An exact match is tried first, because the platform refuses names that DNS would not allow, such as a
@@ -189,17 +202,15 @@ internal sealed class CertificateVerifier(
                 allowWildcards: true,
                 allowCommonName: !IPAddress.TryParse(host, out _)
             );
-        return matches
-            ? null
-            : new TlsException(
-                TlsFailure.WrongHost,
-                $"the certificate {certificate.Subject} is not valid for the host name {host}: "
-                    + (
-                        names.Count == 0
-                            ? "it has no subject alternative names"
-                            : $"it is for {string.Join(", ", names.Take(10))}"
-                    )
-            );
+        if (matches)
+            return null;
+
+        var validNames =
+            names.Count == 0 ? "it has no subject alternative names" : $"it is for {string.Join(", ", names.Take(10))}";
+        return new TlsException(
+            TlsFailure.WrongHost,
+            $"the certificate {certificate.Subject} is not valid for the host name {host}: " + validNames
+        );
     }
 
     private string DescribeValidity(X509Certificate2 certificate) =>

@@ -6,8 +6,15 @@ namespace Ottla.Security.Tls;
 
 /// <summary>The TLS context of a listener, which is replaced when its properties or its files change.</summary>
 /// <remarks>
+/// <para>
+/// For a config change, <see cref="Validate"/> runs before the change is stored, and <see cref="Reload"/> afterwards.
+/// Changed files are found by polling <see cref="ReloadChangedFiles"/>. In both cases, the new key and trust stores
+/// are first tested with in-memory handshakes, so that a mistake does not lock out clients or other nodes.
+/// </para>
+/// <para>
 /// Thread-safe. Open connections keep the context of their handshake. A change that fails leaves the current context in
 /// use.
+/// </para>
 /// </remarks>
 public sealed class ReloadableTls
 {
@@ -217,8 +224,12 @@ public sealed class ReloadableTls
     {
         var failure = TrialHandshake.Run(next.TrustingOwnChain(), next, ClientAuth.None);
 
-        // A certificate that is used only to connect need not be valid for a server.
-        return _isServer || failure?.Failure == TlsFailure.Expired ? failure : null;
+        if (_isServer)
+            return failure;
+
+        // The test uses the certificate on the server's side. This one is used only to connect, so it need not be valid
+        // for a server, and only its validity period counts.
+        return failure?.Failure == TlsFailure.Expired ? failure : null;
     }
 
     /// <summary>

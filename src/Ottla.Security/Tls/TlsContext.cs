@@ -25,10 +25,14 @@ public sealed class TlsContext
 
     private const string AnyUsageOid = "2.5.29.37.0";
 
-    /// <summary>
-    /// The certificate and chain that this side presents. The fields that are not readonly are set only before a new
-    /// context or a copy is returned.
-    /// </summary>
+    private readonly List<X509Certificate2> _keyStore;
+    private readonly TlsAlgorithms _algorithms;
+    private readonly bool _verifiesHost;
+
+    // The next three fields are not readonly, because OfClient and the methods that return a copy set them. They never
+    // change once the context has been returned.
+
+    /// <summary>The certificate and chain that this side presents; null if it presents none.</summary>
     private SslStreamCertificateContext? _certificateContext;
 
     /// <summary>
@@ -36,9 +40,6 @@ public sealed class TlsContext
     /// certificate.
     /// </summary>
     private ClientKeys? _selectableKeys;
-    private readonly List<X509Certificate2> _keyStore;
-    private readonly TlsAlgorithms _algorithms;
-    private readonly bool _verifiesHost;
     private CertificateVerifier _verifier;
 
     /// <exception cref="SecurityConfigException">A property is invalid, or a store cannot be loaded.</exception>

@@ -20,18 +20,21 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
     private const byte AlertContentType = 21;
     private const byte HandshakeContentType = 22;
 
-    private readonly Lock _outputGate = new();
+    // Input. Only the one reader uses these fields.
     private readonly byte[] _idleInput = new byte[IdleInputBytes];
     private byte[]? _bulkInput;
     private Memory<byte> _unreadInput;
     private bool _lastReceiveFilledBuffer;
+
+    // Output that waits for Send.
+    private readonly Lock _outputGate = new();
     private byte[] _output = [];
     private int _outputBytes;
 
     /// <summary>The workers on which the handshake continues after each receive; null once it has completed.</summary>
     public CryptoWorkers? HandshakeWorkers { get; set; }
 
-    /// <summary>Called before each flight of the handshake is sent.</summary>
+    /// <summary>Called each time before handshake messages are sent.</summary>
     public Action? BeforeHandshakeSend { get; set; }
 
     /// <summary>Whether the peer has sent any part of a handshake.</summary>

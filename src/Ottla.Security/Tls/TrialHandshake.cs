@@ -28,7 +28,7 @@ internal static class TrialHandshake
             ssl.AuthenticateAsServerAsync(server.ServerOptions(clientAuth, Fail))
         );
         var connecting = RunSide(toClient, toServer, ssl =>
-            ssl.AuthenticateAsClientAsync(client.ClientOptions(null, Fail))
+            ssl.AuthenticateAsClientAsync(client.ClientOptions(host: null, Fail))
         );
         Task.WhenAll(serving, connecting).GetAwaiter().GetResult();
         return firstFailure;
