@@ -251,6 +251,8 @@ public sealed class BatchBuilder : IDisposable
             + EncodedFieldSize(value)
             + Varint.SizeOf(headerCount)
             + headersBytes;
+
+        // Each Varint.Write returns the number of bytes that it wrote, so `rest` is always the unwritten space.
         var rest = _uncompressed.Take(Varint.SizeOf(length) + length);
         rest = rest[Varint.Write(rest, length)..];
         // The record's attributes byte is unused.

@@ -47,7 +47,7 @@ public ref struct BatchRecords
             throw new MalformedMessageException("These bytes are not a whole record batch of magic 2.");
         var records = batch[BatchHeader.Size..header.SizeInBytes];
         if (!header.IsCompressed)
-            return new BatchRecords(header, records, null);
+            return new BatchRecords(header, records, decompressed: null);
 
         var decompressed = new PooledBytes(records.Length);
         var outcome = Codec.Decompress(header.Compression, records, decompressed, decompressedBytesMax);

@@ -85,7 +85,8 @@ public static class BatchValidator
         var crc = BatchHeader.ComputeCrc(batch);
         if (crc != header.Crc)
             return Corrupt($"The record batch is corrupt (stored checksum {header.Crc}, computed checksum {crc}).");
-        if (header.LastOffsetDelta < 0 || header.RecordCount <= 0 || header.LastOffsetDelta != header.RecordCount - 1L)
+        var countMatchesOffsets = header.RecordCount > 0 && header.LastOffsetDelta == header.RecordCount - 1;
+        if (!countMatchesOffsets)
             return InvalidOffsetOrSequence(
                 $"The record count {header.RecordCount} does not match the last offset delta {header.LastOffsetDelta}."
             );

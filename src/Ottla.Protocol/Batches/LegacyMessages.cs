@@ -143,6 +143,7 @@ public static class LegacyMessages
         return field.ToArray();
     }
 
+    /// <summary>The standard lookup table of CRC-32, with one entry for each byte value.</summary>
     private static uint[] BuildCrcTable()
     {
         var table = new uint[256];

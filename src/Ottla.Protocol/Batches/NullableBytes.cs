@@ -36,6 +36,7 @@ public readonly ref struct NullableBytes
     public static implicit operator NullableBytes(ReadOnlyMemory<byte>? bytes) =>
         bytes is { } present ? new NullableBytes(present.Span) : default;
 
+    /// <summary>Slices a field by its encoded length, where a negative length means null.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static NullableBytes Slice(ReadOnlySpan<byte> bytes, int start, int length) =>
         length < 0 ? default : new NullableBytes(bytes.Slice(start, length));

@@ -57,25 +57,30 @@ public static class Recompressor
         if (outcome != CodecOutcome.Done)
             return Reject(outcome, header.Compression, targetCodec, rules);
 
-        var written = target.Written[start..];
-        BinaryPrimitives.WriteInt32BigEndian(
-            written[BatchHeader.LengthPosition..],
-            written.Length - BatchHeader.OverheadBytes
-        );
-        var timestampType = header.TimestampType;
-        var attributes = BatchHeader.ToAttributes(
-            targetCodec?.Type ?? CompressionType.None,
-            timestampType,
-            header.IsTransactional,
-            header.IsControl,
-            header.HasDeleteHorizon
-        );
-        BinaryPrimitives.WriteInt16BigEndian(written[BatchHeader.AttributesPosition..], attributes);
-        BatchHeader.SetCrc(written);
+        UpdateHeader(target.Written[start..], header, targetCodec?.Type ?? CompressionType.None);
         // The default result has no error.
         return default;
     }
 
+    /// <summary>Sets the length, the codec and the checksum in a header that was copied from the original.</summary>
+    private static void UpdateHeader(Span<byte> batch, in BatchHeader original, CompressionType compression)
+    {
+        BinaryPrimitives.WriteInt32BigEndian(
+            batch[BatchHeader.LengthPosition..],
+            batch.Length - BatchHeader.OverheadBytes
+        );
+        var attributes = BatchHeader.ToAttributes(
+            compression,
+            original.TimestampType,
+            original.IsTransactional,
+            original.IsControl,
+            original.HasDeleteHorizon
+        );
+        BinaryPrimitives.WriteInt16BigEndian(batch[BatchHeader.AttributesPosition..], attributes);
+        BatchHeader.SetCrc(batch);
+    }
+
+    /// <summary>Appends the records to the target, decompressing and compressing them as needed.</summary>
     /// <param name="targetCodec">The target codec, or null for no compression.</param>
     private static CodecOutcome Transcode(
         in BatchHeader header,
@@ -104,17 +109,17 @@ public static class Recompressor
             return CodecOutcome.Unavailable;
         if (!header.IsCompressed)
             return targetCodec.Compress(records, target, level);
-        return Codec.For(header.Compression) is { } sourceCodec
-            ? TranscodeStreaming(
-                sourceCodec,
-                records,
-                targetCodec,
-                level,
-                target,
-                decompressedBytesMax,
-                rules.MessageBytesMax
-            )
-            : CodecOutcome.Malformed;
+        if (Codec.For(header.Compression) is not { } sourceCodec)
+            return CodecOutcome.Malformed;
+        return TranscodeStreaming(
+            sourceCodec,
+            records,
+            targetCodec,
+            level,
+            target,
+            decompressedBytesMax,
+            rules.MessageBytesMax
+        );
     }
 
     private static unsafe CodecOutcome TranscodeStreaming(

@@ -89,9 +89,13 @@ internal struct RecordScanner
         if (!cursor.TryRead(out int length) || length < 0)
             return false;
         var end = cursor.Position + length;
-        // The skipped byte is the record's attributes. A key or value length of -1 means null.
-        if (!cursor.TrySkip(1) || !cursor.TryRead(out timestampDelta) || !cursor.TryRead(out offsetDelta))
+        // The record's attributes byte is unused.
+        if (!cursor.TrySkip(1))
             return false;
+        if (!cursor.TryRead(out timestampDelta) || !cursor.TryRead(out offsetDelta))
+            return false;
+
+        // The key and the value are each a length and that many bytes. A length of -1 means null, and no bytes follow.
         if (!cursor.TryRead(out int keyLength) || !cursor.TrySkip(Math.Max(keyLength, 0)))
             return false;
         if (!cursor.TryRead(out int valueLength) || !cursor.TrySkip(Math.Max(valueLength, 0)))

@@ -105,20 +105,23 @@ internal sealed class Gzip : ICodec
         public override void Dispose() => _gzip?.Dispose();
 
         /// <summary>
-        /// Looks for the uncompressed length that ends a gzip member. It may be followed by garbage, which Java and
-        /// .NET both ignore. With several members, the final length covers only the last one.
+        /// Whether the input has the trailer that ends a gzip member. Its last four bytes are the member's uncompressed
+        /// length, so this compares them with the number of bytes that were decompressed.
         /// </summary>
         private bool HasTrailer()
         {
-            var length = BinaryPrimitives.ReadUInt32LittleEndian(Source[^sizeof(uint)..]);
-            if (length == (uint)_decompressedBytes)
+            var declaredLength = BinaryPrimitives.ReadUInt32LittleEndian(Source[^sizeof(uint)..]);
+            if (declaredLength == (uint)_decompressedBytes)
                 return true;
+
+            // With several members, the final length covers only the last one.
             var isLastOfSeveralMembers =
-                length < _decompressedBytes && Source[MemberMagic.Length..].IndexOf(MemberMagic) >= 0;
+                declaredLength < _decompressedBytes && Source[MemberMagic.Length..].IndexOf(MemberMagic) >= 0;
             if (isLastOfSeveralMembers)
                 return true;
 
-            // Garbage may follow the trailer, so search for the expected length.
+            // Garbage may follow the trailer, which Java and .NET both ignore. So search for the expected length, from
+            // the earliest position at which a member can have it.
             Span<byte> trailer = stackalloc byte[sizeof(uint)];
             BinaryPrimitives.WriteUInt32LittleEndian(trailer, (uint)_decompressedBytes);
             return Source[(MemberBytesMin - sizeof(uint))..].LastIndexOf(trailer) >= 0;

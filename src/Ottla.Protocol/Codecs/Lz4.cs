@@ -8,12 +8,20 @@ namespace Ottla.Protocol.Codecs;
 
 /// <summary>The LZ4 frame format. Blocks use liblz4 if it is installed, otherwise K4os.Compression.LZ4.</summary>
 /// <remarks>
+/// <para>
+/// A frame is a header, any number of blocks, and an end mark. Each block has a 4-byte length, data, and an optional
+/// checksum. Blocks are "independent" if each can be decompressed without the earlier ones.
+/// </para>
+/// <para>
 /// Writes what Kafka's Java producer writes: independent 64 KiB blocks, a header checksum only, and no content size.
 /// Accepts only what Kafka's consumers can read, because they receive the batch unchanged: one frame of independent
 /// blocks. Block checksums are verified; the content size, the content checksum and trailing bytes are ignored.
-/// Messages of magic 0 have a header checksum computed over too many bytes (KAFKA-3160), so they need
-/// <paramref name="ignoreHeaderChecksum"/>.
+/// </para>
 /// </remarks>
+/// <param name="ignoreHeaderChecksum">
+/// For messages of magic 0, whose header checksum was computed over too many bytes (KAFKA-3160).
+/// </param>
+/// <param name="managed">Use K4os even if liblz4 is installed.</param>
 internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = false) : ICodec
 {
     /// <summary>
@@ -25,6 +33,13 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
 
     /// <summary>Marks a block that is stored uncompressed.</summary>
     private const uint UncompressedBlockFlag = 0x80000000;
+
+    // The frame header is a 4-byte magic, a flags byte, a block descriptor byte (which holds the block size), an
+    // optional content size, and a checksum byte.
+    private const int FlagsPosition = 4;
+    private const int BlockDescriptorPosition = 5;
+    private const int ContentSizePosition = 6;
+    private const int ContentSizeBytes = 8;
 
     // The bits of the frame header's flags byte. The unsupported ones are a reserved bit and the dictionary ID flag.
     private const int IndependentBlocksFlag = 0x20;
@@ -149,8 +164,8 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
         frame = default;
         if (source.Length < Header.Length || BinaryPrimitives.ReadUInt32LittleEndian(source) != FrameMagic)
             return false;
-        int flags = source[4],
-            blockDescriptor = source[5];
+        int flags = source[FlagsPosition];
+        int blockDescriptor = source[BlockDescriptorPosition];
         var isVersion1 = flags >> 6 == 1;
         var isIndependent = (flags & IndependentBlocksFlag) != 0;
         var hasContentSize = (flags & ContentSizeFlag) != 0;
@@ -162,14 +177,13 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
         if (!isVersion1 || !isIndependent || hasUnsupportedBits || blockSizeId < 4)
             return false;
 
-        // The frame descriptor follows the 4-byte magic, and has 2 bytes and an optional 8-byte content size. The
-        // header checksum after it is the second byte of its hash.
-        var checksumAt = hasContentSize ? 14 : 6;
+        var checksumAt = hasContentSize ? ContentSizePosition + ContentSizeBytes : ContentSizePosition;
         if (source.Length <= checksumAt)
             return false;
         if (!ignoreHeaderChecksum)
         {
-            var descriptorHash = XxHash32.HashToUInt32(source[4..checksumAt]);
+            // The checksum is the second byte of a hash of everything between the magic and the checksum.
+            var descriptorHash = XxHash32.HashToUInt32(source[FlagsPosition..checksumAt]);
             if (source[checksumAt] != (byte)(descriptorHash >> 8))
                 return false;
         }
@@ -199,17 +213,20 @@ internal sealed class Lz4(bool ignoreHeaderChecksum = false, bool managed = fals
         var rest = source[frame.Position..];
         if (rest.Length < sizeof(uint))
             return false;
+
+        // The block header's highest bit marks an uncompressed block, and its other bits are the length.
         var blockHeader = BinaryPrimitives.ReadUInt32LittleEndian(rest);
-        if ((blockHeader & ~UncompressedBlockFlag) == 0)
+        var length = blockHeader & ~UncompressedBlockFlag;
+        if (length == 0)
         {
-            // Kafka's reader treats an empty uncompressed block as the end mark, and fails if a declared content
-            // checksum is missing.
-            frame.HasValidEnd = !frame.HasContentChecksum || rest.Length >= 2 * sizeof(uint);
+            // This is the end mark. Kafka's reader accepts it with either value of the highest bit, and fails if a
+            // declared content checksum does not follow it.
+            const int endMarkAndChecksumBytes = 2 * sizeof(uint);
+            frame.HasValidEnd = !frame.HasContentChecksum || rest.Length >= endMarkAndChecksumBytes;
             return false;
         }
 
         isUncompressed = (blockHeader & UncompressedBlockFlag) != 0;
-        var length = blockHeader & ~UncompressedBlockFlag;
         var checksumBytes = frame.HasBlockChecksums ? sizeof(uint) : 0;
         if (length > (uint)frame.BlockBytesMax || length + checksumBytes > rest.Length - sizeof(uint))
             return false;

@@ -4,9 +4,15 @@ namespace Ottla.Protocol.Codecs;
 
 /// <summary>Decompresses an LZ4 block where liblz4 is not installed.</summary>
 /// <remarks>
-/// The format forbids a match with offset 0, but K4os accepts it and leaves that part of the target unwritten. Targets
-/// are pooled, so the result could contain another client's records. Such blocks are refused before they are decoded.
-/// liblz4 writes zeros instead.
+/// <para>
+/// A block is a list of sequences. Each has literals, which are output as they are, and then a match, which repeats
+/// earlier output. The match's offset says how many bytes back that output starts.
+/// </para>
+/// <para>
+/// The format forbids a match with offset 0, but the K4os library accepts it and leaves that part of the target
+/// unwritten. Targets are pooled, so the result could contain another client's records. Such blocks are refused before
+/// they are decoded. liblz4 writes zeros instead.
+/// </para>
 /// </remarks>
 internal static class ManagedLz4Block
 {
@@ -26,26 +32,33 @@ internal static class ManagedLz4Block
             // A sequence is a token, literals, and a 2-byte match offset. The token's high half is the literal length,
             // and its low half the match length.
             var token = block[at++];
-            var literals = token >> 4;
-            if (literals == LengthContinues)
-                literals += ReadExtraLength(block, ref at);
+            var literalBytes = token >> 4;
+            if (literalBytes == LengthContinues)
+                literalBytes += ReadExtraLength(block, ref at);
 
             // There is no room for an offset, so this is either the last sequence, which has no match, or a truncated
             // sequence, which the decoder rejects.
-            if (literals > block.Length - at - sizeof(ushort))
+            if (literalBytes > block.Length - at - sizeof(ushort))
                 return false;
-            at += literals;
-            if ((block[at] | block[at + 1]) == 0)
+            at += literalBytes;
+
+            var isZeroOffset = (block[at] | block[at + 1]) == 0;
+            if (isZeroOffset)
                 return true;
             at += sizeof(ushort);
-            if ((token & 0x0f) == LengthContinues)
+
+            // The match length is not needed here, but its extra bytes must be skipped.
+            var matchLength = token & 0x0f;
+            if (matchLength == LengthContinues)
                 ReadExtraLength(block, ref at);
         }
 
         return false;
     }
 
-    /// <summary>A block has at most 4 MiB, so the sum cannot overflow.</summary>
+    /// <summary>
+    /// Adds up length bytes until one is below 255. A block has at most 4 MiB, so the sum cannot overflow.
+    /// </summary>
     private static int ReadExtraLength(ReadOnlySpan<byte> block, ref int at)
     {
         var length = 0;

@@ -15,6 +15,14 @@ internal static class SnappyBlock
     /// </summary>
     private const int ExpansionMax = 22;
 
+    // The kind of an element is in the low two bits of its tag. The kinds 2 and 3 are copies with longer offsets.
+    private const int KindMask = 3;
+    private const int LiteralKind = 0;
+    private const int ShortCopyKind = 1;
+
+    /// <summary>In a literal's tag, a larger value means that the length follows in extra bytes.</summary>
+    private const int LengthInTagMax = 59;
+
     /// <summary>
     /// Reads the declared uncompressed length. Returns false if it is impossible for a block of this size.
     /// </summary>
@@ -61,9 +69,8 @@ internal static class SnappyBlock
         while (position < elements.Length)
         {
             var tag = elements[position++];
-            // The tag's low two bits are 0 for a literal, and 1 to 3 for a copy. Its other bits hold the length.
-            var kind = tag & 3;
-            if (kind == 0)
+            var kind = tag & KindMask;
+            if (kind == LiteralKind)
             {
                 if (
                     !TryReadLiteralLength(elements, tag, ref position, out var literalLength)
@@ -75,10 +82,14 @@ internal static class SnappyBlock
                 continue;
             }
 
-            // A copy element has an offset of 1, 2 or 4 bytes. The first kind stores its length minus 4 in three bits,
-            // and the others their length minus 1 in six.
+            // A copy's tag is followed by its offset, which says how far back the copied output starts. The kinds 1, 2
+            // and 3 have an offset of 1, 2 and 4 bytes.
             var offsetBytes = 1 << (kind - 1);
-            var copyLength = kind == 1 ? 4 + ((tag >> 2) & 7) : 1 + (tag >> 2);
+
+            // Above the kind, a short copy stores its length minus 4 in three bits. The others store their length minus
+            // 1 in six bits.
+            var lengthBits = tag >> 2;
+            var copyLength = kind == ShortCopyKind ? 4 + (lengthBits & 7) : 1 + lengthBits;
             position += offsetBytes;
             outputBytes += copyLength;
         }
@@ -89,10 +100,10 @@ internal static class SnappyBlock
     private static bool TryReadLiteralLength(ReadOnlySpan<byte> elements, byte tag, ref int position, out uint length)
     {
         length = (uint)(tag >> 2);
-        if (length >= 60)
+        if (length > LengthInTagMax)
         {
             // The values 60 to 63 mean that the length follows in 1 to 4 little-endian bytes.
-            var bytes = (int)length - 59;
+            var bytes = (int)length - LengthInTagMax;
             if (bytes > elements.Length - position)
                 return false;
             length = 0;

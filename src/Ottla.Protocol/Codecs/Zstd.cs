@@ -104,21 +104,27 @@ internal sealed unsafe class Zstd : ICodec
 
     private sealed class Context(ZstdLibrary library, bool isDecompression) : IDisposable
     {
-        private const int LevelParameter = 100,
-            MinMatchParameter = 105;
+        // The values of ZSTD_c_compressionLevel and ZSTD_c_minMatch in zstd.h.
+        private const int LevelParameter = 100;
+        private const int MinMatchParameter = 105;
+
+        private const int MinMatchAtDefaultLevel = 5;
+        private const int MinMatchChosenByZstd = 0;
 
         public nint Handle { get; private set; } = RequireHandle(library.CreateContext(isDecompression));
 
         /// <summary>
-        /// Sets the compression level. At the default level, it also sets the minimum match length to 5; at other
-        /// levels, 0 leaves the choice to zstd. By itself, zstd uses 5 for large inputs and for Java's streams, but 4
-        /// for inputs of up to 16 KiB, which most batches are. On text and JSON, 5 is up to three times as fast, and
-        /// the output is no larger.
+        /// Sets the compression level, and the minimum match length: the shortest repetition that zstd looks for.
         /// </summary>
+        /// <remarks>
+        /// At the default level, zstd itself uses 5 bytes for large inputs and for Java's streams, but 4 for inputs of
+        /// up to 16 KiB, which most batches are. On text and JSON, 5 is up to three times as fast, and the output is no
+        /// larger.
+        /// </remarks>
         public void SetLevel(int level)
         {
             Set(LevelParameter, Math.Clamp(level, LevelMin, LevelMax));
-            Set(MinMatchParameter, level == LevelDefault ? 5 : 0);
+            Set(MinMatchParameter, level == LevelDefault ? MinMatchAtDefaultLevel : MinMatchChosenByZstd);
         }
 
         public void Dispose()

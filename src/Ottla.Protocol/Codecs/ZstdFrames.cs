@@ -3,8 +3,10 @@ namespace Ottla.Protocol.Codecs;
 /// <summary>Checks the framing of zstd data (RFC 8878) without decompressing it.</summary>
 /// <remarks>
 /// <para>
-/// A frame is a header followed by blocks. The header declares the window, which is how much earlier output a decoder
-/// must keep.
+/// The data is one or more frames. A frame is a header, blocks, and an optional checksum. The header may declare the
+/// content size, which is the frame's decompressed size. It also declares the window, which is how much earlier output
+/// a decoder must keep. In a "single-segment" frame, the window is the whole content. A "skippable" frame holds only
+/// metadata, and yields no output.
 /// </para>
 /// <para>
 /// Kafka's consumers decode as a stream, which limits the size of the window and of each block. Decoding in one call
@@ -26,8 +28,17 @@ internal static class ZstdFrames
     private const int FirstReadBytes = 16 << 10;
 
     private const int BlockBytesMax = 128 << 10;
+
+    // The types of a block. Type 0 is a raw block, which is stored uncompressed. A run-length block stores one byte,
+    // which is repeated.
     private const int RunLengthBlock = 1;
     private const int CompressedBlock = 2;
+
+    // Bits of the first byte of a frame header.
+    private const ulong SingleSegmentFlag = 0x20;
+    private const ulong ChecksumFlag = 0x04;
+
+    private const long Invalid = -1;
 
     /// <summary>
     /// Returns an upper bound of the decompressed size, or -1 if a frame is malformed or exceeds the limits.
@@ -38,21 +49,22 @@ internal static class ZstdFrames
         do
         {
             if (!TryReadLittleEndian(ref source, sizeof(uint), out var magic))
-                return -1;
+                return Invalid;
             // A skippable frame may have any value in the low four bits of its magic.
-            if ((magic & ~0xfUL) == SkippableMagic)
+            var isSkippable = (magic & ~0xfUL) == SkippableMagic;
+            if (isSkippable)
             {
                 if (!TryReadLittleEndian(ref source, sizeof(uint), out var length) || !TrySkip(ref source, length))
-                    return -1;
+                    return Invalid;
             }
             else
             {
                 if (magic != Magic)
-                    return -1;
+                    return Invalid;
 
                 var bound = ReadFrame(ref source, isFirst: total == 0);
                 if (bound < 0)
-                    return -1;
+                    return Invalid;
                 total += bound;
             }
         } while (!source.IsEmpty);
@@ -65,45 +77,60 @@ internal static class ZstdFrames
     /// </summary>
     private static long ReadFrame(ref ReadOnlySpan<byte> source, bool isFirst)
     {
-        if (!TryReadLittleEndian(ref source, 1, out var flags))
-            return -1;
-        var isSingleSegment = (flags & 0x20) != 0;
+        if (!TryReadFrameHeader(ref source, out var header))
+            return Invalid;
 
-        // The dictionary ID has 0, 1, 2 or 4 bytes, and the content size 0, 1, 2, 4 or 8.
+        var fitsIntoFirstRead = isFirst && header.HasContentSize && header.ContentSize <= FirstReadBytes;
+        if (!fitsIntoFirstRead && header.WindowBytes > WindowBytesMax)
+            return Invalid;
+
+        if (!TrySkipBlocks(ref source, header.WindowBytes, header.IsSingleSegment, out var bound))
+            return Invalid;
+        if (header.HasChecksum && !TrySkip(ref source, sizeof(uint)))
+            return Invalid;
+
+        return (long)(header.HasContentSize ? Math.Min(bound, header.ContentSize) : bound);
+    }
+
+    /// <summary>
+    /// Consumes a frame header: a flags byte, then the window descriptor, the dictionary ID and the content size. The
+    /// flags give the length of each field. An absent field is read as 0 bytes, which yields 0.
+    /// </summary>
+    private static bool TryReadFrameHeader(ref ReadOnlySpan<byte> source, out FrameHeader header)
+    {
+        header = default;
+        if (!TryReadLittleEndian(ref source, bytes: 1, out var flags))
+            return false;
+        header.IsSingleSegment = (flags & SingleSegmentFlag) != 0;
+        header.HasChecksum = (flags & ChecksumFlag) != 0;
+
+        var windowDescriptorBytes = header.IsSingleSegment ? 0 : 1;
+        if (!TryReadLittleEndian(ref source, windowDescriptorBytes, out var windowDescriptor))
+            return false;
+
+        // The two lowest flag bits select a dictionary ID of 0, 1, 2 or 4 bytes.
         var dictionaryIdFlag = (int)(flags & 3);
         var dictionaryIdBytes = dictionaryIdFlag == 3 ? 4 : dictionaryIdFlag;
-        var contentSizeFlag = (int)(flags >> 6);
-        var hasContentSize = contentSizeFlag != 0 || isSingleSegment;
-        var contentSizeBytes = hasContentSize ? 1 << contentSizeFlag : 0;
-        // A single-segment frame has no window descriptor. An absent field is read as 0 bytes, which yields 0.
-        if (!TryReadLittleEndian(ref source, isSingleSegment ? 0 : 1, out var windowDescriptor))
-            return -1;
         if (!TryReadLittleEndian(ref source, dictionaryIdBytes, out _))
-            return -1;
-        if (!TryReadLittleEndian(ref source, contentSizeBytes, out var contentSize))
-            return -1;
+            return false;
+
+        // The two highest flag bits select a content size of 1, 2, 4 or 8 bytes. Only a single-segment frame has the
+        // 1-byte form; in other frames, that value means that there is no content size.
+        var contentSizeFlag = (int)(flags >> 6);
+        header.HasContentSize = contentSizeFlag != 0 || header.IsSingleSegment;
+        var contentSizeBytes = header.HasContentSize ? 1 << contentSizeFlag : 0;
+        if (!TryReadLittleEndian(ref source, contentSizeBytes, out header.ContentSize))
+            return false;
 
         // A 2-byte content size is stored minus 256.
         if (contentSizeBytes == 2)
-            contentSize += 256;
+            header.ContentSize += 256;
 
-        // The window size is 2^(10 + exponent) * (1 + mantissa / 8).
+        // The window size is 2^(10 + exponent) * (1 + mantissa / 8), which is (8 + mantissa) * 2^(7 + exponent).
         var exponent = (int)(windowDescriptor >> 3);
         var mantissa = windowDescriptor & 7;
-        var windowBytes = isSingleSegment ? contentSize : (8 + mantissa) << (7 + exponent);
-        var fitsIntoFirstRead = isFirst && hasContentSize && contentSize <= FirstReadBytes;
-        if (!fitsIntoFirstRead && windowBytes > WindowBytesMax)
-            return -1;
-
-        if (!TrySkipBlocks(ref source, windowBytes, isSingleSegment, out var bound))
-            return -1;
-
-        var hasChecksum = (flags & 4) != 0;
-        var checksumBytes = hasChecksum ? 4UL : 0UL;
-        if (!TrySkip(ref source, checksumBytes))
-            return -1;
-
-        return (long)(hasContentSize ? Math.Min(bound, contentSize) : bound);
+        header.WindowBytes = header.IsSingleSegment ? header.ContentSize : (8 + mantissa) << (7 + exponent);
+        return true;
     }
 
     /// <summary>Consumes the blocks of a frame. Returns false if a block is truncated or too large.</summary>
@@ -125,7 +152,7 @@ internal static class ZstdFrames
         while (true)
         {
             // A block header has 1 bit that marks the last block, 2 bits of type and 21 bits of size.
-            if (!TryReadLittleEndian(ref source, 3, out var blockHeader))
+            if (!TryReadLittleEndian(ref source, bytes: 3, out var blockHeader))
                 return false;
             var isLast = (blockHeader & 1) != 0;
             var type = (blockHeader >> 1) & 3;
@@ -160,5 +187,14 @@ internal static class ZstdFrames
             return false;
         source = source[(int)bytes..];
         return true;
+    }
+
+    private struct FrameHeader
+    {
+        public ulong WindowBytes;
+        public ulong ContentSize;
+        public bool HasContentSize;
+        public bool IsSingleSegment;
+        public bool HasChecksum;
     }
 }

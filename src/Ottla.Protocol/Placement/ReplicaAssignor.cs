@@ -15,9 +15,18 @@ public readonly record struct PlacementBroker(int Id, string? Rack, bool IsActiv
 /// Places the replicas of one topic. The controller, `reassign-partitions --generate` and the console all use it.
 /// </summary>
 /// <remarks>
-/// Does no I/O. A broker's load is its number of replicas of this topic. A partition spans as many racks as possible.
-/// Subject to that, each replica goes to the least loaded broker, and replicas then move until the loads differ by at
-/// most one. Internally a broker is identified by its index in the shuffled or given order.
+/// <para>
+/// Kafka's counterpart is StripedReplicaPlacer. A broker's load is its number of replicas of this topic. The steps are:
+/// </para>
+/// <list type="number">
+/// <item>Start each new partition with a leader, and each existing one with the replicas that can stay.</item>
+/// <item>Add the missing replicas. Prefer a rack that the partition lacks, then the least loaded broker.</item>
+/// <item>Move replicas until the loads differ by at most one, as far as the racks allow.</item>
+/// <item>For existing partitions, reorder the replicas so that the preferred leaders are spread evenly.</item>
+/// </list>
+/// <para>
+/// Does no I/O. In the private methods, a broker is its index in <see cref="_brokers"/>, not its node ID.
+/// </para>
 /// </remarks>
 public sealed class ReplicaAssignor
 {

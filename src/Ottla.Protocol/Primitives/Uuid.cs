@@ -77,6 +77,8 @@ public readonly record struct Uuid(ulong High, ulong Low)
     {
         if (text.Length != TextLength)
             return false;
+
+        // Each character adds six bits to `bits`. Whenever eight are pending, they become the next byte.
         uint bits = 0;
         int bitCount = 0,
             at = 0;
@@ -112,6 +114,8 @@ public readonly record struct Uuid(ulong High, ulong Low)
         Span<byte> bytes = stackalloc byte[Size];
         Write(bytes);
         Span<char> text = stackalloc char[TextLength];
+
+        // Each byte adds eight bits to `bits`. Whenever six are pending, they become the next character.
         uint bits = 0;
         int bitCount = 0,
             at = 0;
@@ -126,6 +130,7 @@ public readonly record struct Uuid(ulong High, ulong Low)
             }
         }
 
+        // Two bits are left over, which are padded with zeros.
         text[at] = Base64UrlAlphabet[(int)(bits << (6 - bitCount)) & 0x3f];
         return new string(text);
     }

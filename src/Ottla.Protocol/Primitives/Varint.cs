@@ -20,10 +20,12 @@ public static class Varint
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryRead(ReadOnlySpan<byte> bytes, ref int position, out int value)
     {
+        // The fast path for a one-byte value. Zigzag decoding: the lowest bit is the sign. Shift it out, and if it was
+        // set, invert all other bits by an XOR with -1.
         if ((uint)position < (uint)bytes.Length && bytes[position] < 0x80)
         {
             var singleByte = bytes[position++];
-            value = singleByte >> 1 ^ -(singleByte & 1);
+            value = (singleByte >> 1) ^ -(singleByte & 1);
             return true;
         }
 
@@ -39,7 +41,7 @@ public static class Varint
         if ((uint)position < (uint)bytes.Length && bytes[position] < 0x80)
         {
             var singleByte = bytes[position++];
-            value = singleByte >> 1 ^ -(singleByte & 1);
+            value = (singleByte >> 1) ^ -(singleByte & 1);
             return true;
         }
 
@@ -62,11 +64,17 @@ public static class Varint
         return false;
     }
 
-    public static int Write(Span<byte> bytes, int value) => WriteUnsigned(bytes, (uint)(value << 1 ^ value >> 31));
+    /// <summary>Writes a signed varint, and returns the number of bytes written.</summary>
+    public static int Write(Span<byte> bytes, int value)
+    {
+        // Zigzag encoding: double the value, and invert all bits if it is negative (`value >> 31` is then -1).
+        return WriteUnsigned(bytes, (uint)((value << 1) ^ (value >> 31)));
+    }
 
+    /// <summary>Writes a signed varlong, and returns the number of bytes written.</summary>
     public static int Write(Span<byte> bytes, long value)
     {
-        var zigzag = (ulong)(value << 1 ^ value >> 63);
+        var zigzag = (ulong)((value << 1) ^ (value >> 63));
         var length = 0;
         for (; zigzag >= 0x80; zigzag >>= 7)
             bytes[length++] = (byte)(zigzag | 0x80);
@@ -83,11 +91,13 @@ public static class Varint
         return length;
     }
 
-    public static int SizeOf(int value) => SizeOfUnsigned((uint)(value << 1 ^ value >> 31));
+    /// <summary>The number of bytes in the encoding of a signed varint.</summary>
+    public static int SizeOf(int value) => SizeOfUnsigned((uint)((value << 1) ^ (value >> 31)));
 
     public static int SizeOf(long value)
     {
-        var zigzag = (ulong)(value << 1 ^ value >> 63);
+        var zigzag = (ulong)((value << 1) ^ (value >> 63));
+        // Setting the lowest bit makes 0 count as one bit, because it takes a byte too.
         var significantBits = 64 - System.Numerics.BitOperations.LeadingZeroCount(zigzag | 1);
         return (significantBits + 6) / 7;
     }

@@ -12,26 +12,33 @@ namespace Ottla.Protocol.Wire;
 /// </remarks>
 internal static class JacksonStrings
 {
+    /// <summary>The control characters, the quote and the backslash.</summary>
     private static readonly SearchValues<char> _escaped = SearchValues.Create([
         .. Enumerable.Range(0, ' ').Select(code => (char)code),
         '"',
         '\\',
     ]);
 
+    // The characters that have a short escape, and at the same index, the letter that follows the backslash.
+    private const string ShortEscapeCharacters = "\"\\\b\t\n\f\r";
+    private const string ShortEscapeLetters = "\"\\btnfr";
+
     public static StringBuilder Append(StringBuilder output, string text)
     {
         output.Append('"');
         var rest = text.AsSpan();
-        for (int at; (at = rest.IndexOfAny(_escaped)) >= 0; rest = rest[(at + 1)..])
+        var at = rest.IndexOfAny(_escaped);
+        while (at >= 0)
         {
-            // Seven characters have a short escape, whose letter is at the same index in the second string below. Other
-            // control characters are written as \u00XX.
-            var known = "\"\\\b\t\n\f\r".IndexOf(rest[at], StringComparison.Ordinal);
             output.Append(rest[..at]).Append('\\');
-            if (known >= 0)
-                output.Append("\"\\btnfr"[known]);
+            var shortEscape = ShortEscapeCharacters.IndexOf(rest[at], StringComparison.Ordinal);
+            if (shortEscape >= 0)
+                output.Append(ShortEscapeLetters[shortEscape]);
             else
                 output.Append(CultureInfo.InvariantCulture, $"u{(int)rest[at]:X4}");
+
+            rest = rest[(at + 1)..];
+            at = rest.IndexOfAny(_escaped);
         }
 
         return output.Append(rest).Append('"');

@@ -7,7 +7,8 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Protocol.Wire;
 
 /// <summary>
-/// A file range that must be sent at a given position of the message buffer without being copied into it.
+/// Records in a file that belong at a given position of the message buffer. They are "spliced": the connection sends
+/// them straight from the file, without copying them into the buffer.
 /// </summary>
 /// <param name="Position">Position in the buffer.</param>
 public readonly record struct Splice(int Position, IRecordsSource Source);
@@ -244,6 +245,7 @@ public sealed class MessageWriter : IDisposable
             return;
         }
 
+        // Only a non-empty range of a file can be spliced, and a small one is cheaper to copy.
         var isWorthCopying = value.Length <= CopiedRecordsBytesMax && _length < CopiesRecordsUpTo;
         var shouldCopy = value.Length == 0 || !value.Source.IsFile || isWorthCopying;
         if (shouldCopy)

@@ -26,6 +26,7 @@ internal ref struct TagSection
     {
         _writer = writer;
         _unknownTags = unknown;
+        // A placeholder for the number of fields, which Complete fills in.
         writer.WriteUInt8(0);
         _fieldsStart = writer.Length;
     }
@@ -43,6 +44,7 @@ internal ref struct TagSection
         )
             _nextUnknownIndex++;
         _writer.WriteUnsignedVarint((uint)tag);
+        // A placeholder for the value's length, which End fills in.
         _writer.WriteUInt8(0);
         _valueStart = _writer.Length;
         _totalLengthAtValueStart = _writer.TotalLength;
