@@ -7,6 +7,10 @@ namespace Ottla.Schemas.Avro;
 /// Checks whether a reader's schema can read all data that a writer's schema allows, by the rules of "Schema
 /// Resolution" in the Avro specification. The <see cref="Comparison"/> collects the incompatibilities.
 /// </summary>
+/// <remarks>
+/// Records, enums and `fixed` (a fixed number of bytes) are named types, whose names must match. A union is a choice of
+/// types, which are called its branches. The path, such as `$.address.zip`, locates a problem for the user.
+/// </remarks>
 internal sealed class AvroCompatibility(Comparison comparison)
 {
     /// <summary>Compares each pair of types only once, so that the comparison ends on recursive types.</summary>
@@ -15,6 +19,7 @@ internal sealed class AvroCompatibility(Comparison comparison)
 
     private void CompareTypes(AvroType reader, AvroType writer, string path)
     {
+        // The writer may have used any branch of its union, so the reader must be able to read each one.
         if (writer.Kind == "union")
             writer.Branches.ForEach(branch => Compare(reader, branch, path));
         else if (reader.Kind == "union")
@@ -23,7 +28,14 @@ internal sealed class AvroCompatibility(Comparison comparison)
             ReportDifference("TYPE_MISMATCH", path, "type", reader.FullName, writer.FullName);
         else if (!NamesMatch(reader, writer))
             ReportDifference("NAME_MISMATCH", path, "name", reader.FullName, writer.FullName);
-        else if (reader.IsRecord)
+        else
+            CompareContents(reader, writer, path);
+    }
+
+    /// <summary>Compares two types whose kinds and names match.</summary>
+    private void CompareContents(AvroType reader, AvroType writer, string path)
+    {
+        if (reader.IsRecord)
             CompareFields(reader, writer, path);
         else if (reader.Kind == "enum")
             CompareSymbols(reader, writer, path);
@@ -31,11 +43,16 @@ internal sealed class AvroCompatibility(Comparison comparison)
             Compare(reader.Items, writer.Items!, path + "[]");
         else if (reader.Size != writer.Size)
             ReportDifference("FIXED_SIZE_MISMATCH", path, "size", reader.Size, writer.Size);
-        else if (
-            reader.Logical?.PrecisionAndScale is { } readerValue
-            && writer.Logical?.PrecisionAndScale is { } writerValue
-            && readerValue != writerValue
-        )
+        else
+            CompareDecimals(reader, writer, path);
+    }
+
+    /// <summary>If both types are decimals, checks that they have the same precision and scale.</summary>
+    private void CompareDecimals(AvroType reader, AvroType writer, string path)
+    {
+        if (reader.Logical?.PrecisionAndScale is not { } readerValue)
+            return;
+        if (writer.Logical?.PrecisionAndScale is { } writerValue && readerValue != writerValue)
             ReportDifference("DECIMAL_MISMATCH", path, "pair of precision and scale", readerValue, writerValue);
     }
 
@@ -63,28 +80,23 @@ internal sealed class AvroCompatibility(Comparison comparison)
     /// </summary>
     private void CompareFields(AvroType reader, AvroType writer, string path)
     {
+        // Most versions only append fields, so the leading fields are matched by position. The index by name is built
+        // only if a later field needs it.
+        var commonPrefixLength = CountLeadingFieldsWithSameName(reader, writer);
+        var writerHasOtherFields = commonPrefixLength < writer.Fields.Count;
         Dictionary<string, AvroField>? writerFieldsByName = null;
-        var commonPrefixLength = 0;
-        while (
-            commonPrefixLength < Math.Min(reader.Fields.Count, writer.Fields.Count)
-            && reader.Fields[commonPrefixLength].Name == writer.Fields[commonPrefixLength].Name
-        )
-            commonPrefixLength++;
         for (var at = 0; at < reader.Fields.Count; at++)
         {
-            // Most versions only append fields, so fields are matched by position, and the index by name is built only
-            // if needed.
             var readerField = reader.Fields[at];
-            var writerField = at < commonPrefixLength ? writer.Fields[at] : null;
-            var mayMatchElsewhere = commonPrefixLength < writer.Fields.Count || readerField.Aliases.Count > 0;
-            if (writerField is null && mayMatchElsewhere)
+            AvroField? writerField = null;
+            if (at < commonPrefixLength)
+            {
+                writerField = writer.Fields[at];
+            }
+            else if (writerHasOtherFields || readerField.Aliases.Count > 0)
             {
                 writerFieldsByName ??= writer.Fields.ToDictionary(one => one.Name);
-                writerField = writerFieldsByName.GetValueOrDefault(readerField.Name)
-                    ?? readerField
-                        .Aliases.Select(writerFieldsByName.GetValueOrDefault)
-                        .OfType<AvroField>()
-                        .FirstOrDefault();
+                writerField = FindByNameOrAlias(readerField, writerFieldsByName);
             }
 
             if (writerField is not null)
@@ -101,6 +113,28 @@ internal sealed class AvroCompatibility(Comparison comparison)
                 );
             }
         }
+    }
+
+    private static int CountLeadingFieldsWithSameName(AvroType reader, AvroType writer)
+    {
+        var countMax = Math.Min(reader.Fields.Count, writer.Fields.Count);
+        var count = 0;
+        while (count < countMax && reader.Fields[count].Name == writer.Fields[count].Name)
+            count++;
+        return count;
+    }
+
+    private static AvroField? FindByNameOrAlias(AvroField readerField, Dictionary<string, AvroField> writerFields)
+    {
+        if (writerFields.TryGetValue(readerField.Name, out var withSameName))
+            return withSameName;
+        foreach (var alias in readerField.Aliases)
+        {
+            if (writerFields.TryGetValue(alias, out var withFormerName))
+                return withFormerName;
+        }
+
+        return null;
     }
 
     private void CompareSymbols(AvroType reader, AvroType writer, string path)
@@ -134,7 +168,7 @@ internal sealed class AvroCompatibility(Comparison comparison)
     private static bool KindsMatch(AvroType reader, AvroType writer) =>
         reader.Kind == writer.Kind || (reader.IsRecord && writer.IsRecord) || IsPromotable(writer.Kind, reader.Kind);
 
-    /// <summary>The specification's type promotions.</summary>
+    /// <summary>Whether the specification lets a reader convert the writer's type, such as int to long.</summary>
     private static bool IsPromotable(string writerKind, string readerKind) =>
         writerKind switch
         {

@@ -13,9 +13,15 @@ namespace Ottla.Schemas.Avro;
 /// date.
 /// </summary>
 /// <remarks>
+/// <para>
+/// The encoding has no names or tags, only values in the order of the schema. Integers, lengths and indexes are zigzag
+/// varints, as in Kafka's records. A union is a choice of types (branches), and its value starts with a branch's index.
+/// </para>
+/// <para>
 /// A union value is normally written without a wrapper. If another branch could produce the same JSON, it is wrapped as
 /// {"branch": value}. For example, the long 5 is written as 5 for ["null", "long"], but as {"long": 5} for ["int",
 /// "long"].
+/// </para>
 /// </remarks>
 internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
 {
@@ -41,10 +47,9 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
 
     private void WriteValue(AvroType type, ref BinaryCursor cursor)
     {
-        if (
-            json.CurrentDepth >= SchemaLimits.ValueDepthMax - 1
-            || json.BytesCommitted + json.BytesPending > outputBytesMax
-        )
+        var isTooDeep = json.CurrentDepth >= SchemaLimits.ValueDepthMax - 1;
+        var isTooLarge = json.BytesCommitted + json.BytesPending > outputBytesMax;
+        if (isTooDeep || isTooLarge)
             throw new InvalidDataException("The value is too deep, or has too many items.");
         switch (type.Kind)
         {
@@ -52,24 +57,10 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
                 WriteUnion(type, ref cursor);
                 break;
             case "array":
-                json.WriteStartArray();
-                for (var count = ReadBlockCount(ref cursor); count > 0; count = ReadBlockCount(ref cursor))
-                {
-                    while (count-- > 0)
-                        WriteValue(type.Items!, ref cursor);
-                }
-
-                json.WriteEndArray();
+                WriteArray(type.Items!, ref cursor);
                 break;
             case "map":
-                json.WriteStartObject();
-                for (var count = ReadBlockCount(ref cursor); count > 0; count = ReadBlockCount(ref cursor))
-                {
-                    while (count-- > 0)
-                        WriteMember(Utf8Text(cursor.ReadBytes(cursor.ReadZigZag())), type.Items!, ref cursor);
-                }
-
-                json.WriteEndObject();
+                WriteMap(type.Items!, ref cursor);
                 break;
             case "record" or "error":
                 json.WriteStartObject();
@@ -81,6 +72,35 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
                 Write(json, ReadScalar(type, ref cursor));
                 break;
         }
+    }
+
+    /// <summary>An array is encoded as blocks, each a count and that many items. A count of 0 ends it.</summary>
+    private void WriteArray(AvroType itemType, ref BinaryCursor cursor)
+    {
+        json.WriteStartArray();
+        for (var count = ReadBlockCount(ref cursor); count > 0; count = ReadBlockCount(ref cursor))
+        {
+            for (long i = 0; i < count; i++)
+                WriteValue(itemType, ref cursor);
+        }
+
+        json.WriteEndArray();
+    }
+
+    /// <summary>A map is encoded like an array whose items are a string key and a value.</summary>
+    private void WriteMap(AvroType valueType, ref BinaryCursor cursor)
+    {
+        json.WriteStartObject();
+        for (var count = ReadBlockCount(ref cursor); count > 0; count = ReadBlockCount(ref cursor))
+        {
+            for (long i = 0; i < count; i++)
+            {
+                var key = ReadString(ref cursor);
+                WriteMember(key, valueType, ref cursor);
+            }
+        }
+
+        json.WriteEndObject();
     }
 
     private void WriteMember(string name, AvroType type, ref BinaryCursor cursor)
@@ -114,25 +134,33 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
             return false;
         // An object whose only key is the name of a branch looks like the wrapper {"branch": value}.
         var isSingleEntryMap = branch.Kind == "map" && ReadBlockCount(ref ahead) == 1;
-        if (isSingleEntryMap && HasBranch(union, Utf8Text(ahead.ReadBytes(ahead.ReadZigZag()))))
+        if (isSingleEntryMap && HasBranch(union, ReadString(ref ahead)))
             return true;
-        var others = union.Branches.Where(other => other != branch && other.Kind != "null");
-        // For a record or map, the remaining checks depend only on the types, so their result is cached.
-        if (branch.IsRecordOrMap)
-        {
-            if (_isAmbiguousCache.TryGetValue((union, branch), out var known))
-                return known;
-            var looksLikeWrapper = branch.Fields is [var only] && HasBranch(union, only.Name);
-            var isAmbiguous = looksLikeWrapper || others.Any(other => MayAcceptJsonOf(other, branch));
-            _isAmbiguousCache[(union, branch)] = isAmbiguous;
-            return isAmbiguous;
-        }
 
+        var others = union.Branches.Where(other => other != branch && other.Kind != "null");
+        if (branch.IsRecordOrMap)
+            return IsObjectAmbiguous(union, branch, others);
         if (!others.Any())
             return false;
+
         // A scalar is ambiguous if another branch can encode its JSON.
-        var value = JsonElement.Parse(ToUtf8(ReadScalar(branch, ref ahead)).Span);
+        var scalar = ReadScalar(branch, ref ahead);
+        var value = JsonElement.Parse(ToUtf8(scalar).Span);
         return others.Any(other => AvroEncoder.TryWriteScalar(new BinaryOutput(), other, value) is not null);
+    }
+
+    /// <summary>
+    /// Whether the JSON object of a record or map could be mistaken for a wrapper or for one of the other branches.
+    /// This depends only on the types, so the result is cached.
+    /// </summary>
+    private bool IsObjectAmbiguous(AvroType union, AvroType branch, IEnumerable<AvroType> others)
+    {
+        if (_isAmbiguousCache.TryGetValue((union, branch), out var known))
+            return known;
+        var looksLikeWrapper = branch.Fields is [var only] && HasBranch(union, only.Name);
+        var isAmbiguous = looksLikeWrapper || others.Any(other => MayAcceptJsonOf(other, branch));
+        _isAmbiguousCache[(union, branch)] = isAmbiguous;
+        return isAmbiguous;
     }
 
     private static bool HasBranch(AvroType union, string name) =>
@@ -177,7 +205,7 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
             case "double":
                 return Number(BitConverter.UInt64BitsToDouble(cursor.ReadFixed64()));
             case "string":
-                return JsonValue.Create(Utf8Text(cursor.ReadBytes(cursor.ReadZigZag())));
+                return JsonValue.Create(ReadString(ref cursor));
             case "bytes" or "fixed":
                 var bytes = cursor.ReadBytes(type.Kind == "fixed" ? type.Size : cursor.ReadZigZag());
                 // Avro's JSON encoding has one character for each byte.
@@ -186,6 +214,12 @@ internal sealed class AvroDecoder(Utf8JsonWriter json, long outputBytesMax)
             default:
                 return JsonValue.Create(ElementAtChecked(type.Symbols, cursor.ReadZigZag()));
         }
+    }
+
+    private static string ReadString(ref BinaryCursor cursor)
+    {
+        var length = cursor.ReadZigZag();
+        return Utf8Text(cursor.ReadBytes(length));
     }
 
     /// <summary>

@@ -8,9 +8,10 @@ namespace Ottla.Schemas.Avro;
 
 /// <summary>Converts one JSON value to Avro's binary encoding.</summary>
 /// <remarks>
-/// A union value can be wrapped in an object that names its branch, as in Avro's JSON encoding: {"long": 5}. It can
-/// also be unwrapped, as <see cref="AvroDecoder"/> writes it, and must then fit exactly one branch. The encoder tries
-/// each branch, so its methods return a mismatch as an error message instead of throwing.
+/// A union is a choice of types, which are called its branches. A union value can be wrapped in an object that names
+/// its branch, as in Avro's JSON encoding: {"long": 5}. It can also be unwrapped, as <see cref="AvroDecoder"/> writes
+/// it, and must then fit exactly one branch. The encoder tries each branch, so its methods do not throw on a mismatch:
+/// they return its error message, or null if the value was written.
 /// </remarks>
 /// <param name="stepsMax">
 /// Bounds the number of values visited, because trying the branches of nested unions can take exponential time.
@@ -107,15 +108,7 @@ internal sealed class AvroEncoder(long stepsMax)
             case "boolean" when value.ValueKind is JsonValueKind.True or JsonValueKind.False:
                 return output.WriteVarint(value.GetBoolean() ? 1UL : 0);
             case "int" or "long":
-                long? number = null;
-                if (text is not null)
-                    number = type.Logical?.Encode(text);
-                else if (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var integer))
-                    number = integer;
-                if (number is not { } whole)
-                    return null;
-                var isInRange = type.Kind == "long" || whole == (int)whole;
-                return isInRange ? output.WriteZigZag(whole) : null;
+                return IntegerOf(type, value, text) is { } integer ? output.WriteZigZag(integer) : null;
             case "float" when FloatOf(value) is { } real:
                 return output.WriteFixed32(BitConverter.SingleToUInt32Bits(real));
             case "double" when DoubleOf(value) is { } real:
@@ -126,11 +119,7 @@ internal sealed class AvroEncoder(long stepsMax)
                 var index = type.Symbols.IndexOf(text);
                 return index >= 0 ? output.WriteZigZag(index) : null;
             case "bytes" or "fixed":
-                var bytes = type.Logical?.Encode(value, type.Kind == "fixed" ? type.Size : null);
-
-                // Avro's JSON encoding has one character for each byte.
-                if (bytes is null && text is not null && text.All(letter => letter <= byte.MaxValue))
-                    bytes = Encoding.Latin1.GetBytes(text);
+                var bytes = BytesOf(type, value, text);
                 if (bytes is null)
                     return null;
                 if (type.Kind == "bytes")
@@ -139,6 +128,32 @@ internal sealed class AvroEncoder(long stepsMax)
             default:
                 return null;
         }
+    }
+
+    /// <summary>Converts a JSON number, or the text of a date or time. Null if it does not fit the type.</summary>
+    private static long? IntegerOf(AvroType type, JsonElement value, string? text)
+    {
+        long? number = null;
+        if (text is not null)
+            number = type.Logical?.Encode(text);
+        else if (value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var integer))
+            number = integer;
+
+        var overflowsInt = type.Kind == "int" && number is < int.MinValue or > int.MaxValue;
+        return overflowsInt ? null : number;
+    }
+
+    /// <summary>Converts a logical value, such as a decimal, or else a string. Null if the value is neither.</summary>
+    private static byte[]? BytesOf(AvroType type, JsonElement value, string? text)
+    {
+        int? fixedSize = type.Kind == "fixed" ? type.Size : null;
+        if (type.Logical?.Encode(value, fixedSize) is { } logicalBytes)
+            return logicalBytes;
+
+        // Avro's JSON encoding has one character for each byte.
+        if (text is not null && text.All(letter => letter <= byte.MaxValue))
+            return Encoding.Latin1.GetBytes(text);
+        return null;
     }
 
     private string? WriteRecord(BinaryOutput output, AvroType type, JsonElement value, string path, int depth)
@@ -171,7 +186,10 @@ internal sealed class AvroEncoder(long stepsMax)
     /// </summary>
     private string? WriteUnion(BinaryOutput output, AvroType type, JsonElement value, string path, int depth)
     {
+        // The first mismatch inside a branch, such as in a record's field. It is reported if no branch fits.
         string? nestedMismatch = null;
+
+        // First, try the value as a wrapper: {"branch": value}.
         var mayNameBranch = !_isInDefault && value.ValueKind == JsonValueKind.Object && value.GetPropertyCount() == 1;
         if (mayNameBranch)
         {
@@ -181,10 +199,9 @@ internal sealed class AvroEncoder(long stepsMax)
                 return null;
         }
 
+        // Otherwise, try it with each branch. The search continues to a second match only to detect an ambiguous value.
+        // That match is written too, but the output is never used then.
         List<string> fittingBranches = [];
-
-        // The search continues to a second match only to detect an ambiguous value. That match is written too, but the
-        // output is never used then.
         var matchesMax = _isInDefault ? 1 : 2;
         for (var index = 0; index < type.Branches.Count && fittingBranches.Count < matchesMax; index++)
         {

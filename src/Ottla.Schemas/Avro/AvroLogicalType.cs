@@ -10,6 +10,10 @@ namespace Ottla.Schemas.Avro;
 /// Converts values of an Avro 1.12 logical type, such as date or decimal, to and from readable JSON. Decoding returns
 /// null for a value that has no readable form, and the caller then shows the value of the underlying type.
 /// </summary>
+/// <remarks>
+/// A logical type gives a meaning to a basic type: a `date` is an int that counts days since 1970. A `decimal` is an
+/// integer in bytes (the unscaled value) that is divided by 10^scale, and has at most `precision` digits.
+/// </remarks>
 internal sealed class AvroLogicalType(string name, int precision, int scale)
 {
     /// <summary>Bounds the scale and the bytes of a decimal, because formatting takes more than linear time.</summary>
@@ -169,6 +173,7 @@ internal sealed class AvroLogicalType(string name, int precision, int scale)
             BigInteger.Pow(10, number.Places)
         );
         var bytes = scaled.ToByteArray(isBigEndian: true);
+        // A `fixed` type is padded at the front to its size. Negative padding means that the number does not fit.
         var padding = (fixedSize ?? bytes.Length) - bytes.Length;
         if (!remainder.IsZero || padding is < 0 or > DecimalSizeMax)
             return null;

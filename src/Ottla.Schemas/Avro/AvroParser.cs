@@ -53,11 +53,7 @@ internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType>
                 ReadSymbols(type);
                 break;
             case "fixed":
-                var size = RequiredAttribute(json, "size", JsonValueKind.Number);
-                type.Size =
-                    size.TryGetInt32(out var bytes) && bytes >= 0
-                        ? bytes
-                        : throw source.Error(size, "the size must be a non-negative integer");
+                type.Size = ReadFixedSize(json);
                 break;
             case "array" or "map":
                 type.Items = Read(RequiredAttribute(json, type.Kind == "map" ? "values" : "items"), enclosingNamespace);
@@ -69,6 +65,14 @@ internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType>
 
         type.Logical = AvroLogicalType.Of(json, type.Kind, type.Size);
         return type;
+    }
+
+    private int ReadFixedSize(JsonElement json)
+    {
+        var size = RequiredAttribute(json, "size", JsonValueKind.Number);
+        if (!size.TryGetInt32(out var bytes) || bytes < 0)
+            throw source.Error(size, "the size must be a non-negative integer");
+        return bytes;
     }
 
     private AvroType ReadUnion(JsonElement json, string enclosingNamespace)
@@ -117,15 +121,19 @@ internal sealed class AvroParser(JsonSource source, Dictionary<string, AvroType>
             var name = RequireValidName(json, json.GetString()!);
             if (!names.Add(name))
                 throw source.Error(json, $"the record {record.FullName} has two fields named {name}");
-            if (
-                OptionalAttribute(field, "order", JsonValueKind.String) is { } order
-                && order.GetString()!.ToUpperInvariant() is not ("ASCENDING" or "DESCENDING" or "IGNORE")
-            )
-                throw source.Error(order, "the order must be ascending, descending or ignore");
+            RequireValidSortOrder(field);
             var aliases = ReadStrings(OptionalAttribute(field, "aliases", JsonValueKind.Array)).ToArray();
             var fieldType = Read(RequiredAttribute(field, "type"), record.Namespace);
             record.Fields.Add(new AvroField(name, fieldType, aliases, field));
         }
+    }
+
+    private void RequireValidSortOrder(JsonElement field)
+    {
+        if (OptionalAttribute(field, "order", JsonValueKind.String) is not { } order)
+            return;
+        if (order.GetString()!.ToUpperInvariant() is not ("ASCENDING" or "DESCENDING" or "IGNORE"))
+            throw source.Error(order, "the order must be ascending, descending or ignore");
     }
 
     private void ReadSymbols(AvroType type)

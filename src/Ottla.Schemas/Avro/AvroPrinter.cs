@@ -9,7 +9,8 @@ namespace Ottla.Schemas.Avro;
 /// Writes a schema with its attributes in a fixed order, so that every client's spelling of it gets the same ID.
 /// </summary>
 /// <remarks>
-/// Unlike the Parsing Canonical Form of the specification, it keeps defaults, documentation and logical types.
+/// Unlike the Parsing Canonical Form of the specification, it keeps defaults, documentation and logical types. A named
+/// type (a record, an enum or a `fixed`) is defined in full at its first use, and later uses give only its name.
 /// </remarks>
 /// <param name="defined">
 /// The named types to write in full at their first use. Other named types come from referenced schemas and are written
@@ -58,10 +59,8 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
             throw new SchemaException("The types of the references are nested too deeply.");
         if (type.Kind == "union")
             _output.AppendList('[', type.Branches, ']', branch => Write(branch, enclosingNamespace));
-        else if (type.Name is not null && !TryBeginDefinition(type))
-            _output.AppendQuoted(type.Namespace == enclosingNamespace ? type.Name : type.FullName);
         else if (type.Name is not null)
-            WriteNamed(type, enclosingNamespace);
+            WriteDefinitionOrName(type, enclosingNamespace);
         else if (IsBare(type))
             _output.AppendQuoted(type.Kind);
         else
@@ -69,13 +68,17 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
         _depth--;
     }
 
-    /// <summary>
-    /// Whether to write a named type in full here. It returns true only once for a type, and records that.
-    /// </summary>
-    private bool TryBeginDefinition(AvroType type)
+    private void WriteDefinitionOrName(AvroType type, string enclosingNamespace)
     {
         var isFromReference = _typesToDefine is not null && !_typesToDefine.Contains(type);
-        return !isFromReference && _namesAlreadyDefined.Add(type.FullName);
+        if (isFromReference || _namesAlreadyDefined.Contains(type.FullName))
+        {
+            _output.AppendQuoted(type.Namespace == enclosingNamespace ? type.Name! : type.FullName);
+            return;
+        }
+
+        _namesAlreadyDefined.Add(type.FullName);
+        WriteNamed(type, enclosingNamespace);
     }
 
     /// <summary>
@@ -94,6 +97,7 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
             && type.Json.EnumerateObject().All(member => _reservedAttributes.Contains(member.Name));
     }
 
+    /// <summary>Writes an array, a map, or a primitive type that has attributes.</summary>
     private void WriteUnnamed(AvroType type, string enclosingNamespace)
     {
         _output.Append("{\"type\":").AppendQuoted(type.Kind);
@@ -130,24 +134,26 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
             WriteKey(contentKey).AppendList('[', type.Fields, ']', field => WriteField(field, type.Namespace));
         else
             CopyAttribute(type.Json, contentKey);
-        var prefix = type.Namespace + ".";
-        var aliases = type.Aliases.ConvertAll(RelativeName);
+        var aliases = type.Aliases.ConvertAll(alias => RelativeName(alias, type.Namespace));
         WriteOtherAttributesAndClose(
             type.Json,
             aliases,
             IsForLookup ? _reservedAttributes : ["type", "name", "namespace", "doc", "aliases", contentKey]
         );
+    }
 
-        string RelativeName(string alias)
-        {
-            var isInSameNamespace =
-                alias.LastIndexOf('.') + 1 == prefix.Length && alias.StartsWith(prefix, StringComparison.Ordinal);
-            if (isInSameNamespace)
-                return alias[prefix.Length..];
-            // An alias without a namespace needs a leading dot, or it would be read as part of the type's namespace.
-            var needsLeadingDot = type.Namespace.Length > 0 && !alias.Contains('.', StringComparison.Ordinal);
-            return needsLeadingDot ? "." + alias : alias;
-        }
+    /// <summary>Shortens an alias's full name for use inside a namespace: `a.b.Old` becomes `Old` in `a.b`.</summary>
+    private static string RelativeName(string alias, string typeNamespace)
+    {
+        var prefix = typeNamespace + ".";
+        var isInSameNamespace =
+            alias.LastIndexOf('.') + 1 == prefix.Length && alias.StartsWith(prefix, StringComparison.Ordinal);
+        if (isInSameNamespace)
+            return alias[prefix.Length..];
+
+        // An alias without a namespace needs a leading dot, or it would be read as part of the type's namespace.
+        var needsLeadingDot = typeNamespace.Length > 0 && !alias.Contains('.', StringComparison.Ordinal);
+        return needsLeadingDot ? "." + alias : alias;
     }
 
     private void WriteField(AvroField field, string enclosingNamespace)
@@ -175,12 +181,8 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
     private void WriteDefault(JsonElement value)
     {
         // For a lookup, a fraction is printed in one fixed way, so that 1.50 equals 1.5.
-        if (
-            IsForLookup
-            && value.ValueKind == JsonValueKind.Number
-            && !value.TryGetInt64(out _)
-            && value.TryGetDouble(out var real)
-        )
+        var isFraction = value.ValueKind == JsonValueKind.Number && !value.TryGetInt64(out _);
+        if (IsForLookup && isFraction && value.TryGetDouble(out var real))
             WriteKey("default").Append(real.ToString(CultureInfo.InvariantCulture));
         else
             WriteKey("default").AppendJson(value, normalize);
@@ -203,10 +205,8 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
     {
         if (aliases.Count == 0)
             return;
-        WriteKey("aliases")
-            .AppendList('[', normalize ? aliases.Order(StringComparer.Ordinal) : aliases.AsEnumerable(), ']', alias =>
-                _output.AppendQuoted(alias)
-            );
+        IEnumerable<string> ordered = normalize ? aliases.Order(StringComparer.Ordinal) : aliases;
+        WriteKey("aliases").AppendList('[', ordered, ']', alias => _output.AppendQuoted(alias));
     }
 
     private void CopyAttribute(JsonElement json, string name)

@@ -37,12 +37,14 @@ internal sealed class AvroSchema : Schema
             validator.Validate(type);
     }
 
-    public override string ToResolvedText() => new AvroPrinter(null, normalize: false).Print(_root);
+    public override string ToResolvedText() => new AvroPrinter(defined: null, normalize: false).Print(_root);
 
-    public override string ToLookupText(bool inlinesReferences) =>
-        new AvroPrinter(inlinesReferences ? null : _defined.Values, normalize: true) { IsForLookup = true }.Print(
-            _root
-        );
+    public override string ToLookupText(bool inlinesReferences)
+    {
+        // Without a list of types to define, the printer also writes the types of the references in full.
+        var typesToDefine = inlinesReferences ? null : _defined.Values;
+        return new AvroPrinter(typesToDefine, normalize: true) { IsForLookup = true }.Print(_root);
+    }
 
     public override string ToText(bool normalize = false) => new AvroPrinter(_defined.Values, normalize).Print(_root);
 

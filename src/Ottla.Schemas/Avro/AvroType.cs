@@ -45,16 +45,19 @@ internal sealed class AvroType(string kind, JsonElement json)
 
     public List<AvroField> Fields { get; } = [];
 
+    /// <summary>The types that a union chooses from.</summary>
     public List<AvroType> Branches { get; } = [];
 
     /// <summary>The item type of an array, or the value type of a map.</summary>
     public AvroType? Items { get; set; }
 
+    /// <summary>The values of an enum.</summary>
     public List<string> Symbols { get; set; } = [];
 
     /// <summary>The length in bytes of a `fixed` type.</summary>
     public int Size { get; set; }
 
+    /// <summary>The meaning of the value, such as a date or a decimal. Null if the schema gives none.</summary>
     public AvroLogicalType? Logical { get; set; }
 
     /// <summary>Its values are objects in JSON.</summary>

@@ -29,7 +29,7 @@ internal sealed class AvroValidator(JsonSource source)
 
         foreach (var field in type.Fields)
         {
-            if (field.Default is { } value && !Fits(field.Type, value, 0))
+            if (field.Default is { } value && !Fits(field.Type, value, depth: 0))
                 throw source.Error(
                     value,
                     $"the default of the field {field.Name} is not a value of its type, {field.Type.FullName}"

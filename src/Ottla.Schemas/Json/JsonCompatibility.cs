@@ -12,12 +12,13 @@ namespace Ottla.Schemas.Json;
 /// A shape is a parsed schema or subschema. The writer's values are described by constraints: shapes that all those
 /// values satisfy. For example, `allOf: [A, B]` gives the constraints A and B. A choice is a constraint that splits the
 /// values into cases (`anyOf`, `oneOf` or `if`), and the reader must accept every case. A union is an `anyOf` or
-/// `oneOf`, and its alternatives are in <c>Branches</c>.
+/// `oneOf`, and its alternatives are in <c>Branches</c>. A value must match at least one alternative of an `anyOf`, but
+/// exactly one of a `oneOf`.
 /// </para>
 /// <para>
 /// This class handles the keywords that combine schemas. <see cref="KeywordCompatibility"/> handles the plain keywords,
 /// such as `type` and `minimum`. Where several proofs are possible, each runs as a trial, which returns success or
-/// failure and reports nothing.
+/// failure and reports nothing. A Compare method that returns without reporting anything has found a proof.
 /// </para>
 /// <para>
 /// Recursive schemas are handled by induction. Every rule either splits a shape or descends into a property or item, so
@@ -107,25 +108,26 @@ internal sealed class JsonCompatibility
 
     private void CompareEnumValues(JsonShape reader, WriterValueSet writer, JsonShape enumConstraint, string path)
     {
-        // The writer allows only a fixed list of values, so each value is validated against the reader directly.
-        var notProvenValid = enumConstraint.AllowedValues!.Values.Where(value =>
-            _validator.IsValid(reader, value) != true && MayBeWritten(value)
-        );
-        // One such value decides the result, so only the first is examined.
-        foreach (var value in notProvenValid.Take(1))
+        // The writer allows only a fixed list of values, so each value is validated against the reader directly. The
+        // first value that may be written but is not proven valid decides the result.
+        foreach (var value in enumConstraint.AllowedValues!.Values)
         {
+            var isProvenValid = _validator.IsValid(reader, value) == true;
+            if (isProvenValid || !MayBeWritten(value))
+                continue;
+
             // The validity is unknown if a pattern cannot be evaluated. Comparing keywords still succeeds if the writer
             // has the same pattern.
-            if (
-                _validator.IsValid(reader, value) is null
-                && _comparison.RunTrial(() => CompareWithoutCases(reader, writer, path))
-            )
+            var isValidityUnknown = _validator.IsValid(reader, value) is null;
+            if (isValidityUnknown && _comparison.RunTrial(() => CompareWithoutCases(reader, writer, path)))
                 return;
+
             _keywords.Fail(
                 "ENUM_ARRAY_NARROWED",
                 path,
                 $"the value {SchemaException.Excerpt(value.GetRawText())} is invalid"
             );
+            return;
         }
 
         bool MayBeWritten(JsonElement value) =>
@@ -143,7 +145,11 @@ internal sealed class JsonCompatibility
         // with the reader's.
         var isReaderUnion = reader.Branches is [_, ..];
         var prefersCases = isReaderUnion || (reader.IsPlain && writer.PlainConstraints.Count == 0);
-        proofs.Insert(prefersCases ? proofs.Count : 0, () => CompareWithoutCases(reader, writer, path));
+        Action proofWithoutCases = () => CompareWithoutCases(reader, writer, path);
+        if (prefersCases)
+            proofs.Add(proofWithoutCases);
+        else
+            proofs.Insert(0, proofWithoutCases);
         if (proofs.Exists(_comparison.RunTrial))
             return;
 
@@ -163,6 +169,7 @@ internal sealed class JsonCompatibility
         var common = _valueSets.Satisfying(writer.WithoutChoices);
         if (choice.Condition is var (test, then, otherwise))
         {
+            // An `if` has two cases: the values that satisfy it and `then`, and the others, which satisfy `else`.
             CompareCase(reader, _valueSets.Satisfying([.. common.Constraints, test, then]), path);
             CompareCase(reader, _valueSets.Satisfying([.. common.Constraints, _valueSets.Not(test), otherwise]), path);
         }
@@ -202,7 +209,6 @@ internal sealed class JsonCompatibility
         for (var at = 0; at < writerBranches.Count && !_comparison.HasTrialFailed; at++)
         {
             var values = WithConstraint(common, writerBranches[at]);
-            var currentIndex = at;
             var acceptingIndex = equalIndexes[at];
             if (acceptingIndex < 0)
             {
@@ -213,20 +219,29 @@ internal sealed class JsonCompatibility
                 acceptingIndex = candidates.FirstOrDefault(index => Accepts(readerBranches[index], values), -1);
             }
 
-            // If the reader is a oneOf, the values must match no second alternative. If the writer is a oneOf too, that
-            // already holds for the unchanged alternatives, so only the changed ones need checking.
-            IEnumerable<int> mustNotMatch = [];
-            if (reader.IsOneOf)
-                mustNotMatch = writerUnion.IsOneOf ? changedReaderIndexes : Enumerable.Range(0, readerBranches.Count);
-            // A value of one alternative of the writer's oneOf matches none of its other alternatives.
-            var knownDisjoint = writerUnion.IsOneOf ? writerBranches.Where((_, index) => index != currentIndex) : [];
-            var isProven =
-                acceptingIndex >= 0
-                && mustNotMatch.All(index =>
-                    index == acceptingIndex || AreDisjoint(values, readerBranches[index], knownDisjoint)
-                );
+            var isProven = acceptingIndex >= 0 && MatchesNoOtherAlternative(values, at, acceptingIndex);
             if (!isProven)
                 CompareCase(reader, values, path);
+        }
+
+        // A reader's `oneOf` rejects a value that matches a second alternative, whereas an `anyOf` accepts it.
+        bool MatchesNoOtherAlternative(WriterValueSet values, int writerIndex, int acceptingIndex)
+        {
+            if (!reader.IsOneOf)
+                return true;
+
+            var indexesToCheck = Enumerable.Range(0, readerBranches.Count);
+            IEnumerable<JsonShape> knownDisjoint = [];
+            if (writerUnion.IsOneOf)
+            {
+                // The values match none of the writer's other alternatives, and so none of the reader's unchanged ones.
+                indexesToCheck = changedReaderIndexes;
+                knownDisjoint = writerBranches.Where((_, index) => index != writerIndex);
+            }
+
+            return indexesToCheck.All(index =>
+                index == acceptingIndex || AreDisjoint(values, readerBranches[index], knownDisjoint)
+            );
         }
     }
 
@@ -256,7 +271,12 @@ internal sealed class JsonCompatibility
         else if (reader.Branches is not null)
             CompareWithReaderAlternatives(reader, writer, path);
         else if (reader.Not is { } not)
-            _keywords.Require(AreDisjoint(writer, not, []), "NOT_TYPE_EXTENDED", path, "'not' may exclude more");
+            _keywords.Require(
+                AreDisjoint(writer, not, knownDisjoint: []),
+                "NOT_TYPE_EXTENDED",
+                path,
+                "'not' may exclude more"
+            );
         else if (reader.Condition is not null)
             CompareCondition(reader, writer, path);
         else if (reader.MetaSchema is { } url)
@@ -299,19 +319,8 @@ internal sealed class JsonCompatibility
         var acceptingIndex = branches.FindIndex(branch => Accepts(branch, writer));
         if (acceptingIndex >= 0)
         {
-            if (!reader.IsOneOf)
-                return;
-            var overlapping = Enumerable
-                .Range(0, branches.Count)
-                .FirstOrDefault(index => index != acceptingIndex && !AreDisjoint(writer, branches[index], []), -1);
-            if (overlapping < 0)
-                return;
-            _comparison.Report(
-                "COMBINED_TYPE_CHANGED",
-                path,
-                $"a value of {_comparison.WriterLabel} may match both alternative {acceptingIndex + 1} and {overlapping + 1} of oneOf in {_comparison.ReaderLabel}. "
-                    + "Use anyOf, or give each alternative a type and a required property with its own const"
-            );
+            if (reader.IsOneOf)
+                RequireNoSecondMatch(branches, acceptingIndex, writer, path);
         }
         else if (writer.Types.Named().Count() > 1)
         {
@@ -322,6 +331,24 @@ internal sealed class JsonCompatibility
         else
         {
             _keywords.Fail("SUM_TYPE_NARROWED", path, $"{Describe(writer.Types)} may match no alternative");
+        }
+    }
+
+    /// <summary>Reports the first other alternative of a `oneOf` that the writer's values may also match.</summary>
+    private void RequireNoSecondMatch(List<JsonShape> branches, int acceptingIndex, WriterValueSet writer, string path)
+    {
+        for (var index = 0; index < branches.Count; index++)
+        {
+            if (index == acceptingIndex || AreDisjoint(writer, branches[index], knownDisjoint: []))
+                continue;
+
+            _comparison.Report(
+                "COMBINED_TYPE_CHANGED",
+                path,
+                $"a value of {_comparison.WriterLabel} may match both alternative {acceptingIndex + 1} and {index + 1} of oneOf in {_comparison.ReaderLabel}. "
+                    + "Use anyOf, or give each alternative a type and a required property with its own const"
+            );
+            return;
         }
     }
 

@@ -1,6 +1,6 @@
 namespace Ottla.Schemas.Json;
 
-/// <summary>The draft that a document declares in `$schema`.</summary>
+/// <summary>The version (draft) of the JSON Schema specification that a document declares in `$schema`.</summary>
 internal sealed class JsonDraft(string? url)
 {
     /// <summary>4, 6, 7, 2019 or 2020; 0 if the document names none of them.</summary>

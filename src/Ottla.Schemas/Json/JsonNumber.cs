@@ -4,7 +4,10 @@ using System.Text.Json;
 
 namespace Ottla.Schemas.Json;
 
-/// <summary>A JSON number without rounding. A double cannot tell 64-bit bounds apart.</summary>
+/// <summary>
+/// A JSON number without rounding, because a double cannot tell 64-bit bounds apart. For example, -1.50 has the sign
+/// -1, the digits "15" and the exponent -1.
+/// </summary>
 /// <param name="Sign">-1, 0 or 1.</param>
 /// <param name="Digits">Without leading and trailing zeros, so that equal numbers are equal records.</param>
 /// <param name="Exponent">The power of ten by which the digits are multiplied.</param>
@@ -81,7 +84,8 @@ internal sealed record JsonNumber(int Sign, string Digits, long Exponent)
             return $"{sign}{Digits}e{Exponent}";
         if (IsInteger)
             return Sign == 0 ? "0" : sign + Digits + new string('0', (int)Exponent);
-        var padded = Digits.PadLeft(1 - (int)Exponent, '0');
-        return sign + padded.Insert(padded.Length + (int)Exponent, ".");
+        var decimalPlaces = -(int)Exponent;
+        var padded = Digits.PadLeft(decimalPlaces + 1, '0');
+        return sign + padded.Insert(padded.Length - decimalPlaces, ".");
     }
 }

@@ -149,20 +149,26 @@ internal sealed class JsonPattern(string text)
             }
             else
             {
-                // In .NET, `$` also matches before a final line feed, and `[` in a class can start a subtraction.
-                output.Append(
-                    (rest[0], isInCharacterClass) switch
-                    {
-                        ('$', false) => @"\z",
-                        ('[', true) => @"\[",
-                        _ => rest[..1],
-                    }
-                );
-                isInCharacterClass = rest[0] == '[' || (isInCharacterClass && rest[0] != ']');
+                output.Append(TranslateCharacter(rest[..1], isInCharacterClass));
+                if (rest[0] == '[')
+                    isInCharacterClass = true;
+                else if (rest[0] == ']')
+                    isInCharacterClass = false;
             }
         }
 
         return output.ToString();
+    }
+
+    private static ReadOnlySpan<char> TranslateCharacter(ReadOnlySpan<char> character, bool isInCharacterClass)
+    {
+        // In .NET, `$` also matches before a final line feed.
+        if (character is "$" && !isInCharacterClass)
+            return @"\z";
+        // In .NET, `[` inside a class can start a subtraction of another class.
+        if (character is "[" && isInCharacterClass)
+            return @"\[";
+        return character;
     }
 
     private static bool HasOtherMeaningInDotNet(ReadOnlySpan<char> rest, bool isInCharacterClass)

@@ -9,10 +9,19 @@ namespace Ottla.Schemas.Json;
 /// its `$ref`s.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A schema object becomes a shape whose `Parts` must all hold. One part holds the plain keywords, such as `type` and
 /// `properties`. Combinators (`$ref`, `allOf`, `anyOf`, `oneOf`, `not` and `if`) add further parts.
-/// A `$ref` points into this document or into a schema that it references in the registry. Nothing is fetched from the
-/// network or the disk.
+/// </para>
+/// <para>
+/// Parsing has two passes, because a `$ref` may point to a later or an enclosing subschema. The first pass builds the
+/// shapes and queues their `$ref`s. The second adds the target of each `$ref` to its shape.
+/// </para>
+/// <para>
+/// A `$ref` is a URI, relative to the base URI that the nearest enclosing `$id` sets. Its fragment is a path, as in
+/// `#/$defs/address`, or an anchor, which is a name that a subschema declares for itself. It points into this document
+/// or into a schema that it references in the registry. Nothing is fetched from the network or the disk.
+/// </para>
 /// </remarks>
 /// <param name="source">The document.</param>
 /// <param name="references">By the name that a `$ref` uses.</param>
@@ -40,7 +49,11 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
 
     /// <summary>Keyed by the position in the document's text, because a JsonElement has no identity.</summary>
     private readonly Dictionary<int, JsonShape> _shapesByOffset = [];
+
+    /// <summary>The subschemas that have an `$id` or an anchor, by their absolute URI.</summary>
     private readonly Dictionary<string, JsonElement> _schemasByUri = [];
+
+    /// <summary>The cache of <see cref="MembersOf"/>.</summary>
     private readonly Dictionary<int, Dictionary<string, JsonElement>> _membersByOffset = [];
 
     /// <summary>The `$ref`s to resolve after the document is read.</summary>
@@ -89,24 +102,31 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         return shape;
     }
 
+    /// <summary>
+    /// Some validators apply keywords that the declared draft (the specification's version) ignores, and others do not.
+    /// If the schema has such keywords, the shape gets a second variant without them.
+    /// </summary>
     private void AddVariantWithoutIgnoredKeywords(JsonShape shape, JsonElement json, Uri baseUri, Uri outerBaseUri)
     {
-        // Some validators apply keywords that the declared draft ignores, and others do not. If the schema has such
-        // keywords (those next to a `$ref`, or those of other drafts), the shape gets a second variant without them.
+        // Drafts up to 7 ignore everything next to a `$ref`, so the variant consists of the `$ref` alone.
         var hasOwnKeywordsOrId = shape.Parts is not [] || baseUri != outerBaseUri;
         if (Draft.IgnoresSiblingsOfRef && json.TryGetProperty("$ref", out var reference) && hasOwnKeywordsOrId)
         {
             shape.WithoutIgnoredKeywords = new JsonShape { Parts = [] };
             // An `$id` next to the `$ref` is ignored too, so the outer base URI is tried first.
             _unresolvedRefs.Enqueue(new UnresolvedRef(shape.WithoutIgnoredKeywords, reference, outerBaseUri, baseUri));
+            return;
         }
-        else if (shape.Parts is not null && !json.EnumerateObject().All(member => Draft.DefinesKeyword(member.Name)))
+
+        // A shape without parts is a shared one that has only a `type`, which every draft defines.
+        if (shape.Parts is null)
+            return;
+
+        var hasKeywordOfOtherDraft = json.EnumerateObject().Any(member => !Draft.DefinesKeyword(member.Name));
+        if (hasKeywordOfOtherDraft)
         {
-            shape.WithoutIgnoredKeywords = Build(
-                json,
-                json.EnumerateObject().Where(member => Draft.DefinesKeyword(member.Name)),
-                baseUri
-            );
+            var keywordsOfDraft = json.EnumerateObject().Where(member => Draft.DefinesKeyword(member.Name));
+            shape.WithoutIgnoredKeywords = Build(json, keywordsOfDraft, baseUri);
         }
     }
 
@@ -128,16 +148,21 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         var hasOnlyType = plainKeywordCount == 1 && plain.Types != JsonTypes.All;
         if (plainKeywordCount > 0)
             shape.Parts.Add(hasOnlyType ? JsonShape.OfTypes(plain.Types) : plain);
+
         var refCountBefore = _unresolvedRefs.Count;
         foreach (var member in members)
             ReadCombinator(shape, member.Name, member.Value, json, baseUri);
+
+        // The `unevaluated` keywords apply to whatever the other keywords do not cover. So they get a part of their
+        // own, which refers to the shape of those other keywords as its scope.
         var properties = ReadUnevaluated("unevaluatedProperties");
         var items = ReadUnevaluated("unevaluatedItems");
         if (properties is not null || items is not null)
-            // The `unevaluated` keywords depend on what the other keywords cover, so their part refers to the shape as
-            // its scope.
             return new JsonShape { Parts = [shape, new() { Unevaluated = (shape, properties, items) }] };
-        var hasNoCombinators = shape.Parts.Count == 1 && _unresolvedRefs.Count == refCountBefore;
+
+        // A `$ref` is only queued so far, and is not among the parts yet.
+        var hasQueuedRef = _unresolvedRefs.Count != refCountBefore;
+        var hasNoCombinators = shape.Parts.Count == 1 && !hasQueuedRef;
         return hasOnlyType && hasNoCombinators ? shape.Parts[0] : shape;
 
         JsonShape? ReadUnevaluated(string keyword)
@@ -189,6 +214,8 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
             case "propertyNames":
                 shape.PropertyNames = Read(value, baseUri);
                 break;
+            // The schemas of an array's first items, by position. Drafts before 2020-12 write them as an `items` array,
+            // and the schema of the remaining items as `additionalItems`.
             case "prefixItems":
             case "items" when value.ValueKind == JsonValueKind.Array:
                 shape.PrefixItems.AddRange(
@@ -206,7 +233,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
                 shape.HasUniqueItems = value.ValueKind == JsonValueKind.True;
                 break;
             case "exclusiveMinimum" or "exclusiveMaximum" when IsBoolean(value):
-                // In draft 4 it is a flag for the inclusive keyword.
+                // Draft 4 writes `minimum: 5, exclusiveMinimum: true` where later drafts write `exclusiveMinimum: 5`.
                 var inclusiveName = name == "exclusiveMinimum" ? "minimum" : "maximum";
                 if (value.GetBoolean() && json.TryGetProperty(inclusiveName, out var limit))
                     shape.Bounds[name] = _keywordValues.ReadBound(name, limit);
@@ -240,14 +267,8 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
         switch (name)
         {
             case "$ref" or "$dynamicRef" or "$recursiveRef":
-                _unresolvedRefs.Enqueue(
-                    new UnresolvedRef(
-                        shape,
-                        _keywordValues.Require(name, value, JsonValueKind.String),
-                        baseUri,
-                        baseUri
-                    )
-                );
+                var reference = _keywordValues.Require(name, value, JsonValueKind.String);
+                _unresolvedRefs.Enqueue(new UnresolvedRef(shape, reference, Base: baseUri, Fallback: baseUri));
                 break;
             case "allOf":
                 shape.Parts!.AddRange(_keywordValues.RequireArray(name, value).Select(item => Read(item, baseUri)));
@@ -341,7 +362,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
 
         var chainLengths = new Dictionary<JsonShape, int>();
         foreach (var (shape, json) in _refsToCheck)
-            CheckRefChain(shape, json, chainLengths, 0);
+            CheckRefChain(shape, json, chainLengths, depth: 0);
         _refsToCheck.Clear();
     }
 
@@ -429,6 +450,7 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
             return null;
         foreach (var step in fragment.Split('/').Skip(1))
         {
+            // A JSON Pointer escapes `/` as `~1`, and `~` as `~0`.
             var unescaped = step.Replace("~1", "/", StringComparison.Ordinal)
                 .Replace("~0", "~", StringComparison.Ordinal);
             if (!MembersOf(json).TryGetValue(unescaped, out json))

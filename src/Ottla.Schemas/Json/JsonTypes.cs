@@ -10,6 +10,8 @@ internal enum JsonTypes
     Null = 1,
     Boolean = 2,
     Integer = 4,
+
+    /// <summary>A number that is not an integer. JSON Schema has no name for this type.</summary>
     Fraction = 8,
     Number = Integer | Fraction,
     String = 16,
@@ -35,10 +37,11 @@ internal static class JsonTypeNames
     public static bool Overlaps(this JsonTypes types, JsonTypes other) => (types & other) != 0;
 
     /// <summary>The named types in the set. `number` includes `integer`.</summary>
-    public static IEnumerable<KeyValuePair<string, JsonTypes>> Named(this JsonTypes types) =>
-        All.Where(type =>
-            types.HasFlag(type.Value) && !(type.Value == JsonTypes.Integer && types.HasFlag(JsonTypes.Number))
-        );
+    public static IEnumerable<KeyValuePair<string, JsonTypes>> Named(this JsonTypes types)
+    {
+        var contained = All.Where(type => types.HasFlag(type.Value));
+        return types.HasFlag(JsonTypes.Number) ? contained.Where(type => type.Value != JsonTypes.Integer) : contained;
+    }
 
     public static string Describe(this JsonTypes types) =>
         types == JsonTypes.All ? "unrestricted" : string.Join(" or ", types.Named().Select(type => type.Key));

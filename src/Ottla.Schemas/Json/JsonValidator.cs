@@ -9,6 +9,7 @@ namespace Ottla.Schemas.Json;
 /// specification's default.
 /// </summary>
 /// <param name="interpretation">Selects whether the keywords that a schema's draft ignores are applied.</param>
+/// <param name="stepsMax">Limits the number of checks, over all calls on this instance.</param>
 internal sealed class JsonValidator(KeywordInterpretation interpretation, long stepsMax)
 {
     /// <summary>Each level of a value takes a few levels of shapes.</summary>
@@ -183,33 +184,52 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
         var applied = new HashSet<JsonShape>();
         CollectAppliedShapes(scope, value, applied);
         if (properties is not null && value.ValueKind == JsonValueKind.Object)
+            return CheckUnevaluatedProperties(properties, applied, value, path);
+        if (items is not null && value.ValueKind == JsonValueKind.Array)
+            return CheckUnevaluatedItems(items, applied, value, path);
+        return null;
+    }
+
+    private string? CheckUnevaluatedProperties(
+        JsonShape properties,
+        HashSet<JsonShape> applied,
+        JsonElement value,
+        string path
+    )
+    {
+        foreach (var member in value.EnumerateObject())
         {
-            bool IsEvaluated(JsonProperty member) =>
-                applied.Any(shape =>
-                    shape.Unevaluated?.Properties is not null || ShapesForProperty(shape, member.Name).Count > 0
-                );
-            return FirstProblem(
-                value
-                    .EnumerateObject()
-                    .Where(member => !IsEvaluated(member))
-                    .Select(member => FindProblem(properties, member.Value, $"{path}.{member.Name}"))
-            );
+            if (applied.Any(shape => CoversProperty(shape, member.Name)))
+                continue;
+            if (FindProblem(properties, member.Value, $"{path}.{member.Name}") is { } problem)
+                return problem;
         }
 
-        if (items is null || value.ValueKind != JsonValueKind.Array)
-            return null;
-        return FirstProblem(value.EnumerateArray().Select(CheckItem));
+        return null;
+    }
 
-        string? CheckItem(JsonElement item, int at)
+    private string? CheckUnevaluatedItems(JsonShape items, HashSet<JsonShape> applied, JsonElement value, string path)
+    {
+        foreach (var (at, item) in value.EnumerateArray().Index())
         {
-            var isEvaluated = applied.Any(shape => Evaluates(shape, item, at));
-            return isEvaluated ? null : FindProblem(items!, item, $"{path}[{at}]");
+            if (applied.Any(shape => CoversItem(shape, item, at)))
+                continue;
+            if (FindProblem(items, item, $"{path}[{at}]") is { } problem)
+                return problem;
         }
 
-        bool Evaluates(JsonShape shape, JsonElement item, int at) =>
-            (shape.Items ?? shape.Unevaluated?.Items) is not null
-            || at < shape.PrefixItems.Count
-            || (shape.Contains is { } contains && Satisfies(contains, item));
+        return null;
+    }
+
+    private bool CoversProperty(JsonShape shape, string name) =>
+        shape.Unevaluated?.Properties is not null || ShapesForProperty(shape, name).Count > 0;
+
+    private bool CoversItem(JsonShape shape, JsonElement item, int at)
+    {
+        var coversAllItems = shape.Items is not null || shape.Unevaluated?.Items is not null;
+        if (coversAllItems || at < shape.PrefixItems.Count)
+            return true;
+        return shape.Contains is { } contains && Satisfies(contains, item);
     }
 
     /// <summary>
@@ -226,16 +246,19 @@ internal sealed class JsonValidator(KeywordInterpretation interpretation, long s
             { Parts: { } parts } => parts,
             { Branches: { } branches } => branches.Where(branch => Satisfies(branch, value)),
             { Condition: var (test, then, otherwise) } => Satisfies(test, value) ? [test, then] : [otherwise],
-            _ => shape
-                .Dependencies.Where(entry =>
-                    value.ValueKind == JsonValueKind.Object && value.TryGetProperty(entry.Key, out _)
-                )
-                .Select(entry => entry.Value),
+            _ => DependenciesThatApply(shape, value),
         };
         _depth++;
         foreach (var part in inner)
             CollectAppliedShapes(part, value, applied);
         _depth--;
+    }
+
+    private static IEnumerable<JsonShape> DependenciesThatApply(JsonShape shape, JsonElement value)
+    {
+        if (value.ValueKind != JsonValueKind.Object)
+            return [];
+        return shape.Dependencies.Where(entry => value.TryGetProperty(entry.Key, out _)).Select(entry => entry.Value);
     }
 
     /// <summary>The shapes that the value of a property must satisfy.</summary>

@@ -12,6 +12,11 @@ namespace Ottla.Schemas.Json;
 /// The values that the writer allows are described by constraints, which are shapes that all those values satisfy. A
 /// trial is a comparison that only returns success or failure, and reports nothing.
 /// <para>
+/// An object's property is "listed" if `properties` names it. `patternProperties` applies to the properties whose names
+/// match a pattern, and `additionalProperties` to those that are neither listed nor matched. The content model is
+/// "closed" if `additionalProperties` is false, and otherwise "open".
+/// </para>
+/// <para>
 /// For two patterns, <c>a.Includes(b)</c> is true if every string that matches b also matches a, false if none does,
 /// and null if that is unknown.
 /// </para>
@@ -214,30 +219,37 @@ internal sealed class KeywordCompatibility(
     /// <summary>Checks the reader's `patternProperties` and `additionalProperties`.</summary>
     private void CompareUnlistedProperties(JsonShape reader, WriterValueSet writer, string path)
     {
-        // A null name selects the properties that the writer does not list. The callback states whether a pattern of
-        // the writer matches them, or null if that is unknown.
+        // In both checks, the callback returns whether a pattern of the writer matches the properties in question, or
+        // null if that is unknown.
         foreach (var (pattern, shape) in reader.PatternProperties)
-            compareSubschema(
-                shape,
-                valueSets.OfProperty(writer, null, other => other.Includes(pattern)),
-                $"{path}./{pattern.Text}/"
-            );
-        // A closed content model (`additionalProperties: false`) has its own error code.
-        if (reader.AdditionalProperties is { } others)
         {
-            var written = valueSets.OfProperty(writer, null, other => MatchesAdditional(reader, other));
-            if (!others.IsFalse)
-                compareSubschema(others, written, $"{path}.*");
-            else
-                Require(
-                    Accepts(others, written),
-                    "ADDITIONAL_PROPERTIES_REMOVED",
-                    path,
-                    "additional properties are invalid"
-                );
+            var matchingValues = ValuesOfUnlistedProperties(writer, writerPattern => writerPattern.Includes(pattern));
+            compareSubschema(shape, matchingValues, $"{path}./{pattern.Text}/");
         }
+
+        if (reader.AdditionalProperties is not { } others)
+            return;
+        var written = ValuesOfUnlistedProperties(writer, writerPattern => MatchesAdditional(reader, writerPattern));
+
+        // A closed content model has its own error code.
+        if (others.IsFalse)
+            Require(
+                Accepts(others, written),
+                "ADDITIONAL_PROPERTIES_REMOVED",
+                path,
+                "additional properties are invalid"
+            );
+        else
+            compareSubschema(others, written, $"{path}.*");
     }
 
+    private WriterValueSet ValuesOfUnlistedProperties(WriterValueSet writer, Func<JsonPattern, bool?> matches) =>
+        valueSets.OfProperty(writer, name: null, matches);
+
+    /// <summary>
+    /// Checks the reader's dependencies. A dependency is a schema that an object must satisfy if it has a certain
+    /// property.
+    /// </summary>
     private void CompareDependencies(JsonShape reader, WriterValueSet writer, string path)
     {
         var anObject = JsonShape.OfTypes(JsonTypes.Object);
@@ -271,10 +283,7 @@ internal sealed class KeywordCompatibility(
     /// <summary>Compares the properties that the reader or the writer names in `properties`.</summary>
     private void CompareListedProperties(JsonShape reader, WriterValueSet writer, string path)
     {
-        // Null unless the writer is a single shape and neither side has patternProperties, which allows the shortcut
-        // below.
-        var onlyWriterShape =
-            writer.PlainConstraints is [{ PatternProperties: [] } only] && reader.PatternProperties is [] ? only : null;
+        var onlyWriterShape = FindSimpleWriterShape(reader, writer);
         var writerOnlyNames = writer
             .PlainConstraints.SelectMany(constraint => constraint.Properties.Keys)
             .Where(name => !reader.Properties.ContainsKey(name));
@@ -296,6 +305,18 @@ internal sealed class KeywordCompatibility(
     }
 
     /// <summary>
+    /// The writer's shape, if it has only one and neither side has `patternProperties`; otherwise null. Then exactly
+    /// one subschema on each side applies to a property, so the two can be compared by identity.
+    /// </summary>
+    private static JsonShape? FindSimpleWriterShape(JsonShape reader, WriterValueSet writer)
+    {
+        if (writer.PlainConstraints is not [var only])
+            return null;
+        var hasPatterns = only.PatternProperties.Count > 0 || reader.PatternProperties.Count > 0;
+        return hasPatterns ? null : only;
+    }
+
+    /// <summary>
     /// Compares one property with each of the reader's subschemas that may apply to it. If a pattern cannot be
     /// evaluated for the name, the property is compared both as matching the pattern and as an additional property.
     /// </summary>
@@ -309,48 +330,59 @@ internal sealed class KeywordCompatibility(
         var path = $"{parent}.{name}";
         var isAdditional = !reader.Properties.TryGetValue(name, out var listedShape);
         if (listedShape is not null)
-            CompareWith(listedShape, assumption: _ => null);
+            ComparePropertyWith(listedShape, writer, name, path, assumeMatch: _ => null);
+
         foreach (var (pattern, shape) in reader.PatternProperties)
         {
+            // Null means that the pattern cannot be evaluated.
             var isMatch = pattern.Matches(name);
-            isAdditional &= isMatch != true;
+            if (isMatch == true)
+                isAdditional = false;
             if (isMatch != false)
-                CompareWith(shape, other => other.Includes(pattern));
+                ComparePropertyWith(shape, writer, name, path, writerPattern => writerPattern.Includes(pattern));
         }
 
         if (isAdditional && reader.AdditionalProperties is { } others)
-            CompareWith(others, other => MatchesAdditional(reader, other));
+            ComparePropertyWith(others, writer, name, path, writerPattern => MatchesAdditional(reader, writerPattern));
+    }
 
-        // If a writer's pattern cannot be evaluated for the name, the assumption infers the result from the case at
-        // hand. For example, a name that matches a reader's pattern also matches any pattern that includes it.
-        void CompareWith(JsonShape shape, Func<JsonPattern, bool?> assumption)
+    /// <summary>Checks that one subschema of the reader accepts the writer's values for a property.</summary>
+    /// <param name="assumeMatch">
+    /// Infers whether a writer's pattern matches the name, if the pattern cannot be evaluated. For example, a name that
+    /// matches a reader's pattern also matches any pattern that includes that one. Null means unknown.
+    /// </param>
+    private void ComparePropertyWith(
+        JsonShape readerShape,
+        WriterValueSet writer,
+        string name,
+        string path,
+        Func<JsonPattern, bool?> assumeMatch
+    )
+    {
+        var written = valueSets.OfProperty(writer, name, pattern => pattern.Matches(name) ?? assumeMatch(pattern));
+        var isListedByWriter = writer.PlainConstraints.Exists(constraint => constraint.Properties.ContainsKey(name));
+        var writerAllowsAnyValue = written.Constraints is [] && !isListedByWriter;
+        if (writerAllowsAnyValue && !Accepts(readerShape, written))
         {
-            var written = valueSets.OfProperty(writer, name, pattern => pattern.Matches(name) ?? assumption(pattern));
-            var writerAllowsAnyValue =
-                written.Constraints is []
-                && !writer.PlainConstraints.Exists(constraint => constraint.Properties.ContainsKey(name));
-            if (writerAllowsAnyValue && !Accepts(shape, written))
-            {
-                comparison.Report(
-                    "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
-                    path,
-                    $"{comparison.ReaderLabel} restricts the property, "
-                        + $"but {comparison.WriterLabel} allows any value for it, as it lacks \"additionalProperties\": false"
-                );
-            }
-            else if (shape.IsFalse)
-            {
-                Require(
-                    Accepts(shape, written),
-                    "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
-                    path,
-                    "the property is invalid"
-                );
-            }
-            else
-            {
-                compareSubschema(shape, written, path);
-            }
+            comparison.Report(
+                "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
+                path,
+                $"{comparison.ReaderLabel} restricts the property, "
+                    + $"but {comparison.WriterLabel} allows any value for it, as it lacks \"additionalProperties\": false"
+            );
+        }
+        else if (readerShape.IsFalse)
+        {
+            Require(
+                Accepts(readerShape, written),
+                "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
+                path,
+                "the property is invalid"
+            );
+        }
+        else
+        {
+            compareSubschema(readerShape, written, path);
         }
     }
 

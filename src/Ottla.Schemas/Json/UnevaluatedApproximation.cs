@@ -2,7 +2,8 @@ namespace Ottla.Schemas.Json;
 
 /// <summary>
 /// Approximates `unevaluatedProperties` and `unevaluatedItems` by `additionalProperties` and `items`, for values that
-/// satisfy their scope (the other keywords of the same schema).
+/// satisfy their scope (the other keywords of the same schema). These two keywords apply to the properties and items
+/// that the scope does not "evaluate": no keyword in it, such as `properties` inside an `allOf`, covers them.
 /// </summary>
 /// <remarks>
 /// The compatibility check cannot compare `unevaluated...` keywords directly. It uses the stricter approximation for
@@ -53,20 +54,9 @@ internal static class UnevaluatedApproximation
                 continue;
             foreach (var inner in includesConditional ? part.ShapesOfSameValue : part.Parts ?? [])
                 pending.Push(inner);
-            // Exempt what this subschema evaluates, by listing it with a schema that accepts any value.
-            foreach (var name in part.Properties.Keys)
-                approximation.Properties[name] = JsonShape.Any;
-            foreach (var entry in part.PatternProperties)
-                approximation.PatternProperties.Add((entry.Pattern, JsonShape.Any));
-            while (approximation.PrefixItems.Count < part.PrefixItems.Count)
-                approximation.PrefixItems.Add(JsonShape.Any);
-            var evaluatesAllProperties =
-                part.AdditionalProperties is not null || part.Unevaluated?.Properties is not null;
-            var evaluatesAllItems = part.Items is not null || part.Unevaluated?.Items is not null;
-            if (evaluatesAllProperties)
-                approximation.AdditionalProperties = null;
-            if (evaluatesAllItems)
-                approximation.Items = null;
+            ExemptEvaluated(approximation, part);
+
+            // Which items `contains` evaluates depends on the value, so it may be any of them.
             if (includesConditional && part.Contains is not null)
                 approximation.Items = null;
             // The content of a meta-schema is unknown, so it may evaluate anything.
@@ -75,5 +65,23 @@ internal static class UnevaluatedApproximation
         }
 
         return approximation;
+    }
+
+    /// <summary>Makes the approximation accept any value for the properties and items that a part evaluates.</summary>
+    private static void ExemptEvaluated(JsonShape approximation, JsonShape part)
+    {
+        foreach (var name in part.Properties.Keys)
+            approximation.Properties[name] = JsonShape.Any;
+        foreach (var entry in part.PatternProperties)
+            approximation.PatternProperties.Add((entry.Pattern, JsonShape.Any));
+        while (approximation.PrefixItems.Count < part.PrefixItems.Count)
+            approximation.PrefixItems.Add(JsonShape.Any);
+
+        var evaluatesAllProperties = part.AdditionalProperties is not null || part.Unevaluated?.Properties is not null;
+        if (evaluatesAllProperties)
+            approximation.AdditionalProperties = null;
+        var evaluatesAllItems = part.Items is not null || part.Unevaluated?.Items is not null;
+        if (evaluatesAllItems)
+            approximation.Items = null;
     }
 }

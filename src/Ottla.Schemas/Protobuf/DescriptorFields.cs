@@ -1,6 +1,8 @@
 namespace Ottla.Schemas.Protobuf;
 
-/// <summary>The field numbers of the messages in Google's descriptor.proto.</summary>
+/// <summary>
+/// The field numbers of the messages in Google's descriptor.proto, which defines the binary form of a .proto file.
+/// </summary>
 internal static class DescriptorFields
 {
     /// <summary>FileDescriptorProto.</summary>

@@ -5,7 +5,8 @@ using static Ottla.Schemas.Protobuf.DescriptorFields;
 namespace Ottla.Schemas.Protobuf;
 
 /// <summary>
-/// Reads a FileDescriptorProto, which is how all of Confluent's serializers except Java's register a schema.
+/// Reads a descriptor (FileDescriptorProto): the compiled form of a .proto file, which is itself a Protobuf message.
+/// All of Confluent's serializers except Java's register a schema in this form.
 /// </summary>
 /// <remarks>
 /// The result is not validated here. The caller prints it as .proto text, and validates that text by parsing it.
@@ -29,31 +30,43 @@ internal sealed class DescriptorReader
     private ProtoFile ReadFile(WireMessage wire)
     {
         _file.FullName = wire.Text(FileProto.Package) ?? "";
-        _file.Syntax = wire.Text(FileProto.Syntax) is "proto3" ? "proto3" : "proto2";
-        if (wire.Number(FileProto.Edition) >= ProtoFile.Editions["2023"])
-            _file.Syntax = ProtoFile
-                .Editions.FirstOrDefault(edition => edition.Value == wire.Number(FileProto.Edition))
-                .Key
-                ?? "unknown";
-        var publicImportIndexes = wire.Numbers(FileProto.PublicDependency).ToHashSet();
-        var weakImportIndexes = wire.Numbers(FileProto.WeakDependency).ToHashSet();
-        string? ModifierOf(int index)
-        {
-            if (publicImportIndexes.Contains(index))
-                return "public";
-            return weakImportIndexes.Contains(index) ? "weak" : null;
-        }
-
-        _file.Imports.AddRange(
-            wire.Texts(FileProto.Dependency).Select((path, at) => new ProtoImport(path, ModifierOf(at)))
-        );
-        _file.Imports.AddRange(wire.Texts(FileProto.OptionDependency).Select(path => new ProtoImport(path, "option")));
+        _file.Syntax = ReadSyntax(wire);
+        ReadImports(wire);
         _file.Options.AddRange(_optionCodec.Decode("File", wire.MergedMessageBytes(FileProto.Options)));
         _file.Messages.AddRange(wire.Messages(FileProto.MessageType).Select(message => ReadMessage(message, depth: 1)));
         _file.Enums.AddRange(wire.Messages(FileProto.EnumType).Select(ReadEnum));
         _file.Services.AddRange(wire.Messages(FileProto.Service).Select(ReadService));
         _file.Extensions.AddRange(wire.Messages(FileProto.Extension).Select(field => ReadField(field, oneofs: [])));
         return _file;
+    }
+
+    /// <summary>Returns `proto2`, `proto3`, or the year of an edition. Editions are the successors of proto3.</summary>
+    private static string ReadSyntax(WireMessage wire)
+    {
+        var syntax = wire.Text(FileProto.Syntax);
+        var editionNumber = wire.Number(FileProto.Edition);
+        if (editionNumber >= ProtoFile.Editions["2023"])
+            return ProtoFile.Editions.FirstOrDefault(edition => edition.Value == editionNumber).Key ?? "unknown";
+        return syntax is "proto3" ? "proto3" : "proto2";
+    }
+
+    private void ReadImports(WireMessage wire)
+    {
+        // A descriptor marks an import as public or weak by listing its index.
+        var publicIndexes = wire.Numbers(FileProto.PublicDependency).ToHashSet();
+        var weakIndexes = wire.Numbers(FileProto.WeakDependency).ToHashSet();
+        foreach (var (index, path) in wire.Texts(FileProto.Dependency).Index())
+        {
+            string? modifier = null;
+            if (publicIndexes.Contains(index))
+                modifier = "public";
+            else if (weakIndexes.Contains(index))
+                modifier = "weak";
+            _file.Imports.Add(new ProtoImport(path, modifier));
+        }
+
+        foreach (var path in wire.Texts(FileProto.OptionDependency))
+            _file.Imports.Add(new ProtoImport(path, "option"));
     }
 
     private ProtoMessage ReadMessage(WireMessage wire, int depth)
@@ -92,15 +105,48 @@ internal sealed class DescriptorReader
     private ProtoField ReadField(WireMessage wire, List<ProtoOneof> oneofs)
     {
         const int groupType = 10;
-        const int requiredLabel = 2;
-        const int repeatedLabel = 3;
         // Scalars lists each type name at the index of its number in descriptor.proto. A message or enum type gives
         // null.
         var scalarTypeName = ProtoField.Scalars.ElementAtOrDefault(wire.Number(FieldProto.Type) ?? 0);
         var isProto3Optional = wire.Number(FieldProto.Proto3Optional) == 1;
-        // A proto3 optional field has a synthetic oneof, which is left out. An index of -1 finds no oneof.
-        var oneof = isProto3Optional ? null : oneofs.ElementAtOrDefault(wire.Number(FieldProto.OneofIndex) ?? -1);
+        // A descriptor puts each proto3 optional field into a oneof of its own, which the .proto text does not have.
+        ProtoOneof? oneof = null;
+        if (!isProto3Optional && wire.Number(FieldProto.OneofIndex) is { } oneofIndex)
+            oneof = oneofs.ElementAtOrDefault(oneofIndex);
+        var options = ReadFieldOptions(wire, scalarTypeName);
+
+        return new ProtoField
+        {
+            Name = wire.Name,
+            Number = wire.Number(FieldProto.Number) ?? 0,
+            Oneof = oneof,
+            Options = options,
+            IsGroup = wire.Number(FieldProto.Type) == groupType && !_file.IsEdition,
+            Type = new ProtoTypeName(scalarTypeName ?? wire.Text(FieldProto.TypeName) ?? ""),
+            Extendee = wire.Text(FieldProto.Extendee) is { Length: > 0 } extendee ? new ProtoTypeName(extendee) : null,
+            Label = ReadLabel(wire, isProto3Optional, isInOneof: oneof is not null),
+        };
+    }
+
+    /// <summary>The keyword that the .proto text has before the field's type, or null if it has none.</summary>
+    private string? ReadLabel(WireMessage wire, bool isProto3Optional, bool isInOneof)
+    {
+        const int requiredLabel = 2;
+        const int repeatedLabel = 3;
+        var label = wire.Number(FieldProto.Label);
+        if (label == repeatedLabel)
+            return "repeated";
+        if (label == requiredLabel && !_file.IsEdition)
+            return "required";
+
+        var isProto2Optional = _file.Syntax == "proto2" && !isInOneof;
+        return isProto3Optional || isProto2Optional ? "optional" : null;
+    }
+
+    private List<ProtoOption> ReadFieldOptions(WireMessage wire, string? scalarTypeName)
+    {
         var options = _optionCodec.Decode("Field", wire.MergedMessageBytes(FieldProto.Options));
+
         // A descriptor has separate fields for `json_name` and `default`, but the text format writes them as options.
         if (wire.Text(FieldProto.JsonName) is { Length: > 0 } json && json != ProtoField.CamelCase(wire.Name))
             options.Insert(0, new ProtoOption("json_name", ProtoValue.String(json)));
@@ -116,22 +162,7 @@ internal sealed class DescriptorReader
             options.Insert(0, new ProtoOption("default", defaultValue));
         }
 
-        return new ProtoField
-        {
-            Name = wire.Name,
-            Number = wire.Number(FieldProto.Number) ?? 0,
-            Oneof = oneof,
-            Options = options,
-            IsGroup = wire.Number(FieldProto.Type) == groupType && !_file.IsEdition,
-            Type = new ProtoTypeName(scalarTypeName ?? wire.Text(FieldProto.TypeName) ?? ""),
-            Extendee = wire.Text(FieldProto.Extendee) is { Length: > 0 } extendee ? new ProtoTypeName(extendee) : null,
-            Label = wire.Number(FieldProto.Label) switch
-            {
-                repeatedLabel => "repeated",
-                requiredLabel when !_file.IsEdition => "required",
-                _ => isProto3Optional || (_file.Syntax == "proto2" && oneof is null) ? "optional" : null,
-            },
-        };
+        return options;
     }
 
     private ProtoEnum ReadEnum(WireMessage wire)

@@ -5,7 +5,8 @@ using static Ottla.Schemas.Protobuf.DescriptorFields;
 namespace Ottla.Schemas.Protobuf;
 
 /// <summary>
-/// Writes a parsed .proto file, with its type names resolved, as a FileDescriptorProto, for `format=serialized`.
+/// Writes a parsed .proto file, with its type names resolved, as a descriptor (FileDescriptorProto). That is the
+/// compiled form of the file, and is itself a Protobuf message. The registry returns it for `format=serialized`.
 /// </summary>
 /// <remarks>
 /// `WriteField` writes nothing for a null value. `FileProto`, `MessageProto` and the like hold the field numbers of
@@ -31,6 +32,8 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
         foreach (var field in file.Extensions)
             output.WriteField(FileProto.Extension, EncodeField(field, file, oneofIndex: null).Written);
         AddOptions(output, FileProto.Options, "File", file, scope: file);
+
+        // A descriptor marks an import as public or weak by listing its index.
         foreach (var (index, import) in imports.Index())
         {
             if (import.Modifier is not null)
@@ -51,25 +54,7 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
     private BinaryOutput EncodeMessage(ProtoMessage message)
     {
         var output = new BinaryOutput().WriteField(MessageProto.Name, message.Name);
-
-        // Each optional field of proto3 has a oneof of its own, after the real ones.
-        var oneofs = message.Oneofs.ToList();
-        var indexByOneof = oneofs.Index().ToDictionary(oneof => oneof.Item, oneof => oneof.Index);
-        foreach (var field in message.Fields)
-        {
-            int? oneofIndex = null;
-            if (IsProto3Optional(field))
-            {
-                oneofs.Add(new ProtoOneof { Name = "_" + field.Name });
-                oneofIndex = oneofs.Count - 1;
-            }
-            else if (field.Oneof is not null)
-            {
-                oneofIndex = indexByOneof[field.Oneof];
-            }
-
-            output.WriteField(MessageProto.Field, EncodeField(field, message, oneofIndex).Written);
-        }
+        var oneofs = WriteFields(output, message);
 
         foreach (var inner in message.Messages)
             output.WriteField(MessageProto.NestedType, EncodeMessage(inner).Written);
@@ -97,6 +82,33 @@ internal sealed class DescriptorWriter(ProtoFile file, ProtoOptionCodec options)
         foreach (var name in message.Reserved.Names)
             output.WriteField(MessageProto.ReservedName, name);
         return output.WriteField(MessageProto.Visibility, VisibilityOf(message));
+    }
+
+    /// <summary>
+    /// Writes a message's fields, and returns the oneofs that their indexes refer to: the declared ones, followed by
+    /// one for each proto3 optional field, because a descriptor puts such a field into a oneof of its own.
+    /// </summary>
+    private List<ProtoOneof> WriteFields(BinaryOutput output, ProtoMessage message)
+    {
+        var oneofs = message.Oneofs.ToList();
+        var indexByOneof = oneofs.Index().ToDictionary(oneof => oneof.Item, oneof => oneof.Index);
+        foreach (var field in message.Fields)
+        {
+            int? oneofIndex = null;
+            if (IsProto3Optional(field))
+            {
+                oneofs.Add(new ProtoOneof { Name = "_" + field.Name });
+                oneofIndex = oneofs.Count - 1;
+            }
+            else if (field.Oneof is not null)
+            {
+                oneofIndex = indexByOneof[field.Oneof];
+            }
+
+            output.WriteField(MessageProto.Field, EncodeField(field, message, oneofIndex).Written);
+        }
+
+        return oneofs;
     }
 
     private BinaryOutput EncodeField(ProtoField field, ProtoScope scope, int? oneofIndex)

@@ -1,7 +1,8 @@
 namespace Ottla.Schemas.Protobuf;
 
 /// <summary>
-/// The options that older releases did not support, and dropped when they converted a descriptor to text.
+/// The Protobuf options that older Ottla releases did not support, and dropped when they converted a descriptor (a
+/// compiled .proto file) to text. Removing them again reproduces the text that such a release stored.
 /// </summary>
 internal static class FormerlyDroppedOptions
 {
@@ -23,9 +24,13 @@ internal static class FormerlyDroppedOptions
 
     private static ProtoOption WithoutDroppedParts(ProtoOption option)
     {
-        var isMeta = option.Name.StartsWith("(confluent.", StringComparison.Ordinal);
-        // A name in brackets is an extension field.
-        var parts = option.Value.Parts.Where(part => !part.Name.StartsWith('[') && !(isMeta && part.Name == "rules"));
+        var isConfluentOption = option.Name.StartsWith("(confluent.", StringComparison.Ordinal);
+        var parts = option.Value.Parts.Where(part =>
+        {
+            var isExtensionField = part.Name.StartsWith('[');
+            var isConfluentRules = isConfluentOption && part.Name == "rules";
+            return !isExtensionField && !isConfluentRules;
+        });
         return option with { Value = option.Value with { Parts = [.. parts.Select(WithoutDroppedParts)] } };
     }
 }

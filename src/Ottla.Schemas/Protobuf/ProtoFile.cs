@@ -3,6 +3,13 @@ using System.Text;
 namespace Ottla.Schemas.Protobuf;
 
 // The syntax tree of a .proto file. Only the parser, the descriptor reader and the linker modify it.
+//
+// Protobuf's terms:
+// - A oneof is a set of fields of which at most one has a value.
+// - An extension is a field that is declared outside its message, which is called the extendee.
+// - A group is an old proto2 form that declares a field and its message type at once.
+// - Editions, such as 2023, succeed proto2 and proto3. They select behavior through options that are called features.
+// - A descriptor is the compiled, binary form of a file, as defined in Google's descriptor.proto.
 
 internal enum ProtoValueKind
 {
@@ -35,6 +42,7 @@ internal sealed record ProtoValue(ProtoValueKind Kind, string Text, List<ProtoOp
 
 internal sealed record ProtoOption(string Name, ProtoValue Value);
 
+/// <summary>Anything that a .proto file declares, or the file itself.</summary>
 internal abstract class ProtoElement
 {
     public string Name { get; set; } = "";
@@ -102,6 +110,7 @@ internal sealed class ProtoField : ProtoElement
     /// <summary>A missing scalar or enum means its default value, not "unset".</summary>
     public bool HasImplicitPresence { get; set; }
 
+    /// <summary>Whether the numbers of a repeated field share one tag and length, instead of a tag each.</summary>
     public bool IsPacked { get; set; }
 
     /// <summary>It is a proto2 group, whose declaration also defines its type.</summary>
@@ -186,6 +195,7 @@ internal sealed class ProtoField : ProtoElement
 
 internal sealed class ProtoOneof : ProtoElement;
 
+/// <summary>The numbers and names that a message or an enum has reserved, so that they are not used again.</summary>
 internal sealed class ProtoReserved
 {
     /// <summary>Both ends are included.</summary>
@@ -194,6 +204,7 @@ internal sealed class ProtoReserved
     public List<string> Names { get; } = [];
 }
 
+/// <summary>A file or a message: an element in which types and extensions can be declared.</summary>
 internal abstract class ProtoScope : ProtoElement
 {
     /// <summary>

@@ -96,13 +96,7 @@ internal sealed class ProtoLinker(ProtoTokenizer tokens, string unknownTypeAdvic
         {
             if (field.Extendee is not null)
                 Resolve(field.Extendee, scope, symbols);
-            var max = (field.Extendee?.Target as ProtoMessage)?.ExtensionMax ?? ProtoField.NumberMax;
-            var isReservedByProtobuf = field.Number is >= 19_000 and <= 19_999;
-            if (field.Number < 1 || field.Number > max || isReservedByProtobuf)
-                throw tokens.Error(
-                    field.Position,
-                    $"the number of {field.Name} must be from 1 to {max}, and not from 19000 to 19999"
-                );
+            CheckFieldNumber(field);
             if (!ProtoField.Scalars.Contains(field.Type.Text))
                 Resolve(field.Type, scope, symbols);
             SetEncoding(file, field, isInMapEntry: message is { IsMapEntry: true });
@@ -114,23 +108,39 @@ internal sealed class ProtoLinker(ProtoTokenizer tokens, string unknownTypeAdvic
             IndexAndCheckFields(message);
     }
 
+    private void CheckFieldNumber(ProtoField field)
+    {
+        // An extension is a field of another message (its extendee), whose limit then applies.
+        var max = field.Extendee?.Target is ProtoMessage extendee ? extendee.ExtensionMax : ProtoField.NumberMax;
+        var isReservedByProtobuf = field.Number is >= 19_000 and <= 19_999;
+        if (field.Number < 1 || field.Number > max || isReservedByProtobuf)
+            throw tokens.Error(
+                field.Position,
+                $"the number of {field.Name} must be from 1 to {max}, and not from 19000 to 19999"
+            );
+    }
+
     /// <summary>
-    /// Derives a field's encoding and presence from the file's syntax, the field's options and the edition's features.
+    /// Derives how a field is encoded from the file's syntax and the field's options. In an edition, which is a
+    /// successor of proto3, options called features decide. A feature on the field overrides that of the file.
     /// </summary>
     private static void SetEncoding(ProtoFile file, ProtoField field, bool isInMapEntry)
     {
+        // A group-encoded ("delimited") message is enclosed in a start tag and an end tag, instead of having a length.
         var canBeDelimited = field.Message is { IsMapEntry: false } && !isInMapEntry;
         field.IsGroupEncoded = field.IsGroup || (canBeDelimited && Feature("message_encoding") == "DELIMITED");
 
+        // With implicit presence, a default value such as 0 is not written, and cannot be told from an unset field.
         var presence = Feature("field_presence") ?? (file.Syntax == "proto3" ? "IMPLICIT" : "EXPLICIT");
         var isPlainField = field is { Label: null, Oneof: null, Extendee: null };
         field.HasImplicitPresence = isInMapEntry || (presence == "IMPLICIT" && isPlainField);
 
+        // The numbers of a packed field share one tag, instead of having a tag each.
         var canBePacked =
             field is { IsRepeated: true, IsNumeric: true } && Feature("repeated_field_encoding") != "EXPANDED";
         var isPackedByDefault = file.Syntax != "proto2";
-        field.IsPacked =
-            canBePacked && (field.FindOption("packed") is { } packed ? packed.Text == "true" : isPackedByDefault);
+        var wantsPacking = field.FindOption("packed") is { } packed ? packed.Text == "true" : isPackedByDefault;
+        field.IsPacked = canBePacked && wantsPacking;
 
         string? Feature(string name) => file.IsEdition ? field.Feature(name) ?? file.Feature(name) : null;
     }

@@ -11,9 +11,16 @@ namespace Ottla.Schemas.Protobuf;
 /// options messages of a descriptor, such as FieldOptions.
 /// </summary>
 /// <remarks>
+/// <para>
+/// A descriptor is the compiled form of a .proto file. In it, each built-in option is a field of an options message. A
+/// custom option is an extension of that message: a field that a schema adds to it from outside. An extension's name
+/// is written as `(my.ext)` where it names an option, and as `[my.ext]` inside a value.
+/// </para>
+/// <para>
 /// Both directions use JSON as an intermediate form, so that they can reuse <see cref="ProtobufEncoder"/> and
 /// <see cref="ProtobufDecoder"/>. A custom option is omitted unless `symbols` has the extension that defines it,
 /// because only that definition maps its name to its field number.
+/// </para>
 /// </remarks>
 internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
 {
@@ -130,14 +137,10 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
         var root = CopyOf(BuiltInOptionsType(kind));
         while (unfilled.TryDequeue(out var original))
         {
-            // Built-in options are sorted by field number. Their order ends up in the schema text that the registry
-            // stores, so it must not depend on the declaration order in descriptor.proto. The fields of other types all
-            // have the sort key 0, and keep their order.
-            var isBuiltIn = original.File == BuiltInImports.Files[BuiltInImports.DescriptorPath];
-            var ownFields = original.Fields.OrderBy(field => isBuiltIn ? field.Number : 0);
-            foreach (var field in ownFields.Concat(_extensionsByExtendee[original.FullName]))
+            var copy = _copiesWithExtensions[original];
+            foreach (var field in FieldsAndExtensionsOf(original))
             {
-                var copy = new ProtoField
+                var fieldCopy = new ProtoField
                 {
                     Name = field.Extendee is null ? field.Name : $"[{field.FullName}]",
                     Number = field.Number,
@@ -149,8 +152,9 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
                         ? new ProtoTypeName(field.Type.Text) { Target = CopyOf(inner) }
                         : field.Type,
                 };
-                if (_copiesWithExtensions[original].FieldsByNumber.TryAdd(copy.Number, copy))
-                    _copiesWithExtensions[original].Fields.Add(copy);
+                // If several fields have the same number, the first wins.
+                if (copy.FieldsByNumber.TryAdd(fieldCopy.Number, fieldCopy))
+                    copy.Fields.Add(fieldCopy);
             }
         }
 
@@ -163,6 +167,17 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
             unfilled.Enqueue(original);
             return _copiesWithExtensions[original] = new ProtoMessage { Name = original.Name };
         }
+    }
+
+    private IEnumerable<ProtoField> FieldsAndExtensionsOf(ProtoMessage type)
+    {
+        // Built-in options are sorted by field number. Their order ends up in the schema text that the registry stores,
+        // so it must not depend on the declaration order in descriptor.proto.
+        IEnumerable<ProtoField> ownFields = type.Fields;
+        var isBuiltIn = type.File == BuiltInImports.Files[BuiltInImports.DescriptorPath];
+        if (isBuiltIn)
+            ownFields = ownFields.OrderBy(field => field.Number);
+        return ownFields.Concat(_extensionsByExtendee[type.FullName]);
     }
 
     private static ProtoValue ToValue(ProtoMessage type, JsonObject json)

@@ -186,6 +186,7 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
         tokens.Expect("=");
         var number = tokens.ReadInteger();
         var options = ReadOptionList();
+        // A group is an old proto2 form that declares a field and its message type at once: `group Item = 1 { ... }`.
         var isGroup = type.Text == "group" && tokens.Current == "{";
         if (isGroup)
         {
@@ -411,6 +412,7 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
         return options;
     }
 
+    /// <summary>Parses `name = value`. A custom option's name is in parentheses, as in `(my.ext).size = 1`.</summary>
     private ProtoOption ReadOption()
     {
         var name = new StringBuilder();
@@ -439,16 +441,26 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
         RequireDepth(depth);
         if (tokens.IsAtString)
             return tokens.ReadString();
+        if (tokens.Current is "[" or "{" or "<")
+            return ReadListOrMessage(depth);
+        return ReadNumberOrName();
+    }
+
+    private ProtoValue ReadNumberOrName()
+    {
+        // A plus sign is dropped.
+        var sign = tokens.Current is "-" or "+" ? tokens.ReadToken().Trim('+') : "";
+
+        // A number starts with a digit, or with a period as in `.5`. A period alone starts a fully qualified name.
+        var isNumber = tokens.Current is [>= '0' and <= '9', ..] or ['.', _, ..];
+        var word = isNumber ? tokens.ReadToken() : tokens.ReadDottedName();
+        return ProtoValue.Word(sign + word);
+    }
+
+    /// <summary>Parses a list, `[1, 2]`, or a message, `{ a: 1 }`. Angle brackets may replace the braces.</summary>
+    private ProtoValue ReadListOrMessage(int depth)
+    {
         List<ProtoOption> parts = [];
-        if (tokens.Current is not ("[" or "{" or "<"))
-        {
-            var sign = tokens.Current is "-" or "+" ? tokens.ReadToken().Trim('+') : "";
-
-            // A number starts with a digit, or with a period as in `.5`. A period alone starts a fully qualified name.
-            var isNumber = tokens.Current is [>= '0' and <= '9', ..] or ['.', _, ..];
-            return ProtoValue.Word(sign + (isNumber ? tokens.ReadToken() : tokens.ReadDottedName()));
-        }
-
         var close = tokens.ReadToken() switch
         {
             "[" => "]",
@@ -469,7 +481,7 @@ internal sealed class ProtoParser(ProtoTokenizer tokens, bool isPasted)
                 tokens.TryConsume(";");
         }
 
-        return new(isList ? ProtoValueKind.List : ProtoValueKind.Message, "", parts);
+        return new ProtoValue(isList ? ProtoValueKind.List : ProtoValueKind.Message, Text: "", parts);
     }
 
     /// <summary>The name of an extension, or the type URL of an Any.</summary>

@@ -26,16 +26,7 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         WriteLine($"{(file.IsEdition ? "edition" : "syntax")} = \"{file.Syntax}\";");
         if (file.FullName.Length > 0)
             WriteLine($"package {file.FullName};");
-        if (file.Imports.Count > 0)
-            WriteLine("");
-        // Option imports come last.
-        var imports = SortIfNormalizing(file.Imports, import => import.Path)
-            .OrderBy(import => import.Modifier == "option");
-        foreach (var import in imports)
-        {
-            var modifier = import.Modifier is null ? "" : import.Modifier + " ";
-            WriteLine($"import {modifier}{FormatValue(ProtoValue.String(import.Path))};");
-        }
+        WriteImports();
         if (OptionsOf(file).Count > 0)
             WriteLine("");
         WriteOptions(file);
@@ -47,6 +38,21 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
         return _output.ToString();
     }
 
+    private void WriteImports()
+    {
+        if (file.Imports.Count > 0)
+            WriteLine("");
+
+        // Option imports come last.
+        var imports = SortIfNormalizing(file.Imports, import => import.Path)
+            .OrderBy(import => import.Modifier == "option");
+        foreach (var import in imports)
+        {
+            var modifier = import.Modifier is null ? "" : import.Modifier + " ";
+            WriteLine($"import {modifier}{FormatValue(ProtoValue.String(import.Path))};");
+        }
+    }
+
     /// <summary>
     /// Escapes bytes for a string literal. Non-ASCII bytes become octal escapes, unless <paramref name="keepsUnicode"/>
     /// is set and the bytes are valid UTF-8.
@@ -54,20 +60,23 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     public static string Escape(byte[] bytes, bool keepsUnicode)
     {
         var isText = keepsUnicode && Utf8.IsValid(bytes);
-        return string.Concat(
-            (isText ? Encoding.UTF8 : Encoding.Latin1)
-                .GetString(bytes)
-                .Select(letter =>
-                    letter switch
-                    {
-                        '"' or '\\' => $"\\{letter}",
-                        '\n' => "\\n",
-                        _ when letter < ' ' || (letter > '~' && !isText) => "\\"
-                            + Convert.ToString(letter, 8).PadLeft(3, '0'),
-                        _ => $"{letter}",
-                    }
-                )
-        );
+        // Latin-1 turns each byte into one character.
+        var encoding = isText ? Encoding.UTF8 : Encoding.Latin1;
+        var escaped = new StringBuilder();
+        foreach (var letter in encoding.GetString(bytes))
+        {
+            var isUnprintable = letter < ' ' || (letter > '~' && !isText);
+            if (letter is '"' or '\\')
+                escaped.Append('\\').Append(letter);
+            else if (letter == '\n')
+                escaped.Append("\\n");
+            else if (isUnprintable)
+                escaped.Append('\\').Append(Convert.ToString(letter, toBase: 8).PadLeft(3, '0'));
+            else
+                escaped.Append(letter);
+        }
+
+        return escaped.ToString();
     }
 
     private void WriteBody(ProtoMessage message)

@@ -124,6 +124,7 @@ internal sealed class ProtoTokenizer
         return ProtoValue.Bytes([.. bytes]);
     }
 
+    /// <summary>Appends a string literal's bytes, resolving escapes such as `\n`, `\101` and `\x41`.</summary>
     private void Unescape(byte[] text, List<byte> bytes)
     {
         for (var at = 0; at < text.Length; )
@@ -188,19 +189,25 @@ internal sealed class ProtoTokenizer
         if (_tokenEnd < _text.Length)
         {
             var first = _text[_tokenEnd++];
+            var startsNumber = char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(PeekChar()));
             if (first is '"' or '\'')
                 SkipString(first);
-            else if (char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(PeekChar())))
+            else if (startsNumber)
                 SkipNumber();
             else if (IsWordPart(first))
-                while (IsWordPart(PeekChar()))
-                    _tokenEnd++;
-            // A symbol outside the Basic Multilingual Plane stays in one token.
+                SkipWord();
+            // Anything else is a one-character symbol. A surrogate pair stays in one token.
             else if (char.IsLowSurrogate(PeekChar()))
                 _tokenEnd++;
         }
 
         Current = _text[Position.._tokenEnd];
+    }
+
+    private void SkipWord()
+    {
+        while (IsWordPart(PeekChar()))
+            _tokenEnd++;
     }
 
     private void SkipNumber()

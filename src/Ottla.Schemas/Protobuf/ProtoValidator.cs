@@ -47,7 +47,7 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
         foreach (var name in imported.Symbols.Keys)
         {
             if (file.Symbols.TryGetValue(name, out var own))
-                Require(false, own, "is also defined in an imported file");
+                throw Invalid(own, "is also defined in an imported file");
         }
 
         foreach (var import in imported.Imports.Where(import => import.Modifier == "public"))
@@ -68,27 +68,35 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
             .. scope.Enums.SelectMany(type => type.Values),
         ]);
         scope.Enums.ForEach(CheckEnum);
-        foreach (var field in scope.Extensions)
-        {
-            CheckField(field);
-            CheckTypeIsVisible(field.Extendee!, field);
-            var ranges = (field.Extendee!.Target as ProtoMessage)?.ExtensionRanges ?? [];
-            // A range up to `max` is stored as NumberMax, which an extension of a MessageSet may exceed.
-            var isInRange = ranges.Exists(range =>
-                range.From <= field.Number && Math.Min(field.Number, ProtoField.NumberMax) <= range.To
-            );
-            Require(isInRange, field, "must have a number in an extension range of the message that it extends");
-            var isNumberUnused = _usedExtensionNumbers.Add((field.Extendee.Target, field.Number));
-            Require(isNumberUnused, field, "has the number of another extension");
-            Require(!field.IsRequired, field, "is an extension and cannot be required");
-        }
+        scope.Extensions.ForEach(CheckExtension);
+    }
+
+    /// <summary>
+    /// Checks a field that is added to another message, the extendee. That message must declare a range of numbers for
+    /// such fields.
+    /// </summary>
+    private void CheckExtension(ProtoField field)
+    {
+        CheckField(field);
+        CheckTypeIsVisible(field.Extendee!, field);
+
+        // A range up to `max` is stored as NumberMax, which an extension in the old MessageSet format may exceed.
+        var ranges = (field.Extendee!.Target as ProtoMessage)?.ExtensionRanges ?? [];
+        var cappedNumber = Math.Min(field.Number, ProtoField.NumberMax);
+        var isInRange = ranges.Exists(range => range.From <= field.Number && cappedNumber <= range.To);
+        Require(isInRange, field, "must have a number in an extension range of the message that it extends");
+
+        var isNumberUnused = _usedExtensionNumbers.Add((field.Extendee.Target, field.Number));
+        Require(isNumberUnused, field, "has the number of another extension");
+        Require(!field.IsRequired, field, "is an extension and cannot be required");
     }
 
     private void CheckMessage(ProtoMessage message)
     {
         CheckOptions(message, "Message");
         CheckScope(message, [.. message.Fields, .. message.Oneofs]);
-        Require(!IsProto3 || message.ExtensionRanges.Count == 0, message, "cannot have extension ranges in proto3");
+        if (IsProto3 && message.ExtensionRanges.Count > 0)
+            throw Invalid(message, "cannot have extension ranges in proto3");
         // Each field number counts as a range of its own, so that one check also finds a field inside a range.
         var numbers = message.FieldsByNumber.Keys.Select(number => (number, number));
         CheckRanges(message, [.. message.Reserved.Ranges, .. message.ExtensionRanges, .. numbers], lowestAllowed: 1);
@@ -116,21 +124,16 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
     {
         CheckOptions(field, "Field");
         CheckTypeIsVisible(field.Type, field);
-        Require(
-            !file.IsEdition || field.Label != "optional",
-            field,
-            "cannot be optional in an edition; use features.field_presence"
-        );
-        Require(
-            !file.IsEdition || field.FindOption("packed") is null,
-            field,
-            "cannot be packed in an edition; use a feature"
-        );
-        Require(
-            field.FindOption("packed")?.Text != "true" || (field.IsRepeated && field.IsNumeric),
-            field,
-            "is packed but not a repeated number"
-        );
+
+        if (file.IsEdition && field.Label == "optional")
+            throw Invalid(field, "cannot be optional in an edition; use features.field_presence");
+
+        var packedOption = field.FindOption("packed");
+        if (file.IsEdition && packedOption is not null)
+            throw Invalid(field, "cannot be packed in an edition; use a feature");
+        if (packedOption?.Text == "true")
+            Require(field.IsRepeated && field.IsNumeric, field, "is packed but not a repeated number");
+
         var usesClosedEnumInProto3 =
             IsProto3 && field.Extendee is null && field.Enum is not null && !IsOpen(field.Enum);
         Require(!usesClosedEnumInProto3, field, "cannot use a closed enum in proto3");
@@ -146,9 +149,13 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
         foreach (var value in type.Values)
             CheckOptions(value, "EnumValue");
         CheckRanges(type, type.Reserved.Ranges, int.MinValue);
-        Require(!IsOpen(type) || type.Values[0].Number == 0, type, "is an open enum, so its first value must be 0");
+        if (IsOpen(type))
+            Require(type.Values[0].Number == 0, type, "is an open enum, so its first value must be 0");
+
+        // An alias is a second name for the same number.
         var hasAliases = type.Values.DistinctBy(value => value.Number).Count() < type.Values.Count;
-        Require(hasAliases || type.FindOption("allow_alias")?.Text != "true", type, "has allow_alias but no alias");
+        if (type.FindOption("allow_alias")?.Text == "true")
+            Require(hasAliases, type, "has allow_alias but no alias");
     }
 
     private void CheckService(ProtoService service)
@@ -259,8 +266,11 @@ internal sealed class ProtoValidator(ProtoTokenizer tokens, ProtoFile file)
     private void Require(bool holds, ProtoElement element, string problem)
     {
         if (!holds)
-            throw tokens.Error(element.Position, $"{element.Name} {problem}");
+            throw Invalid(element, problem);
     }
+
+    private SchemaException Invalid(ProtoElement element, string problem) =>
+        tokens.Error(element.Position, $"{element.Name} {problem}");
 
     /// <summary>
     /// An open enum accepts numbers that it does not declare. Enums are closed in proto2, and otherwise open by

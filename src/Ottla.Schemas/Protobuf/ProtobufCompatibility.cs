@@ -7,6 +7,10 @@ namespace Ottla.Schemas.Protobuf;
 /// publishes, which follow "Updating A Message Type" in Protobuf's language guide. The <see cref="Comparison"/>
 /// collects the incompatibilities.
 /// </summary>
+/// <remarks>
+/// Fields are matched by number, because their names are not on the wire. A oneof is a set of fields of which at most
+/// one has a value.
+/// </remarks>
 internal sealed class ProtobufCompatibility(Comparison comparison)
 {
     public void Compare(ProtoFile reader, ProtoFile writer)

@@ -8,6 +8,10 @@ namespace Ottla.Schemas.Protobuf;
 /// Converts one value in Protobuf's wire format to JSON. Fields are named as in the .proto file, and unknown ones are
 /// left out.
 /// </summary>
+/// <remarks>
+/// On the wire, a message is a list of fields in any order. Each starts with a tag: a varint that holds the field's
+/// number and, in its low three bits, the wire type, which tells a reader how to find the end of the value.
+/// </remarks>
 /// <param name="addsDefaults">
 /// Whether to add the default values that the wire format omits. It also turns maps into JSON objects, and unwraps
 /// Struct, ListValue and Value.
@@ -116,14 +120,17 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
         }
     }
 
-    /// <summary>Returns the fields of a group whose start tag was read, and moves past its end tag.</summary>
+    /// <summary>
+    /// Returns the bytes of a group, which is a message between a start tag and an end tag. The start tag was already
+    /// read, and the cursor moves past the end tag.
+    /// </summary>
     private static ReadOnlySpan<byte> TakeGroup(scoped ref BinaryCursor cursor, int number)
     {
         var start = cursor.Rest;
         var openGroups = 1;
         while (true)
         {
-            var length = start.Length - cursor.Rest.Length;
+            var bytesBeforeTag = start.Length - cursor.Rest.Length;
             var tag = ReadTag(ref cursor);
             if (tag.WireType == ProtoWireType.StartGroup)
                 openGroups++;
@@ -132,8 +139,11 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
             else
                 Skip(ref cursor, tag.WireType);
 
-            if (openGroups == 0)
-                return tag.Number == number ? start[..length] : throw new InvalidDataException("A group has no end.");
+            if (openGroups > 0)
+                continue;
+            if (tag.Number != number)
+                throw new InvalidDataException("A group has no end.");
+            return start[..bytesBeforeTag];
         }
     }
 
@@ -220,6 +230,7 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
             return;
         }
 
+        // Packed numbers share one tag and length, and follow each other without tags.
         var packed = new BinaryCursor(cursor.ReadBytes((long)cursor.ReadVarint()));
         while (!packed.IsAtEnd)
             list.Add(ReadValue(field, field.WireType, ref packed, depth));
@@ -303,6 +314,11 @@ internal sealed class ProtobufDecoder(bool addsDefaults = true)
         }
 
         // The only remaining kind is a message.
+        return ReadMessage(field, ref cursor, depth, mergeTarget);
+    }
+
+    private JsonNode? ReadMessage(ProtoField field, ref BinaryCursor cursor, int depth, JsonObject? mergeTarget)
+    {
         var bytes = field.IsGroupEncoded
             ? TakeGroup(ref cursor, field.Number)
             : cursor.ReadBytes((long)cursor.ReadVarint());

@@ -11,6 +11,10 @@ namespace Ottla.Schemas.Protobuf;
 /// Converts JSON to Protobuf's wire format. It takes what the decoder returns, and also camel-case names and quoted
 /// integers.
 /// </summary>
+/// <remarks>
+/// On the wire, each field is a tag, which holds its number and wire type, followed by its value. A oneof is a set of
+/// fields of which at most one may have a value.
+/// </remarks>
 internal static class ProtobufEncoder
 {
     /// <summary>The member that names the message type of a whole value, as in the JSON form of an Any.</summary>
@@ -48,18 +52,10 @@ internal static class ProtobufEncoder
                     $"{path}.{name}: the field, or another field of its oneof, is already set."
                 );
             var omitsDefault = field.HasImplicitPresence && !field.IsRepeated && field.Message is null;
-            if (!omitsDefault)
-            {
+            if (omitsDefault)
+                WriteUnlessDefault(output, field, member.Value, $"{path}.{name}");
+            else
                 WriteField(output, field, member.Value, $"{path}.{name}");
-                continue;
-            }
-
-            // The decoder shows default values for fields without presence. Serializers omit those, so they are omitted
-            // here too. A value is the default if every byte of its encoding is 0x00.
-            var scalar = new BinaryOutput();
-            WriteValue(scalar, field, member.Value, $"{path}.{name}");
-            if (scalar.Written.ContainsAnyExcept((byte)0))
-                output.WriteTag(field.Number, field.WireType).WriteRaw(scalar.Written);
         }
 
         var missing = message.Fields.Find(field => field.IsRequired && !setFieldsAndOneofs.Contains(field));
@@ -83,6 +79,19 @@ internal static class ProtobufEncoder
         {
             WriteValue(output.WriteTag(field.Number, field.WireType), field, value, path);
         }
+    }
+
+    /// <summary>
+    /// Writes a scalar field for which a missing value means the default, such as 0 or "". The decoder shows such
+    /// defaults, but serializers omit them, so they are omitted here too.
+    /// </summary>
+    private static void WriteUnlessDefault(BinaryOutput output, ProtoField field, JsonElement value, string path)
+    {
+        var encoded = new BinaryOutput();
+        WriteValue(encoded, field, value, path);
+        var isDefault = !encoded.Written.ContainsAnyExcept((byte)0);
+        if (!isDefault)
+            output.WriteTag(field.Number, field.WireType).WriteRaw(encoded.Written);
     }
 
     /// <summary>On the wire, a map is a repeated message with a key field and a value field.</summary>
@@ -118,47 +127,63 @@ internal static class ProtobufEncoder
             output.WriteField(field.Number, packed.Written);
     }
 
+    /// <summary>Writes one value without its tag.</summary>
     private static void WriteValue(BinaryOutput output, ProtoField field, JsonElement value, string path)
     {
         var text = value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-        // Each arm writes to the output. The result is only the same output, for chaining.
-        _ = field.Kind switch
+        switch (field.Kind)
         {
-            "message" when field.IsGroupEncoded => output
-                .WriteRaw(EncodeEmbedded(field.Message!, value, path).Written)
-                .WriteTag(field.Number, ProtoWireType.EndGroup),
-            "message" => WriteLengthPrefixed(output, EncodeEmbedded(field.Message!, value, path).Written),
-            "string" when text is not null => WriteLengthPrefixed(output, Encoding.UTF8.GetBytes(text)),
-            "bytes" when text is not null && Base64.IsValid(text) => WriteLengthPrefixed(
-                output,
-                Convert.FromBase64String(text)
-            ),
-            "bool" when value.ValueKind is JsonValueKind.True or JsonValueKind.False => output.WriteVarint(
-                value.GetBoolean() ? 1UL : 0
-            ),
-            "float" when FloatOf(value) is { } real => output.WriteFixed32(BitConverter.SingleToUInt32Bits(real)),
-            "double" when DoubleOf(value) is { } real => output.WriteFixed64(BitConverter.DoubleToUInt64Bits(real)),
-            "enum" when field.Enum!.Values.Find(known => known.Name == text) is { } known => output.WriteVarint(
-                (ulong)known.Number
-            ),
-            "sint32" or "sint64" when ParseInteger(field.Kind, value) is { } number => output.WriteZigZag((long)number),
-            "fixed32" or "sfixed32" when ParseInteger(field.Kind, value) is { } number => output.WriteFixed32(
-                (uint)number
-            ),
-            "fixed64" or "sfixed64" when ParseInteger(field.Kind, value) is { } number => output.WriteFixed64(
-                (ulong)number
-            ),
-            "int32" or "int64" or "uint32" or "uint64" or "enum" when ParseInteger(field.Kind, value) is { } number =>
-                output.WriteVarint((ulong)number),
-            _ => throw new InvalidDataException(
-                MismatchMessage(path, field.Kind == "bytes" ? "Base64" : field.Type.Text, value)
-            ),
-        };
+            // A group has an end tag instead of a length.
+            case "message" when field.IsGroupEncoded:
+                output.WriteRaw(EncodeEmbedded(field.Message!, value, path).Written);
+                output.WriteTag(field.Number, ProtoWireType.EndGroup);
+                break;
+            case "message":
+                WriteLengthPrefixed(output, EncodeEmbedded(field.Message!, value, path).Written);
+                break;
+            case "string" when text is not null:
+                WriteLengthPrefixed(output, Encoding.UTF8.GetBytes(text));
+                break;
+            case "bytes" when text is not null && Base64.IsValid(text):
+                WriteLengthPrefixed(output, Convert.FromBase64String(text));
+                break;
+            case "bool" when value.ValueKind is JsonValueKind.True or JsonValueKind.False:
+                output.WriteVarint(value.GetBoolean() ? 1UL : 0);
+                break;
+            case "float" when FloatOf(value) is { } real:
+                output.WriteFixed32(BitConverter.SingleToUInt32Bits(real));
+                break;
+            case "double" when DoubleOf(value) is { } real:
+                output.WriteFixed64(BitConverter.DoubleToUInt64Bits(real));
+                break;
+            // An enum value is given by its name, or else by its number.
+            case "enum" when field.Enum!.Values.Find(known => known.Name == text) is { } named:
+                output.WriteVarint((ulong)named.Number);
+                break;
+            case "enum" when ParseInteger(field.Kind, value) is { } number:
+                output.WriteVarint((ulong)number);
+                break;
+            case "int32" or "int64" or "uint32" or "uint64" when ParseInteger(field.Kind, value) is { } number:
+                output.WriteVarint((ulong)number);
+                break;
+            case "sint32" or "sint64" when ParseInteger(field.Kind, value) is { } number:
+                output.WriteZigZag((long)number);
+                break;
+            case "fixed32" or "sfixed32" when ParseInteger(field.Kind, value) is { } number:
+                output.WriteFixed32((uint)number);
+                break;
+            case "fixed64" or "sfixed64" when ParseInteger(field.Kind, value) is { } number:
+                output.WriteFixed64((ulong)number);
+                break;
+            default:
+                var expected = field.Kind == "bytes" ? "Base64" : field.Type.Text;
+                throw new InvalidDataException(MismatchMessage(path, expected, value));
+        }
     }
 
     /// <summary>
-    /// Encodes a nested message. For Struct, ListValue and Value, the JSON is the content of one field rather than an
-    /// object of fields.
+    /// Encodes a nested message. Google's types Struct, ListValue and Value stand for any JSON object, array and value.
+    /// For these, the JSON is the content of one field rather than an object of fields.
     /// </summary>
     private static BinaryOutput EncodeEmbedded(ProtoMessage message, JsonElement value, string path)
     {

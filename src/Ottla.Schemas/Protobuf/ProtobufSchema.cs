@@ -70,6 +70,7 @@ public sealed class ProtobufSchema : Schema
     /// <exception cref="SchemaException">The text is invalid.</exception>
     internal static ProtobufSchema Parse(string text, IReadOnlyDictionary<string, ProtobufSchema> references)
     {
+        // Clients may send a descriptor, the compiled form of a .proto file, instead of its text.
         // Valid Base64 must be a descriptor, because every statement of a .proto file has a character that Base64
         // lacks. Spaces are tested separately, because Base64.IsValid ignores them.
         if (!text.Contains(' ', StringComparison.Ordinal) && Base64.IsValid(text))

@@ -111,8 +111,11 @@ internal sealed class Comparison(string reader, string writer)
             return;
         var pair = (readerType, writerType);
         // A pair that has failed only in a trial is compared again outside of one, so that its reasons are reported.
-        if (_outcomes.TryGetValue(pair, out var known) && (known != Outcome.FailedInTrial || IsInTrial))
+        var isKnown = _outcomes.TryGetValue(pair, out var known);
+        var mustRepeatToReport = known == Outcome.FailedInTrial && !IsInTrial;
+        if (isKnown && !mustRepeatToReport)
         {
+            // A recursive type has led back to this pair.
             if (known == Outcome.InProgress)
                 _outcomes[pair] = Outcome.Assumed;
             // Count a known failure again, so that the enclosing comparison fails too.

@@ -37,6 +37,7 @@ internal ref struct BinaryCursor(ReadOnlySpan<byte> rest)
         throw new InvalidDataException("A number has too many bytes.");
     }
 
+    /// <summary>Reads a signed varint, which stores 0, -1, 1, -2 as 0, 1, 2, 3, as in Kafka's records.</summary>
     public long ReadZigZag() => UnZigZag(ReadVarint());
 
     public static long UnZigZag(ulong value) => (long)(value >> 1) ^ -(long)(value & 1);

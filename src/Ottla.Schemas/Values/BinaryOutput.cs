@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Ottla.Schemas.Values;
 
-/// <summary>Writes what <see cref="BinaryCursor"/> reads.</summary>
+/// <summary>
+/// Builds a value in the binary encoding of Avro or Protobuf, which <see cref="BinaryCursor"/> reads. The Write methods
+/// return this object, so that calls can be chained.
+/// </summary>
 internal sealed class BinaryOutput
 {
     /// <summary>Protobuf's wire type for strings, bytes and messages.</summary>
@@ -40,6 +43,7 @@ internal sealed class BinaryOutput
 
     public BinaryOutput WriteFixed64(ulong value) => WriteFixed32((uint)value).WriteFixed32((uint)(value >> 32));
 
+    /// <summary>Writes the tag that starts a Protobuf field: its number, and its wire type in three bits.</summary>
     public BinaryOutput WriteTag(int number, int wireType) => WriteVarint(((ulong)number << 3) | (uint)wireType);
 
     /// <summary>A Protobuf field of bytes or of a message.</summary>
@@ -52,5 +56,5 @@ internal sealed class BinaryOutput
 
     /// <summary>A Protobuf varint field, unless the value is null.</summary>
     public BinaryOutput WriteField(int number, long? value) =>
-        value is null ? this : WriteTag(number, 0).WriteVarint((ulong)value);
+        value is null ? this : WriteTag(number, wireType: 0).WriteVarint((ulong)value);
 }

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Ottla.Schemas.Values;
 
 /// <summary>
-/// Formats counts since 1970 as ISO 8601. Each method returns null for a value that is out of range (years 1 to 9999).
+/// Converts between ISO 8601 and Avro's dates and times, which count days or fractions of a second since 1970 or since
+/// midnight. Each method returns null for a value that is out of range (years 1 to 9999).
 /// </summary>
 public static class IsoTime
 {
@@ -39,25 +40,30 @@ public static class IsoTime
         var isTimeOfDay = whole is [_, _, ':', ..];
         if (isTimeOfDay)
             whole = "1970-01-01T" + whole;
-        string[] formats = ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mm:ssK"];
         var isTooPrecise = fraction.TrimEnd('0').Length > digits;
-        if (
-            isTooPrecise
-            || !DateTimeOffset.TryParseExact(
-                whole,
-                formats,
-                CultureInfo.InvariantCulture,
-                DateTimeStyles.AssumeUniversal,
-                out var time
-            )
-        )
+        if (isTooPrecise || !TryParseWholeSeconds(whole, out var time))
             return null;
+
         var unitsPerSecond = (long)Math.Pow(10, digits);
+        // With 3 digits, the fraction "5" is 500 units. The leading zero makes an empty fraction parse.
         var fractionUnits = long.Parse("0" + fraction.PadRight(digits, '0')[..digits], CultureInfo.InvariantCulture);
         var count = ((Int128)time.ToUnixTimeSeconds() * unitsPerSecond) + fractionUnits;
         return count >= long.MinValue && count <= long.MaxValue ? (long)count : null;
     }
 
+    private static bool TryParseWholeSeconds(string text, out DateTimeOffset time)
+    {
+        string[] formats = ["yyyy-MM-dd", "yyyy-MM-dd'T'HH:mm:ssK"];
+        return DateTimeOffset.TryParseExact(
+            text,
+            formats,
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal,
+            out time
+        );
+    }
+
+    /// <summary>Splits a count into seconds and fraction digits. It rounds down, also before 1970.</summary>
     private static (long Seconds, string Fraction) Split(long count, int digits)
     {
         var perSecond = (long)Math.Pow(10, digits);
