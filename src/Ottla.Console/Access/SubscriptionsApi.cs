@@ -74,18 +74,14 @@ internal sealed class SubscriptionsApi(ConsoleCluster cluster)
         var described = await cluster.Admin.DescribeConfigs(resources, cancellation).ConfigureAwait(false);
         return described.Select(subscription => new SubscriptionRow(
             subscription.Resource.Name,
-            int.TryParse(
-                ConfigValue(subscription, Interval),
-                NumberStyles.None,
-                CultureInfo.InvariantCulture,
-                out var ms
-            )
-                ? ms
-                : null,
+            ParseInterval(ConfigValue(subscription, Interval)),
             ConfigValue(subscription, Metrics),
             ConfigValue(subscription, Match)
         ));
     }
+
+    private static int? ParseInterval(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var ms) ? ms : null;
 
     private static string ConfigValue(ConfigDescription subscription, string name) =>
         subscription.Entries.FirstOrDefault(entry => entry.Name == name)?.Value ?? "";

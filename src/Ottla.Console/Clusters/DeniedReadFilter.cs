@@ -72,7 +72,6 @@ internal sealed class DeniedReadFilter(
     {
         const ErrorCode denied = ErrorCode.TopicAuthorizationFailed;
         var names = request.Topics.ConvertAll(topic => topic.Name);
-        var response = new DescribeTopicPartitionsResponse();
         var wereAllDenied = names.Count > 0 && names.TrueForAll(_deniedTopics.Contains);
         if (wereAllDenied)
         {
@@ -80,13 +79,14 @@ internal sealed class DeniedReadFilter(
             var metadata = await getMetadata(CancellationToken.None).ConfigureAwait(false);
             if (!names.Exists(metadata.Topics.ContainsKey))
             {
+                var localDenial = new DescribeTopicPartitionsResponse();
                 foreach (var name in names)
-                    response.Topics.Add(new() { Name = name, ErrorCode = denied });
-                return response;
+                    localDenial.Topics.Add(new() { Name = name, ErrorCode = denied });
+                return localDenial;
             }
         }
 
-        response = (DescribeTopicPartitionsResponse)await send(request).ConfigureAwait(false);
+        var response = (DescribeTopicPartitionsResponse)await send(request).ConfigureAwait(false);
         foreach (var topic in response.Topics)
             _deniedTopics.Record(topic.Name ?? "", topic.ErrorCode == denied);
         return response;

@@ -222,26 +222,35 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
 
     private static BrokerRow[] BuildBrokerRows(
         ClusterMetadata metadata,
-        IReadOnlyDictionary<int, BrokerRow> nodes,
+        IReadOnlyDictionary<int, BrokerRow> registeredBrokers,
         IEnumerable<PartitionMetadata> partitions
     )
     {
         // The rows come from three sources: DescribeCluster, Metadata, and the partitions' replica lists.
         var rows = new SortedDictionary<int, BrokerRow>();
-        foreach (var (id, row) in nodes)
+        foreach (var (id, row) in registeredBrokers)
             rows[id] = row;
-        // Metadata lists only unfenced brokers. The three partition counts are filled in below.
+        // Metadata lists only unfenced brokers.
         foreach (var node in metadata.Brokers.Values)
-            rows[node.Id] = new BrokerRow(
-                node.Id,
-                node.Host,
-                node.Port,
-                node.Rack,
-                IsFenced: false,
-                Leads: 0,
-                Replicas: 0,
-                OutOfSync: 0
-            );
+            rows[node.Id] = RowWithoutCounts(node.Id, node.Host, node.Port, node.Rack, isFenced: false);
+
+        foreach (var (id, (leads, replicas, outOfSync)) in CountReplicasByBroker(partitions))
+        {
+            // An unregistered broker appears only in the replica lists.
+            var row = rows.GetValueOrDefault(id) ?? RowWithoutCounts(id, host: "", port: 0, rack: null, isFenced: true);
+            rows[id] = row with { Leads = leads, Replicas = replicas, OutOfSync = outOfSync };
+        }
+
+        return [.. rows.Values];
+    }
+
+    private static BrokerRow RowWithoutCounts(int id, string host, int port, string? rack, bool isFenced) =>
+        new(id, host, port, rack, isFenced, Leads: 0, Replicas: 0, OutOfSync: 0);
+
+    private static Dictionary<int, (int Leads, int Replicas, int OutOfSync)> CountReplicasByBroker(
+        IEnumerable<PartitionMetadata> partitions
+    )
+    {
         var counts = new Dictionary<int, (int Leads, int Replicas, int OutOfSync)>();
         foreach (var partition in partitions)
         {
@@ -256,16 +265,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
             }
         }
 
-        foreach (var (id, (leads, replicas, outOfSync)) in counts)
-        {
-            // An unregistered broker appears only in the replica lists.
-            var row = rows.TryGetValue(id, out var known)
-                ? known
-                : new BrokerRow(id, Host: "", Port: 0, Rack: null, IsFenced: true, Leads: 0, Replicas: 0, OutOfSync: 0);
-            rows[id] = row with { Leads = leads, Replicas = replicas, OutOfSync = outOfSync };
-        }
-
-        return [.. rows.Values];
+        return counts;
     }
 
     /// <summary>Returns the brokers including fenced ones, if the cluster supports that (KIP-1073).</summary>
@@ -276,16 +276,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
             var described = await cluster.Admin.Nodes.Describe(includeFenced: true, cancellation).ConfigureAwait(false);
             return described.Nodes.ToDictionary(
                 node => node.Id,
-                node => new BrokerRow(
-                    node.Id,
-                    node.Host,
-                    node.Port,
-                    node.Rack,
-                    node.IsFenced,
-                    Leads: 0,
-                    Replicas: 0,
-                    OutOfSync: 0
-                )
+                node => RowWithoutCounts(node.Id, node.Host, node.Port, node.Rack, node.IsFenced)
             );
         }
         catch (BrokerException)

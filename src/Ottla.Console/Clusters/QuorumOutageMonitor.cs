@@ -41,9 +41,8 @@ internal sealed class QuorumOutageMonitor(ConsoleCluster cluster, ConsoleOptions
             },
             CancellationToken.None
         );
-        var outage = _outage = await check
-            .FindOutage(options.BootstrapServers(), trustsLeader: true)
-            .ConfigureAwait(false);
+        var outage = await check.FindOutage(options.BootstrapServers(), trustsLeader: true).ConfigureAwait(false);
+        _outage = outage;
         if (outage is null)
             _lastWorking = started;
         return new QuorumResponse(

@@ -15,8 +15,7 @@ internal sealed record TrafficRow(long In, long Out, long Requests);
 /// <param name="Total">The total. It is null unless all brokers are known, because a partial sum would mislead.</param>
 /// <param name="LogGrowthBytesPerSecond">
 /// The growth of the leaders' logs in bytes per second, which approximates the incoming bytes if
-/// <paramref name="Total"/>
-/// is null.
+/// <paramref name="Total"/> is null.
 /// </param>
 /// <param name="MissingReason">Why data is missing.</param>
 internal sealed record TrafficSnapshot(
@@ -122,13 +121,7 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
             .Select(scrape => scrape.Response.Problem)
             .FirstOrDefault(problem => problem is not null);
         var hasAllRates = responses.Length > 0 && rows.Count == responses.Length;
-        var total = hasAllRates
-            ? new TrafficRow(
-                rows.Values.Sum(row => row.In),
-                rows.Values.Sum(row => row.Out),
-                rows.Values.Sum(row => row.Requests)
-            )
-            : null;
+        var total = hasAllRates ? Sum(rows.Values) : null;
 
         // If a broker's metrics cannot be read, fall back to the growth of the logs.
         var growthByTopic = scrapeProblem is null ? null : await logSizes.MeasureRates(metadata).ConfigureAwait(false);
@@ -136,6 +129,9 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
         _previousReadings = readings;
         Volatile.Write(ref _latest, new TrafficSnapshot(rows, total, growthByTopic?.Values.Sum(), missingReason));
     }
+
+    private static TrafficRow Sum(IReadOnlyCollection<TrafficRow> rows) =>
+        new(rows.Sum(row => row.In), rows.Sum(row => row.Out), rows.Sum(row => row.Requests));
 
     private async Task<(Reading? Reading, string? Problem)> ScrapeBroker(int broker, string host, string? clusterId)
     {
@@ -155,6 +151,10 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
     /// <summary>A broker's counters at a moment.</summary>
     private sealed record Reading(long Timestamp, double BytesIn, double BytesOut, double Requests)
     {
+        /// <summary>
+        /// Parses Prometheus text, whose lines are `NAME{LABELS} VALUE [TIMESTAMP]`. Requests are summed over all APIs,
+        /// and bytes are taken from the broker-wide counters, which have no labels.
+        /// </summary>
         public static Reading Parse(ReadOnlyMemory<byte> text, long at)
         {
             var (bytesIn, bytesOut, requests) = (0d, 0d, 0d);

@@ -10,7 +10,7 @@ internal sealed record OldestRecord(string Topic, int Partition, long Offset, lo
 /// <param name="At">The Unix time in milliseconds.</param>
 internal sealed record MemberEventRow(long At, string Client, string Host, string Action, string Reason);
 
-/// <summary>What the latest diagnosis knows about a group.</summary>
+/// <summary>What the latest diagnosis, a run of the `ottla doctor` checks, knows about a group.</summary>
 /// <param name="Oldest">Null if nothing waits, or if the user may not read the topic.</param>
 /// <param name="Events">The latest joins and departures, the newest first.</param>
 internal sealed record GroupStatus(OldestRecord? Oldest, MemberEventRow[] Events, string[] AssignedTopics)
@@ -23,10 +23,8 @@ internal sealed record GroupStatus(OldestRecord? Oldest, MemberEventRow[] Events
             return new GroupStatus(Oldest: null, Events: [], AssignedTopics: []);
 
         OldestRecord? oldest = null;
-        if (
-            PartitionLag.Of(group, cluster).MaxBy(lag => lag.NextRecordAgeMs) is
-            { NextRecordAgeMs: { } waitingMs, NextRecord.Offset: { } offset } longest
-        )
+        var longest = PartitionLag.Of(group, cluster).MaxBy(lag => lag.NextRecordAgeMs);
+        if (longest is { NextRecordAgeMs: { } waitingMs, NextRecord.Offset: { } offset })
             oldest = new OldestRecord(longest.Partition.Topic, longest.Partition.Partition, offset, waitingMs);
 
         var events = group

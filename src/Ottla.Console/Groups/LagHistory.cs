@@ -28,19 +28,24 @@ internal sealed class LagHistory(TimeProvider time)
             if (!_groups.TryGetValue(group, out var points))
             {
                 if (_groups.Count == GroupsMax)
-                {
-                    var leastRecent = _groups.MinBy(other => TimestampOf(other.Value[^1]));
-                    _groups.Remove(leastRecent.Key);
-                }
-
-                _groups.Add(group, points = []);
+                    EvictLeastRecent();
+                points = [];
+                _groups.Add(group, points);
             }
 
             points.RemoveAll(point => TimestampOf(point) < now - (PointsMax * SampleIntervalMs));
+
+            // A point is stored only once per interval, but the result always ends with the current lag.
             if (points.Count == 0 || now - TimestampOf(points[^1]) >= SampleIntervalMs)
                 points.Add([now, currentLag]);
             return [.. points, [now, currentLag]];
         }
+    }
+
+    private void EvictLeastRecent()
+    {
+        var leastRecent = _groups.MinBy(entry => TimestampOf(entry.Value[^1]));
+        _groups.Remove(leastRecent.Key);
     }
 
     private static long TimestampOf(long[] point) => point[0];

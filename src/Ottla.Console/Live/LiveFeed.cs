@@ -64,13 +64,20 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         "The Live page has reached its limit of 256 viewers. Try again later."
     );
 
+    private readonly GroupLookup _groupLookup = new(cluster);
     private readonly Lock _lock = new();
+
+    /// <summary>One entry for each viewer: its topic filter. An empty one means all topics.</summary>
+    private readonly List<string> _topicFilters = [];
+    private bool _isSampling;
 
     /// <summary>
     /// Completes with the next encoded event, and is then replaced. A slow viewer skips samples instead of queuing
     /// them.
     /// </summary>
     private TaskCompletionSource<byte[]> _nextSample = NewSignal();
+
+    /// <summary>Sent again, with the problem, if taking a sample fails.</summary>
     private LiveResponse _lastSample = new(
         At: 0,
         Controller: -1,
@@ -81,14 +88,10 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         Problem: null,
         AreGroupsMissing: true
     );
-    private readonly GroupLookup _groupLookup = new(cluster);
+
+    // Requests that may outlast a sample. Only the sampler uses them.
     private Task<int> _controllerRequest = Task.FromResult(-1);
     private Task<GroupWithPositions[]>? _groupsRequest;
-
-    /// <summary>The topic filter of each viewer. An empty one means all topics.</summary>
-    private readonly List<string> _topicFilters = [];
-
-    private bool _isSampling;
 
     /// <summary>
     /// Serves one viewer. Only some partitions are shown, so topics that match any viewer's `topic=` filter come first.
@@ -157,12 +160,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         while (true)
         {
             var sample = await TakeSample().ConfigureAwait(false);
-            byte[] bytes =
-            [
-                .. "data: "u8,
-                .. JsonSerializer.SerializeToUtf8Bytes(sample, LiveJson.Default.LiveResponse),
-                .. "\n\n"u8,
-            ];
+            var bytes = ToServerSentEvent(sample);
             lock (_lock)
             {
                 _lastSample = sample;
@@ -181,19 +179,16 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         }
     }
 
+    private static byte[] ToServerSentEvent(LiveResponse sample) =>
+        [.. "data: "u8, .. JsonSerializer.SerializeToUtf8Bytes(sample, LiveJson.Default.LiveResponse), .. "\n\n"u8];
+
     private async Task<LiveResponse> TakeSample()
     {
         var now = cluster.Time.GetUtcNow().ToUnixTimeMilliseconds();
         try
         {
             var metadata = await cluster.GetMetadata(CancellationToken.None).ConfigureAwait(false);
-            var allPartitions = TopicsInDisplayOrder(metadata)
-                .SelectMany(topic =>
-                    topic.Partitions.Select(partition =>
-                        (Id: new TopicPartition(topic.Name, partition.Index), State: partition)
-                    )
-                )
-                .ToList();
+            var allPartitions = PartitionsInDisplayOrder(metadata);
             var shown = allPartitions.Take(PartitionsMax).ToList();
             var partitionsByLeader = shown
                 .Where(entry => entry.State.HasLeader)
@@ -238,6 +233,18 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         {
             return _lastSample with { At = now, Problem = failed.Message };
         }
+    }
+
+    private List<(TopicPartition Id, PartitionMetadata State)> PartitionsInDisplayOrder(ClusterMetadata metadata)
+    {
+        List<(TopicPartition Id, PartitionMetadata State)> partitions = [];
+        foreach (var topic in TopicsInDisplayOrder(metadata))
+        {
+            foreach (var partition in topic.Partitions)
+                partitions.Add((new TopicPartition(topic.Name, partition.Index), partition));
+        }
+
+        return partitions;
     }
 
     /// <summary>

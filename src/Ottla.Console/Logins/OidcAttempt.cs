@@ -14,12 +14,18 @@ internal sealed record OidcAttempt(string Secret, bool IsHttps)
 {
     public const string CallbackPath = "/api/sso/callback";
 
+    /// <summary>The provider returns it with its redirect, which ties the redirect to this browser's cookie.</summary>
     public string State => Hash($"state {Secret}");
 
+    /// <summary>The provider puts it into the ID token, which ties the token to this attempt.</summary>
     public string Nonce => Hash($"nonce {Secret}");
 
+    /// <summary>
+    /// Sent with the authorization code to redeem it (PKCE, RFC 7636). A stolen code is useless without it.
+    /// </summary>
     public string CodeVerifier => Hash($"verifier {Secret}");
 
+    /// <summary>Sent at the start of the login, so that the provider can later check the verifier.</summary>
     public string CodeChallenge => Hash(CodeVerifier);
 
     private string Scheme => IsHttps ? "https" : "http";

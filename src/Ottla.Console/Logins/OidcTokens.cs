@@ -150,16 +150,10 @@ internal sealed class OidcTokens
         {
             // Retry later if the provider is unavailable. Any other failure ends the session.
             var isRetriable = failure.Status == StatusCodes.Status502BadGateway;
-            _grant = isRetriable
-                ? old with
-                {
-                    RefreshAt = Now + _retryBackoff,
-                }
-                : old with
-                {
-                    RefreshToken = null,
-                    ExpiresAt = DateTimeOffset.MinValue,
-                };
+            if (isRetriable)
+                _grant = old with { RefreshAt = Now + _retryBackoff };
+            else
+                _grant = old with { RefreshToken = null, ExpiresAt = DateTimeOffset.MinValue };
         }
     }
 

@@ -43,7 +43,11 @@ internal sealed class RecordSearch(
     private long? _totalOffsets = range.Partitions.Values.Sum(partitionRange =>
         partitionRange.To.Value - partitionRange.From.Value
     );
+
+    /// <summary>The partitions that <see cref="FindOldest"/> need not read to the end of their range.</summary>
     private readonly HashSet<TopicPartition> _partitionsFinishedEarly = [];
+
+    // For the progress reports.
     private string? _topicRecreatedNotice;
     private long _scannedRecords;
     private long _droppedLiveMatches;

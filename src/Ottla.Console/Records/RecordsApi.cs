@@ -204,15 +204,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
                 StatusCodes.Status403Forbidden
             );
         if (sending.Exception?.InnerException is BrokerException refusal)
-        {
-            var confirmed = records.Count - sending.Exception.InnerExceptions.Count;
-            var reason =
-                refusal.Message == refusal.ErrorName
-                    ? refusal.Message
-                    : $"{refusal.Message.TrimEnd('.')} ({refusal.ErrorName})";
-            var progress = records.Count > 1 ? $" {confirmed} of {records.Count} messages were confirmed." : "";
-            throw new RefusedException($"{reason}.{progress}", StatusCodes.Status502BadGateway);
-        }
+            throw SendFailure(refusal, records.Count, failedCount: sending.Exception.InnerExceptions.Count);
 
         var sent = await sending.ConfigureAwait(false);
         if (sent.Length == 1)
@@ -221,6 +213,15 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             .OrderBy(group => group.Key)
             .Select(group => $"{group.Count()} to partition {group.Key}");
         return $"{sent.Length} messages produced to {request.Topic}: {string.Join(", ", countsByPartition)}.";
+    }
+
+    private static RefusedException SendFailure(BrokerException first, int recordCount, int failedCount)
+    {
+        var confirmed = recordCount - failedCount;
+        var reason =
+            first.Message == first.ErrorName ? first.Message : $"{first.Message.TrimEnd('.')} ({first.ErrorName})";
+        var progress = recordCount > 1 ? $" {confirmed} of {recordCount} messages were confirmed." : "";
+        return new RefusedException($"{reason}.{progress}", StatusCodes.Status502BadGateway);
     }
 
     /// <summary>

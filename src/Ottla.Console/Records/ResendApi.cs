@@ -56,7 +56,7 @@ internal sealed class ResendApi(ConsoleCluster cluster, SearchLimits limits)
             throw new RefusedException($"Select between 1 and {RecordsMax} messages.");
 
         // Concurrent resends are limited for all users together, so no user name is passed.
-        using var slot = limits.Resends.Acquire(null);
+        using var slot = limits.Resends.Acquire(user: null);
         var target = await DescribeTopic(request.Target, cancellation).ConfigureAwait(false);
         var keepsPartitions = request.KeepsPartitions
             ?? await ShouldKeepPartitions(request, target, cancellation).ConfigureAwait(false);

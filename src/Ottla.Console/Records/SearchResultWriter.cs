@@ -29,13 +29,12 @@ internal sealed class SearchResultWriter
         var response = context.Response;
         response.ContentType = format == "csv" ? "text/csv; charset=utf-8" : "application/x-ndjson; charset=utf-8";
         if (format.Length == 0)
-            return new SearchResultWriter(context, null, isJsonLines: false);
-        response.Headers.ContentDisposition = $"attachment; filename=\"{topic}.{(format == "csv" ? "csv" : "jsonl")}\"";
-        return new SearchResultWriter(
-            context,
-            new RecordExportWriter(response.BodyWriter, isCsv: format == "csv", context.RequestAborted),
-            format == "json"
-        );
+            return new SearchResultWriter(context, file: null, isJsonLines: false);
+
+        var isCsv = format == "csv";
+        response.Headers.ContentDisposition = $"attachment; filename=\"{topic}.{(isCsv ? "csv" : "jsonl")}\"";
+        var file = new RecordExportWriter(response.BodyWriter, isCsv, context.RequestAborted);
+        return new SearchResultWriter(context, file, isJsonLines: !isCsv);
     }
 
     /// <param name="sortTime">

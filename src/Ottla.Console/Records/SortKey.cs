@@ -24,10 +24,9 @@ internal readonly record struct SortKey(long Time, long Offset, int Partition)
     /// </param>
     public static SortKey Next(ConsumedRecord record, Dictionary<int, long> times, long timeMax)
     {
-        var time = Math.Min(
-            timeMax,
-            Math.Max(record.TimestampMs, times.GetValueOrDefault(record.Partition, long.MinValue))
-        );
+        var previousTime = times.GetValueOrDefault(record.Partition, long.MinValue);
+        var nonDecreasingTime = Math.Max(record.TimestampMs, previousTime);
+        var time = Math.Min(nonDecreasingTime, timeMax);
         times[record.Partition] = time;
         return new SortKey(time, record.Offset.Value, record.Partition);
     }

@@ -147,13 +147,19 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
     private static ExactNumber? ParseAsEpochNumber(string text)
     {
         var decimalPointAt = text.IndexOf('.', StringComparison.Ordinal);
-        if (decimalPointAt < 0)
-        {
-            const int DateLength = 10; // yyyy-MM-dd
-            if (text.Length != DateLength || ParseTime(text) is not { } date)
-                return null;
-            return ExactNumber.Parse($"{date.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay}");
-        }
+        return decimalPointAt < 0 ? ParseDateAsDays(text) : ParseTimestampAsUnits(text, decimalPointAt);
+    }
+
+    private static ExactNumber? ParseDateAsDays(string text)
+    {
+        const int DateLength = 10; // yyyy-MM-dd
+        if (text.Length != DateLength || ParseTime(text) is not { } date)
+            return null;
+        return ExactNumber.Parse($"{date.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay}");
+    }
+
+    private static ExactNumber? ParseTimestampAsUnits(string text, int decimalPointAt)
+    {
         const int NanosecondDigits = 9;
         var fraction = text.AsSpan(decimalPointAt + 1).TrimEnd('Z');
         if (

@@ -18,6 +18,11 @@ namespace Ottla.Console.Records.Filters;
 /// 100`. A literal on its own is searched for in the key and the value. There is no tokenizer, because an unquoted
 /// literal may contain spaces, quotes and operators (`New York`, `"id":7`). Such a literal ends at the next `and` or
 /// `or`, or at the end of its group.
+/// <para>
+/// The Parse methods consume text, and return a predicate for what they have read. The methods that take a position,
+/// most of which end in "At", only look ahead. Much of that lookahead finds likely mistakes, so that they give an error
+/// instead of a search that silently matches nothing.
+/// </para>
 /// </remarks>
 internal sealed class FilterParser(string text)
 {
@@ -115,8 +120,13 @@ internal sealed class FilterParser(string text)
     {
         // A bare name such as `key` may begin ordinary text, so only SQL's LIKE and IN (...) count.
         if (field.Path.Length == 0)
-            return IsWordAt(field.End, "like")
-                || (IsWordAt(field.End, "in") && CharAt(NextNonSpace(field.End + "in".Length)) == '(');
+        {
+            if (IsWordAt(field.End, "like"))
+                return true;
+            return IsWordAt(field.End, "in") && CharAt(NextNonSpace(field.End + "in".Length)) == '(';
+        }
+
+        // After a path, any further text in the same condition was meant as an operator.
         if (!IsConditionEndAt(field.End))
             return true;
 
@@ -140,24 +150,32 @@ internal sealed class FilterParser(string text)
 
     private Predicate<ConsumedRecord> ParseSearchText()
     {
-        // Reject what looks like a comparison with an unknown field. The space after the operator decides: `city =
-        // Paris` is reported as an error, but `level=error` is common text in logs and is searched for.
-        var end = _position;
-        while (char.IsLetterOrDigit(CharAt(end)) || CharAt(end) is '.' or '_' or '-')
-            end++;
-        var operatorAt = NextNonSpace(end);
-        if (OperatorSymbolAt(operatorAt) is { } op && char.IsWhiteSpace(CharAt(operatorAt + op.Length)))
-        {
-            var problem =
-                end == _position ? $"expected a field before '{op}'" : $"unknown field '{text[_position..end]}'";
-            throw Error(
-                _position,
-                $"{problem}. Use key, value, value.NAME, headers.NAME, offset, partition or timestamp. {QuoteHint}"
-            );
-        }
-
+        RejectComparisonWithUnknownField();
         var bytes = Encoding.UTF8.GetBytes(ParseLiteral(isOperand: false).Text);
         return record => FieldComparison.Contains(record.Key, bytes) || FieldComparison.Contains(record.Value, bytes);
+    }
+
+    /// <summary>
+    /// The space after the operator decides: `city = Paris` is reported as an error, but `level=error` is common text
+    /// in logs and is searched for.
+    /// </summary>
+    private void RejectComparisonWithUnknownField()
+    {
+        var nameEnd = _position;
+        while (char.IsLetterOrDigit(CharAt(nameEnd)) || CharAt(nameEnd) is '.' or '_' or '-')
+            nameEnd++;
+        var operatorAt = NextNonSpace(nameEnd);
+        if (OperatorSymbolAt(operatorAt) is not { } op)
+            return;
+        if (!char.IsWhiteSpace(CharAt(operatorAt + op.Length)))
+            return;
+
+        var problem =
+            nameEnd == _position ? $"expected a field before '{op}'" : $"unknown field '{text[_position..nameEnd]}'";
+        throw Error(
+            _position,
+            $"{problem}. Use key, value, value.NAME, headers.NAME, offset, partition or timestamp. {QuoteHint}"
+        );
     }
 
     private Predicate<ConsumedRecord> ParseComparison(Field field, string op)
@@ -292,6 +310,7 @@ internal sealed class FilterParser(string text)
 
             if (current == '"' && QuotedAt(_position) is { } quoted)
             {
+                // Skip to the closing quote.
                 _position = quoted.End - 1;
             }
             else if (current == '(')
@@ -366,28 +385,33 @@ internal sealed class FilterParser(string text)
         while (CharAt(at) is '.' or '[')
         {
             var isBracket = text[at] == '[';
+            var separatorAt = at;
             at++;
-            var from = at;
-            if (CharAt(at) is '"' or '\'' && QuotedAt(at) is { } quoted)
-            {
-                path.Add(quoted.Content);
-                at = quoted.End;
-            }
-            else
-            {
-                while (!IsNameEndAt(at))
-                    at++;
-                path.Add(text[from..at].Trim());
-            }
+            path.Add(ReadPathName(ref at));
 
             // If the bracket is not closed, the field ends before it.
             if (isBracket && CharAt(at) != ']')
-                return new Field(name, [.. path], from - 1);
+                return new Field(name, [.. path], End: separatorAt);
             if (isBracket)
                 at++;
         }
 
         return new Field(name, [.. path], NextNonSpace(at));
+    }
+
+    /// <summary>Reads one quoted or unquoted name of a path, and moves <paramref name="at"/> past it.</summary>
+    private string ReadPathName(ref int at)
+    {
+        if (CharAt(at) is '"' or '\'' && QuotedAt(at) is { } quoted)
+        {
+            at = quoted.End;
+            return quoted.Content;
+        }
+
+        var start = at;
+        while (!IsNameEndAt(at))
+            at++;
+        return text[start..at].Trim();
     }
 
     private bool IsNameEndAt(int at)
@@ -445,13 +469,19 @@ internal sealed class FilterParser(string text)
         return true;
     }
 
-    private bool IsWordAt(int at, string word) =>
-        HasTextAt(at, word)
-        && (CharAt(at + word.Length) is '\0' or '(' or ')' or '"' or '\'' || char.IsWhiteSpace(text[at + word.Length]));
+    /// <summary>Whether the whole word is at this position, and not just the start of a longer one.</summary>
+    private bool IsWordAt(int at, string word)
+    {
+        if (!HasTextAt(at, word))
+            return false;
+        var next = CharAt(at + word.Length);
+        return next is '\0' or '(' or ')' or '"' or '\'' || char.IsWhiteSpace(next);
+    }
 
     private bool HasTextAt(int at, string expected) =>
         text.AsSpan(at).StartsWith(expected, StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>The character at a position, or `\0` past the end of the text.</summary>
     private char CharAt(int at) => at < text.Length ? text[at] : '\0';
 
     private int NextNonSpace(int at)
