@@ -42,17 +42,7 @@ public sealed class StaticConfigBuilder
         foreach (var (variable, value) in configs.OrderBy(static variable => variable.Key, StringComparer.Ordinal))
         {
             var name = EnvironmentNames.ToConfig(variable)!;
-            // Two variables can set the same config, such as KAFKA_NODE_ID and KAFKA_CFG_NODE_ID.
-            if (
-                _values.TryGetValue(name, out var other)
-                && other.Origin.Kind == OriginKind.Environment
-                && other.Text != value
-            )
-                _errors.Add(
-                    PropertyWarnings.IsSecret(name)
-                        ? $"{other.Origin.Place} and {variable} both set {name}. Remove one of them."
-                        : $"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Remove one of them."
-                );
+            RejectConflictingVariable(name, variable, value);
             Add(name, value, ConfigOrigin.InEnvironment(variable));
         }
 
@@ -160,6 +150,21 @@ public sealed class StaticConfigBuilder
     }
 
     public StaticConfig Build() => new(_values, _errors, _warnings) { Providers = _providers };
+
+    /// <summary>Two variables can set the same config, such as KAFKA_NODE_ID and KAFKA_CFG_NODE_ID.</summary>
+    private void RejectConflictingVariable(string name, string variable, string value)
+    {
+        if (!_values.TryGetValue(name, out var other))
+            return;
+        if (other.Origin.Kind != OriginKind.Environment || other.Text == value)
+            return;
+
+        _errors.Add(
+            PropertyWarnings.IsSecret(name)
+                ? $"{other.Origin.Place} and {variable} both set {name}. Remove one of them."
+                : $"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Remove one of them."
+        );
+    }
 
     private StaticConfigBuilder AddFile(string fileName, string text, bool isUtf8)
     {
