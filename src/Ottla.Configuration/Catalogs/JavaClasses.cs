@@ -14,19 +14,22 @@ public static class JavaClasses
     /// Returns an error that prevents startup if ignoring this config would make the node less safe than intended;
     /// otherwise null.
     /// </summary>
-    public static string? WhyRefused(string name, string value) =>
-        value.Trim().Length == 0
-            ? null
-            : name switch
-            {
-                "create.topic.policy.class.name" or "alter.config.policy.class.name" => PolicyError,
-                "client.quota.callback.class" =>
-                    "Ottla cannot run this Java class. Remove the setting and set quotas for users and client ids: configs --alter --entity-type users --add-config "
-                        + "producer_byte_rate=...",
-                "principal.builder.class" when value.Trim() != DefaultPrincipalBuilder =>
-                    "Ottla cannot run this Java class. Remove the setting, and use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules",
-                _ => null,
-            };
+    public static string? WhyRefused(string name, string value)
+    {
+        if (value.Trim().Length == 0)
+            return null;
+
+        return name switch
+        {
+            "create.topic.policy.class.name" or "alter.config.policy.class.name" => PolicyError,
+            "client.quota.callback.class" =>
+                "Ottla cannot run this Java class. Remove the setting and set quotas for users and client ids: configs --alter --entity-type users --add-config "
+                    + "producer_byte_rate=...",
+            "principal.builder.class" when value.Trim() != DefaultPrincipalBuilder =>
+                "Ottla cannot run this Java class. Remove the setting, and use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules",
+            _ => null,
+        };
+    }
 
     /// <summary>
     /// The built-in assignor that an item of `group.consumer.assignors` names, by name or class; null for any other.
@@ -43,9 +46,7 @@ public static class JavaClasses
     public static string? Instead(string name, string value) =>
         name switch
         {
-            "metric.reporters"
-            or "kafka.metrics.reporters"
-                when value.Split(',').Any(item => item.Trim() is not ("" or DefaultReporter)) =>
+            "metric.reporters" or "kafka.metrics.reporters" when HasCustomReporter(value) =>
                 "reporters are Java classes and are ignored",
             "group.consumer.assignors" when value.Split(',').Any(item => AssignorName(item) is null) =>
                 "Ottla has only the assignors uniform and range; the others are ignored",
@@ -53,4 +54,7 @@ public static class JavaClasses
                 "two-phase commit needs InitProducerId 6, which a stock Apache Kafka 4.4.0 does not offer either; it has no effect",
             _ => null,
         };
+
+    private static bool HasCustomReporter(string classNames) =>
+        classNames.Split(',').Any(item => item.Trim() is not ("" or DefaultReporter));
 }

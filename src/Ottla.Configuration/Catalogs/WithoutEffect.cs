@@ -61,12 +61,13 @@ public static class WithoutEffect
     private static Dictionary<string, string>? _reasons;
 
     /// <summary>Why the config is ignored, or null if it is applied or unknown.</summary>
-    public static string? Reason(string name) =>
-        (_reasons ??= ParseTable())
-            .Where(reason => name.StartsWith(reason.Key, StringComparison.Ordinal))
-            .OrderBy(static reason => reason.Key.Length)
-            .LastOrDefault()
-            .Value;
+    public static string? Reason(string name)
+    {
+        var reasonsByPrefix = _reasons ??= ParseTable();
+        var matches = reasonsByPrefix.Where(entry => name.StartsWith(entry.Key, StringComparison.Ordinal));
+        var longestMatch = matches.OrderBy(static entry => entry.Key.Length).LastOrDefault();
+        return longestMatch.Value;
+    }
 
     private static Dictionary<string, string> ParseTable()
     {

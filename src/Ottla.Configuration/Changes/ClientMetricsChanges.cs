@@ -25,10 +25,7 @@ public static class ClientMetricsChanges
                 return ConfigRefusal.InvalidRequest($"Unknown client metrics configuration: {Quote.Of(name)}");
             if (!definition.TryParse(text, out var value, out var error))
                 return ConfigRefusal.InvalidConfig(error.WireMessage);
-            if (
-                name == "interval.ms"
-                && value.AsInt() is < ClientMetricsConfigs.IntervalMsMin or > ClientMetricsConfigs.IntervalMsMax
-            )
+            if (name == "interval.ms" && !IsValidInterval(value.AsInt()))
                 return ConfigRefusal.InvalidRequest(
                     $"Invalid value {value} for interval.ms, interval must be between {ClientMetricsConfigs.IntervalMsMin} "
                         + $"and {ClientMetricsConfigs.IntervalMsMax} (1 hour)"
@@ -44,6 +41,9 @@ public static class ClientMetricsChanges
 
         return null;
     }
+
+    private static bool IsValidInterval(int intervalMs) =>
+        intervalMs is >= ClientMetricsConfigs.IntervalMsMin and <= ClientMetricsConfigs.IntervalMsMax;
 
     /// <summary>Whether an item of `match` has the form SELECTOR=REGEX, such as `client_id=billing-.*`.</summary>
     private static bool IsValidMatchItem(string text)

@@ -74,10 +74,9 @@ public static class GroupChanges
             var (session, heartbeat) = ($"{kind}.session.timeout.ms", $"{kind}.heartbeat.interval.ms");
             if (!groupConfigs.ContainsKey(session) && !groupConfigs.ContainsKey(heartbeat))
                 continue;
-            if (
-                config.GroupValueOf(session, groupConfigs).AsLong()
-                <= config.GroupValueOf(heartbeat, groupConfigs).AsLong()
-            )
+            var sessionTimeoutMs = config.GroupValueOf(session, groupConfigs).AsLong();
+            var heartbeatIntervalMs = config.GroupValueOf(heartbeat, groupConfigs).AsLong();
+            if (sessionTimeoutMs <= heartbeatIntervalMs)
                 return ConfigRefusal.InvalidConfig($"{session} must be greater than {heartbeat}");
         }
 

@@ -35,6 +35,16 @@ internal static class ImportRules
             return ConfigRefusal.InvalidConfig("A sealed import cannot be opened again.");
         if (after.IsSealed && !after.IsImporting)
             return ConfigRefusal.InvalidConfig("The topic has no import that could be sealed.");
+        return CheckMirrorState(current, next, before, after);
+    }
+
+    private static ConfigRefusal? CheckMirrorState(
+        IReadOnlyDictionary<string, string> current,
+        IReadOnlyDictionary<string, string> next,
+        ImportState before,
+        ImportState after
+    )
+    {
         var old = current.GetValueOrDefault(ImportState.MirrorStateName);
         var requested = next.GetValueOrDefault(ImportState.MirrorStateName);
         if (old == requested)

@@ -22,6 +22,12 @@ internal static class ContainerDefaults
             values[Advertised] = given with { Text = given.Text.TrimEnd(',', ' ') };
         // A container's loopback address is unreachable from outside.
         SetDefault(values, "ottla.http.listener", $"0.0.0.0:{EmbeddedDefaults.HttpPort}");
+
+        SetDefaultListeners(values);
+    }
+
+    private static void SetDefaultListeners(Dictionary<string, StaticValue> values)
+    {
         if (values.ContainsKey("listeners"))
             return;
         if (values.TryGetValue("process.roles", out var roles) && roles.Text.Trim() == "controller")
@@ -33,13 +39,14 @@ internal static class ContainerDefaults
             SetDefault(values, "listeners", string.Join(',', addresses.Select(BindToAllInterfaces)));
     }
 
+    /// <summary>Replaces the host: `PLAINTEXT://kafka:9092` becomes `PLAINTEXT://0.0.0.0:9092`.</summary>
     private static string BindToAllInterfaces(string advertised)
     {
-        var hostStart = advertised.IndexOf("://", StringComparison.Ordinal) + 3;
+        var nameEnd = advertised.IndexOf("://", StringComparison.Ordinal);
+        var hostStart = nameEnd + "://".Length;
         var portSeparator = advertised.LastIndexOf(':');
-        return hostStart < 3 || portSeparator < hostStart
-            ? advertised
-            : $"{advertised[..hostStart]}0.0.0.0{advertised[portSeparator..]}";
+        var hasNameAndPort = nameEnd >= 0 && portSeparator >= hostStart;
+        return hasNameAndPort ? $"{advertised[..hostStart]}0.0.0.0{advertised[portSeparator..]}" : advertised;
     }
 
     private static void SetDefault(Dictionary<string, StaticValue> values, string name, string text) =>

@@ -61,15 +61,15 @@ internal static class ContainerEnvironment
     /// </summary>
     private static bool IsSecretFileVariable(string name)
     {
-        if (
-            !name.EndsWith(FileSuffix, StringComparison.Ordinal) || !name.StartsWith("KAFKA_", StringComparison.Ordinal)
-        )
+        var hasFileVariableForm =
+            name.EndsWith(FileSuffix, StringComparison.Ordinal) && name.StartsWith("KAFKA_", StringComparison.Ordinal);
+        if (!hasFileVariableForm)
             return false;
-        if (
-            name is "KAFKA_TLS_TRUSTSTORE_FILE" or "KAFKA_CONF_FILE"
-            || IgnoredContainerVariables.IsZooKeeperVariable(name)
-        )
+
+        var isPathVariable = name is "KAFKA_TLS_TRUSTSTORE_FILE" or "KAFKA_CONF_FILE";
+        if (isPathVariable || IgnoredContainerVariables.IsZooKeeperVariable(name))
             return false;
+
         // NAME is not a config, but one of the image's own variables.
         if (EnvironmentNames.ToConfig(name[..^FileSuffix.Length]) is not { } config)
             return true;

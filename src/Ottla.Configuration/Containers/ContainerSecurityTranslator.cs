@@ -34,9 +34,13 @@ internal sealed class ContainerSecurityTranslator(
         from word in (string[])["--add-scram", $"{mechanism}=[name=\"{user.Name}\",password=\"{user.Password}\"]"]
         select word;
 
-    public static IEnumerable<(string Name, string Password)> ScramUsers(
-        IReadOnlyDictionary<string, string> variables
-    ) => ClientAccounts(variables).Concat(RoleAccount(variables, "INTER_BROKER", "user")).DistinctBy(user => user.Name);
+    /// <summary>The client accounts and the inter-broker account, each name once.</summary>
+    public static IEnumerable<(string Name, string Password)> ScramUsers(IReadOnlyDictionary<string, string> variables)
+    {
+        var clientAccounts = ClientAccounts(variables);
+        var interBrokerAccount = RoleAccount(variables, role: "INTER_BROKER", defaultName: "user");
+        return clientAccounts.Concat(interBrokerAccount).DistinctBy(user => user.Name);
+    }
 
     public void AddConfigs()
     {
@@ -46,6 +50,12 @@ internal sealed class ContainerSecurityTranslator(
         // Report security variables that no listener's protocol uses.
         new UnusedSecurityVariableCheck(variables, errors, warnings).Check(listeners);
         DropUnusedHostNameExemptions(listeners.Select(listener => listener.Name));
+        ConfigureTlsListeners(listeners);
+        ConfigureSaslListeners(listeners);
+    }
+
+    private void ConfigureTlsListeners(List<(string Name, SecurityProtocol Protocol)> listeners)
+    {
         var tlsListeners = listeners.FindAll(listener =>
             listener.Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl
         );
@@ -53,6 +63,10 @@ internal sealed class ContainerSecurityTranslator(
             ConfigureBitnamiStores();
         foreach (var (name, _) in tlsListeners)
             ConfigureClientAuth(name);
+    }
+
+    private void ConfigureSaslListeners(List<(string Name, SecurityProtocol Protocol)> listeners)
+    {
         var userCount = VariableItems(variables, "KAFKA_CLIENT_USERS").Length;
         if (userCount > 0 && userCount != VariableItems(variables, "KAFKA_CLIENT_PASSWORDS").Length)
             errors.Add("KAFKA_CLIENT_PASSWORDS must have one password for each user in KAFKA_CLIENT_USERS.");
@@ -165,13 +179,13 @@ internal sealed class ContainerSecurityTranslator(
         // An array with at most one element: the account with which this node logs in to other nodes on this listener.
         (string Name, string Password)[] nodeAccount = [];
         if (isControllerListener)
-            nodeAccount = RoleAccount(variables, "CONTROLLER", "controller_user");
+            nodeAccount = RoleAccount(variables, role: "CONTROLLER", defaultName: "controller_user");
         else if (isInterBrokerListener)
-            nodeAccount = RoleAccount(variables, "INTER_BROKER", "user");
-        var users = nodeAccount
-            .Concat(isControllerListener ? [] : ClientAccounts(variables))
-            .DistinctBy(user => user.Name)
-            .ToList();
+            nodeAccount = RoleAccount(variables, role: "INTER_BROKER", defaultName: "user");
+
+        // Clients do not log in on a controller listener.
+        var clientAccounts = isControllerListener ? [] : ClientAccounts(variables);
+        var users = nodeAccount.Concat(clientAccounts).DistinctBy(user => user.Name).ToList();
         if (users.Count == 0)
             return;
 

@@ -45,14 +45,18 @@ internal sealed class DataDirectorySelector(IFileSystem files, IReadOnlyDictiona
 
     private readonly List<Mount> _mounts = ContainerMounts.Read(files);
 
-    private IEnumerable<string> DirectoriesFromVariables =>
-        new[]
+    private IEnumerable<string> DirectoriesFromVariables
+    {
+        get
         {
-            ContainerVariables.NonBlankValue(variables, "KAFKA_DATA_DIR"),
-            ContainerVariables.NonBlankValue(variables, "KAFKA_VOLUME_DIR") is { } volume
-                ? $"{volume.TrimEnd('/')}/data"
-                : null,
-        }.OfType<string>();
+            List<string> directories = [];
+            if (ContainerVariables.NonBlankValue(variables, "KAFKA_DATA_DIR") is { } dataDirectory)
+                directories.Add(dataDirectory);
+            if (ContainerVariables.NonBlankValue(variables, "KAFKA_VOLUME_DIR") is { } volume)
+                directories.Add($"{volume.TrimEnd('/')}/data");
+            return directories;
+        }
+    }
 
     private IEnumerable<string> Candidates =>
         [

@@ -26,18 +26,26 @@ internal sealed record InitialTopic(string Name, int Partitions, short Replicas,
         List<InitialTopic> topics = [];
         foreach (var entry in entries)
         {
-            var fields = entry.Split(':', 4, StringSplitOptions.TrimEntries);
-            var policy = fields is [_, _, _, { Length: > 0 } last] ? last : null;
-            if (
-                Number(fields.ElementAtOrDefault(1)) is { } partitions
-                && Number(fields.ElementAtOrDefault(2)) is { } replicas
-            )
-                topics.Add(new(fields[0], partitions, short.CreateSaturating(replicas), policy));
+            if (ParseEntry(entry) is { } topic)
+                topics.Add(topic);
             else
                 errors.Add($"{Variable}: {entry} is not NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY].");
         }
 
         return topics;
+    }
+
+    /// <summary>Returns null if the entry has an invalid number.</summary>
+    private static InitialTopic? ParseEntry(string entry)
+    {
+        var fields = entry.Split(':', 4, StringSplitOptions.TrimEntries);
+        var partitions = Number(fields.ElementAtOrDefault(1));
+        var replicas = Number(fields.ElementAtOrDefault(2));
+        if (partitions is null || replicas is null)
+            return null;
+
+        var policy = fields is [_, _, _, { Length: > 0 } last] ? last : null;
+        return new(fields[0], partitions.Value, short.CreateSaturating(replicas.Value), policy);
     }
 
     /// <summary>Returns -1 for a missing number, and null for an invalid one.</summary>

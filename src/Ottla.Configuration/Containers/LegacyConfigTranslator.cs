@@ -25,13 +25,17 @@ internal sealed class LegacyConfigTranslator(Dictionary<string, StaticValue> val
         );
         if (isBitnami)
             ChooseInterBrokerListener();
-        if (values.TryGetValue(AdvertisedListenersConfig, out var advertised))
-        {
-            if (isBitnami && !values.ContainsKey(ListenersConfig))
-                WarnIfAdvertisedPortIsNotDefault(advertised);
-            return;
-        }
+        if (!values.TryGetValue(AdvertisedListenersConfig, out var advertised))
+            TranslateHostAndPort(isBitnami);
+        else if (isBitnami && !values.ContainsKey(ListenersConfig))
+            WarnIfAdvertisedPortIsNotDefault(advertised);
+    }
 
+    /// <summary>
+    /// Derives the listeners from `port`, `advertised.host.name` and `advertised.port`, which Kafka 3.0 removed.
+    /// </summary>
+    private void TranslateHostAndPort(bool isBitnami)
+    {
         var hasLegacyAdvertisedAddress = values.ContainsKey("advertised.host.name") || HasPortValue("advertised.port");
         var impliesPlaintextListener = isBitnami || hasLegacyAdvertisedAddress || HasPortValue("port");
         if (impliesPlaintextListener && !values.ContainsKey(ListenersConfig))
@@ -49,10 +53,9 @@ internal sealed class LegacyConfigTranslator(Dictionary<string, StaticValue> val
     {
         if (values.GetValueOrDefault(AuthorizerCheck.Name) is not { } given)
             return;
-        if (
-            given.Text.Trim()
-            is not ("kafka.security.authorizer.AclAuthorizer" or "kafka.security.auth.SimpleAclAuthorizer")
-        )
+        var isZooKeeperAuthorizer =
+            given.Text.Trim() is "kafka.security.authorizer.AclAuthorizer" or "kafka.security.auth.SimpleAclAuthorizer";
+        if (!isZooKeeperAuthorizer)
             return;
         values[AuthorizerCheck.Name] = given with { Text = AuthorizerCheck.Standard };
         warnings.Add(

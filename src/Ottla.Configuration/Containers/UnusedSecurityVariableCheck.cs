@@ -28,12 +28,14 @@ internal sealed class UnusedSecurityVariableCheck(
             listener.Protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl
         );
         if (withSasl.Count == 0)
+        {
             Warn([.. saslVariables], "No listener uses SASL, so clients connect without a password.");
-        else if (
-            Value("KAFKA_CLIENT_LISTENER_NAME") is { } named
-            && !withSasl.Exists(found => EqualsIgnoreCase(found.Name, named))
-        )
-            Warn(["KAFKA_CLIENT_LISTENER_NAME"], $"{named} is not a SASL listener.");
+            return;
+        }
+
+        var clientListener = Value("KAFKA_CLIENT_LISTENER_NAME");
+        if (clientListener is not null && !withSasl.Exists(listener => EqualsIgnoreCase(listener.Name, clientListener)))
+            Warn(["KAFKA_CLIENT_LISTENER_NAME"], $"{clientListener} is not a SASL listener.");
     }
 
     private void CheckTls(IEnumerable<string> tlsVariables, List<(string Name, SecurityProtocol Protocol)> listeners)

@@ -145,17 +145,18 @@ internal sealed class ThrottledReplicas : AllowedValues
             return null;
         foreach (var item in items)
         {
-            var colon = item.IndexOf(':');
-            if (
-                colon < 1
-                || !int.TryParse(item.AsSpan(0, colon), out _)
-                || !int.TryParse(item.AsSpan(colon + 1), out _)
-            )
+            if (!IsPartitionAndBroker(item))
                 return "must be the literal '*' or a list of replicas in the following format: "
                     + "[partitionId]:[brokerId],[partitionId]:[brokerId],...";
         }
 
         return null;
+    }
+
+    private static bool IsPartitionAndBroker(string item)
+    {
+        var colon = item.IndexOf(':');
+        return colon > 0 && int.TryParse(item.AsSpan(0, colon), out _) && int.TryParse(item.AsSpan(colon + 1), out _);
     }
 
     internal override string Describe(ConfigDefinition config) =>
@@ -225,15 +226,7 @@ internal sealed class OffsetReset(string[] choices) : AllowedValues
             var unit = unitLetters.IndexOf(lowerCaseLetter, firstAllowedUnit);
             if (unit < 0)
                 return false;
-            // Days come before the T and all other units after it. Only seconds may have a fraction.
-            var isDays = unitLetters[unit] == 'd';
-            var isSeconds = unitLetters[unit] == 's';
-            var isOnWrongSideOfT = isDays ? isAfterTimeMarker : !isAfterTimeMarker;
-            if (isOnWrongSideOfT)
-                return false;
-            if (text[from..at].Contains('.') && !isSeconds)
-                return false;
-            if (!double.TryParse(text[from..at], CultureInfo.InvariantCulture, out var number))
+            if (!TryParsePart(text[from..at], unitLetters[unit], isAfterTimeMarker, out var number))
                 return false;
             seconds += number * SecondsPer(unitLetters[unit]);
             firstAllowedUnit = unit + 1;
@@ -242,6 +235,18 @@ internal sealed class OffsetReset(string[] choices) : AllowedValues
         }
 
         return parts > 0;
+    }
+
+    /// <summary>Days come before the T and all other units after it. Only seconds may have a fraction.</summary>
+    private static bool TryParsePart(ReadOnlySpan<char> digits, char unit, bool isAfterTimeMarker, out double number)
+    {
+        number = 0;
+        var belongsAfterTimeMarker = unit != 'd';
+        if (isAfterTimeMarker != belongsAfterTimeMarker)
+            return false;
+        if (digits.Contains('.') && unit != 's')
+            return false;
+        return double.TryParse(digits, CultureInfo.InvariantCulture, out number);
     }
 
     private static int SecondsPer(char unitLetter) =>

@@ -122,18 +122,26 @@ internal static class CatalogTable
         }
 
         if (text[0] == '{')
-        {
-            var ignoreCase = text[1] == '~';
-            var needsItems = text[^1] == '+';
-            var start = ignoreCase ? 2 : 1;
-            var end = needsItems ? ^2 : ^1;
-            var choices = text[start..end].ToString().Split('|');
-            return new AllowedStrings(choices, ignoreCase, needsItems);
-        }
-
+            return ReadChoices(text);
         if (text.StartsWith("reset{"))
             return new OffsetReset(text["reset{".Length..^1].ToString().Split('|'));
-        // What remains is a range, MIN..MAX or MIN..MAX|EXTRA, where MAX may be empty.
+        return ReadRange(type, text);
+    }
+
+    /// <summary>Reads `{a|b}`, `{~a|b}` or `{a|b}+`.</summary>
+    private static AllowedStrings ReadChoices(ReadOnlySpan<char> text)
+    {
+        var ignoreCase = text[1] == '~';
+        var needsItems = text[^1] == '+';
+        var start = ignoreCase ? "{~".Length : "{".Length;
+        var end = text.Length - (needsItems ? "}+".Length : "}".Length);
+        var choices = text[start..end].ToString().Split('|');
+        return new AllowedStrings(choices, ignoreCase, needsItems);
+    }
+
+    /// <summary>Reads `MIN..MAX` or `MIN..MAX|EXTRA`, where MAX may be empty.</summary>
+    private static NumberRange ReadRange(ConfigType type, ReadOnlySpan<char> text)
+    {
         var bar = text.IndexOf('|');
         var range = bar < 0 ? text : text[..bar];
         var dots = range.IndexOf("..");

@@ -72,19 +72,8 @@ public sealed class ConfigDefinition
         var reason = ConfigText.Parse(Type, text, out value);
         if (reason is null && text is null && DefaultText is not null)
             reason = "A value is needed";
-        var isList = reason is null && value.Type == ConfigType.List;
-        if (isList && Allowed.TreatsListAsSet)
-        {
-            reason = DeduplicateAndValidate(value.AsList(), out value);
-            // Kafka's error quotes the invalid item rather than the whole list.
-            text = Allowed.FirstInvalidItem(value.AsList()) ?? text;
-        }
-        else if (isList && Allowed.Check(value) is { } problem)
-        {
-            // This is a list of throttled replicas. Kafka's error quotes the whole list and repeats the config's name.
-            text = $"[{string.Join(", ", value.AsList())}]";
-            reason = $"{Name} {problem}";
-        }
+        if (reason is null && value.Type == ConfigType.List)
+            reason = ValidateList(ref value, ref text);
         else
             reason ??= Allowed.Check(value);
         error = reason is null ? null : new ConfigError(this, text, reason);
@@ -101,6 +90,28 @@ public sealed class ConfigDefinition
             return false;
         var items = ConfigText.SplitList(text);
         return items.Distinct(StringComparer.Ordinal).Count() < items.Count;
+    }
+
+    /// <summary>
+    /// Validates a list, and removes the duplicates of one that is a set. Returns the error text, or null.
+    /// </summary>
+    /// <param name="quotedText">The value as written. It is replaced with what Kafka's error quotes.</param>
+    private string? ValidateList(ref ConfigValue value, ref string? quotedText)
+    {
+        if (Allowed.TreatsListAsSet)
+        {
+            var reason = DeduplicateAndValidate(value.AsList(), out value);
+            // Kafka's error quotes the invalid item rather than the whole list.
+            quotedText = Allowed.FirstInvalidItem(value.AsList()) ?? quotedText;
+            return reason;
+        }
+
+        if (Allowed.Check(value) is not { } problem)
+            return null;
+
+        // This is a list of throttled replicas. Kafka's error quotes the whole list and repeats the config's name.
+        quotedText = $"[{string.Join(", ", value.AsList())}]";
+        return $"{Name} {problem}";
     }
 
     /// <summary>Removes duplicates from a list and validates it. Returns the error text, or null.</summary>

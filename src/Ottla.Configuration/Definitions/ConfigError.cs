@@ -36,6 +36,7 @@ public sealed class ConfigError
     public string Explain(string? where)
     {
         var text = $"{Name}={DisplayValue} is not allowed: it must be {_config.Allowed.Describe(_config)}.";
+        // A properties file has no quoting, so users who write "true" or 'true' get a hint.
         if (Value?.Trim() is ['"', .., '"'] or ['\'', .., '\''])
             text += " Remove the quotes, which count as part of the value.";
         return where is null ? text : $"{text} ({where})";

@@ -88,51 +88,59 @@ public sealed partial class EffectiveConfig
     public IReadOnlyList<ConfigEntry> DescribeGroup(
         IReadOnlyDictionary<string, string> ofGroup,
         IReadOnlyCollection<string>? names = null
-    ) => DescribeRequested(DescribableNames(GroupConfigs.Catalog, ofGroup), names, name =>
-        {
-            var definition = GroupConfigs.Catalog[name];
-            var synonyms = new List<ConfigSynonym>();
-            var value = GroupValueOf(name, ofGroup).ToText();
-            if (ofGroup.ContainsKey(name))
-                synonyms.Add(new ConfigSynonym(name, value, ConfigSource.DynamicGroup));
-            if (GroupConfigs.BrokerSynonymOf(name) is { } synonym)
-                AddBrokerSynonyms(synonym, synonyms, isSensitive: false, includesAllSources: true);
-            else if (definition.DefaultText is { } text)
-                synonyms.Add(new ConfigSynonym(name, text, ConfigSource.Default));
-            return new ConfigEntry(
-                name,
-                value,
-                SourceOf(synonyms),
-                IsReadOnly: false,
-                IsSensitive: false,
-                definition.Type,
-                synonyms
-            );
-        });
+    ) => DescribeRequested(DescribableNames(GroupConfigs.Catalog, ofGroup), names, name => GroupEntry(name, ofGroup));
+
+    private ConfigEntry GroupEntry(string name, IReadOnlyDictionary<string, string> overrides)
+    {
+        var definition = GroupConfigs.Catalog[name];
+        var synonyms = new List<ConfigSynonym>();
+        var value = GroupValueOf(name, overrides).ToText();
+        if (overrides.ContainsKey(name))
+            synonyms.Add(new ConfigSynonym(name, value, ConfigSource.DynamicGroup));
+        if (GroupConfigs.BrokerSynonymOf(name) is { } synonym)
+            AddBrokerSynonyms(synonym, synonyms, isSensitive: false, includesAllSources: true);
+        else if (definition.DefaultText is { } text)
+            synonyms.Add(new ConfigSynonym(name, text, ConfigSource.Default));
+        return new ConfigEntry(
+            name,
+            value,
+            SourceOf(synonyms),
+            IsReadOnly: false,
+            IsSensitive: false,
+            definition.Type,
+            synonyms
+        );
+    }
 
     /// <summary>Describes a client metrics subscription, which inherits nothing from broker configs.</summary>
     public static IReadOnlyList<ConfigEntry> DescribeClientMetrics(
         IReadOnlyDictionary<string, string> ofSubscription,
         IReadOnlyCollection<string>? names = null
-    ) => DescribeRequested(DescribableNames(ClientMetricsConfigs.Catalog, ofSubscription), names, name =>
-        {
-            var definition = ClientMetricsConfigs.Catalog[name];
-            var isSet = TryRead(ofSubscription, definition, out var value);
-            if (!isSet)
-                value = definition.Default;
-            IReadOnlyList<ConfigSynonym> synonyms = isSet
-                ? [new ConfigSynonym(name, value.ToText(), ConfigSource.DynamicClientMetrics)]
-                : [];
-            return new ConfigEntry(
-                name,
-                value.ToText(),
-                SourceOf(synonyms),
-                IsReadOnly: false,
-                IsSensitive: false,
-                definition.Type,
-                synonyms
-            );
-        });
+    )
+    {
+        var availableNames = DescribableNames(ClientMetricsConfigs.Catalog, ofSubscription);
+        return DescribeRequested(availableNames, names, name => ClientMetricsEntry(name, ofSubscription));
+    }
+
+    private static ConfigEntry ClientMetricsEntry(string name, IReadOnlyDictionary<string, string> overrides)
+    {
+        var definition = ClientMetricsConfigs.Catalog[name];
+        var isSet = TryRead(overrides, definition, out var value);
+        if (!isSet)
+            value = definition.Default;
+        IReadOnlyList<ConfigSynonym> synonyms = isSet
+            ? [new ConfigSynonym(name, value.ToText(), ConfigSource.DynamicClientMetrics)]
+            : [];
+        return new ConfigEntry(
+            name,
+            value.ToText(),
+            SourceOf(synonyms),
+            IsReadOnly: false,
+            IsSensitive: false,
+            definition.Type,
+            synonyms
+        );
+    }
 
     /// <summary>Whether a topic config holds internal state that is described only when requested by name.</summary>
     private static bool IsTopicConfigDescribedOnlyByName(string name) =>
@@ -198,16 +206,20 @@ public sealed partial class EffectiveConfig
         var isAuthorizerConfig = name is "super.users" or "allow.everyone.if.no.acl.found";
         if (!isAuthorizerConfig || _static[name] is not { } value)
             return null;
-        return new ConfigEntry(
+        return StringEntry(name, value, ConfigSource.StaticBroker, isReadOnly: true);
+    }
+
+    /// <summary>Builds the entry of a config outside Kafka's catalog that has a single source.</summary>
+    private static ConfigEntry StringEntry(string name, string? value, ConfigSource source, bool isReadOnly) =>
+        new(
             name,
             value,
-            ConfigSource.StaticBroker,
-            IsReadOnly: true,
+            source,
+            isReadOnly,
             IsSensitive: false,
             ConfigType.String,
-            [new ConfigSynonym(name, value, ConfigSource.StaticBroker)]
+            [new ConfigSynonym(name, value, source)]
         );
-    }
 
     /// <summary>
     /// Describes one broker config. Ottla's own configs are not in Kafka's catalog, and are handled first.
@@ -228,29 +240,9 @@ public sealed partial class EffectiveConfig
                 []
             );
         if (OwnConfigNames.IsDynamic(name) && _clusterDefaults.TryGetValue(name, out var text))
-        {
-            const ConfigSource source = ConfigSource.DynamicDefaultBroker;
-            return new ConfigEntry(
-                name,
-                text,
-                source,
-                IsReadOnly: false,
-                IsSensitive: false,
-                ConfigType.String,
-                [new ConfigSynonym(name, text, source)]
-            );
-        }
-
+            return StringEntry(name, text, ConfigSource.DynamicDefaultBroker, isReadOnly: false);
         if (IsDescribableOttlaConfig(name) && includesAllSources)
-            return new ConfigEntry(
-                name,
-                _static[name],
-                ConfigSource.StaticBroker,
-                IsReadOnly: true,
-                IsSensitive: false,
-                ConfigType.String,
-                [new ConfigSynonym(name, _static[name], ConfigSource.StaticBroker)]
-            );
+            return StringEntry(name, _static[name], ConfigSource.StaticBroker, isReadOnly: true);
         return StandardBrokerEntry(name, includesAllSources);
     }
 
@@ -281,31 +273,25 @@ public sealed partial class EffectiveConfig
 
     private string? ShownValueOf(string name, ConfigDefinition definition, bool includesAllSources)
     {
-        string? text;
-        if (includesAllSources)
-        {
-            // Show a config provider reference as it was written, never its resolved value.
-            if (DynamicTextOf(name) is { } written && ConfigProviderReferences.IsReference(written))
-                return written;
+        if (!includesAllSources)
+            return NormalizeIfValid(definition, _clusterDefaults.GetValueOrDefault(name));
 
-            var hasListenerPrefix = definition.Name != name;
-            if (!hasListenerPrefix)
-            {
-                // Read from a copy of this config in which no references are resolved, so the value cannot reveal a
-                // secret.
-                var unresolved = With(_clusterDefaults, _brokerOverrides);
-                return unresolved.ValueOf(name).ToText();
-            }
-            text = DynamicTextOf(name) ?? _static[name];
-        }
-        else
-        {
-            text = _clusterDefaults.GetValueOrDefault(name);
-        }
+        // Show a config provider reference as it was written, never its resolved value.
+        if (DynamicTextOf(name) is { } written && ConfigProviderReferences.IsReference(written))
+            return written;
 
-        // Show a valid value in its normalized form, and any other as it was written.
-        return text is not null && definition.TryParse(text, out var value, out _) ? value.ToText() : text;
+        var hasListenerPrefix = definition.Name != name;
+        if (hasListenerPrefix)
+            return NormalizeIfValid(definition, DynamicTextOf(name) ?? _static[name]);
+
+        // Read from a copy of this config in which no references are resolved, so the value cannot reveal a secret.
+        var unresolved = With(_clusterDefaults, _brokerOverrides);
+        return unresolved.ValueOf(name).ToText();
     }
+
+    /// <summary>Returns a valid value in its normalized form, and any other as it was written.</summary>
+    private static string? NormalizeIfValid(ConfigDefinition definition, string? text) =>
+        text is not null && definition.TryParse(text, out var value, out _) ? value.ToText() : text;
 
     // Adds the values of a config and its synonyms from each source, in order of precedence. Values are skipped until
     // the first one under the requested name itself. For example, if log.retention.ms is requested but is not set

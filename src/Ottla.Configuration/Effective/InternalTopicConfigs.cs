@@ -28,7 +28,8 @@ internal static class InternalTopicConfigs
         IReadOnlyDictionary<string, string> overrides
     )
     {
-        if (RequirementsOf(topic) is not [_, ..] requirements)
+        var requirements = RequirementsOf(topic);
+        if (requirements.Length == 0)
             return overrides;
         var enforced = new Dictionary<string, string>(overrides, StringComparer.Ordinal);
         foreach (var (name, value) in requirements)

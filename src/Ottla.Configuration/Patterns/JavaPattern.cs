@@ -59,6 +59,7 @@ public sealed class JavaPattern
         {
             foreach (var match in _separator.EnumerateMatches(text))
             {
+                // As in Java, an empty match at the start does not produce an empty first part.
                 if (match is { Index: 0, Length: 0 })
                     continue;
                 parts.Add(text[start..match.Index]);

@@ -171,7 +171,8 @@ internal sealed class JavaPatternTranslator(string text)
     {
         _groupStarts.Push(_output.Length);
         _atomStart = -1;
-        if (_position + 1 >= text.Length || text[_position + 1] != '?')
+        var isPlainGroup = _position + 1 >= text.Length || text[_position + 1] != '?';
+        if (isPlainGroup)
         {
             _position++;
             _output.Append('(');
@@ -326,10 +327,11 @@ internal sealed class JavaPatternTranslator(string text)
         var end = _position + 3;
         if (name == "{")
         {
-            end = text.IndexOf('}', _position) + 1;
-            if (end == 0)
+            var closingBrace = text.IndexOf('}', _position);
+            if (closingBrace < 0)
                 throw new ArgumentException("Unclosed character family");
-            name = text[(_position + 3)..(end - 1)];
+            name = text[(_position + 3)..closingBrace];
+            end = closingBrace + 1;
         }
         _position = end;
         if (_membersByPropertyName.TryGetValue(name, out var known))
@@ -417,37 +419,53 @@ internal sealed class JavaPatternTranslator(string text)
         var isNegated = IsAt('^');
         if (isNegated)
             _position++;
-        List<string> intersectionOperands = [];
-        var (members, nestedClasses) = (new StringBuilder(), new List<string>());
-        for (var isFirst = true; ; isFirst = false)
-        {
-            if (_position >= text.Length)
-                throw new ArgumentException("Unclosed character class");
-            // A `]` at the very start is a literal.
-            if (text[_position] == ']' && !isFirst)
-                break;
-            if (text[_position] == '[')
-                nestedClasses.Add(ReadCharacterClass(depth + 1));
-            else if (text.AsSpan(_position).StartsWith("&&"))
-            {
-                _position += 2;
-                if (members.Length > 0 || nestedClasses.Count > 0)
-                    intersectionOperands.Add(Union(members, nestedClasses));
-                (members, nestedClasses) = (new StringBuilder(), []);
-            }
-            else if (text[_position] == '\\' && _position + 1 < text.Length && TryReadPredefinedClass(out var named))
-                nestedClasses.Add($"[{named}]");
-            else
-                ReadRange(members);
-        }
-        _position++;
-        if (members.Length > 0 || nestedClasses.Count > 0)
-            intersectionOperands.Add(Union(members, nestedClasses));
+        var intersectionOperands = ReadIntersectionOperands(depth);
         if (intersectionOperands.Count == 0)
             throw new ArgumentException("Bad class syntax");
 
         var intersection = Intersection(intersectionOperands);
         return isNegated ? $@"(?:(?!{intersection})[\s\S])" : intersection;
+    }
+
+    /// <summary>
+    /// Reads up to and including the closing `]`. Returns one expression for each part between the intersection
+    /// operators, which is a single expression for an ordinary class.
+    /// </summary>
+    private List<string> ReadIntersectionOperands(int depth)
+    {
+        List<string> operands = [];
+        var members = new StringBuilder();
+        List<string> nestedClasses = [];
+        for (var isFirst = true; ; isFirst = false)
+        {
+            if (_position >= text.Length)
+                throw new ArgumentException("Unclosed character class");
+            // A `]` at the very start is a literal.
+            if (IsAt(']') && !isFirst)
+                break;
+            if (IsAt('['))
+                nestedClasses.Add(ReadCharacterClass(depth + 1));
+            else if (text.AsSpan(_position).StartsWith("&&"))
+            {
+                _position += 2;
+                EndOperand();
+            }
+            else if (IsAtEscape() && TryReadPredefinedClass(out var named))
+                nestedClasses.Add($"[{named}]");
+            else
+                ReadRange(members);
+        }
+        _position++;
+        EndOperand();
+        return operands;
+
+        void EndOperand()
+        {
+            if (members.Length > 0 || nestedClasses.Count > 0)
+                operands.Add(Union(members, nestedClasses));
+            members.Clear();
+            nestedClasses.Clear();
+        }
     }
 
     private static string Intersection(List<string> operands)
@@ -486,10 +504,12 @@ internal sealed class JavaPatternTranslator(string text)
 
     private string ReadMember()
     {
-        if (text[_position] == '\\' && _position + 1 < text.Length)
+        if (IsAtEscape())
             return ReadEscaped();
         return text[_position++].ToString();
     }
+
+    private bool IsAtEscape() => text[_position] == '\\' && _position + 1 < text.Length;
 
     private static string EscapeInClass(string character) =>
         character is "[" or "]" or "\\" or "^" or "-" ? "\\" + character : character;

@@ -20,18 +20,16 @@ public static class AuthorizerCheck
             findings.AddError(Name, $"Ottla cannot run this Java class. Use {Standard}");
         if (config[AllowEveryone]?.Trim() is { Length: > 0 } text && !bool.TryParse(text, out _))
             findings.AddError(AllowEveryone, "it must be true or false");
-        // Reject a principal without a type, and principals that are separated by commas instead of semicolons.
-        if (
-            SuperUsersOf(config)
-                .Any(user =>
-                    !user.Contains(':', StringComparison.Ordinal) || user.Contains(",User:", StringComparison.Ordinal)
-                )
-        )
+        if (SuperUsersOf(config).Any(IsMalformedPrincipal))
             findings.AddError(
                 SuperUsers,
                 "it must list principals with their type, separated by semicolons, such as User:admin;User:CN=node"
             );
     }
+
+    /// <summary>Whether the principal has no type, or is really several principals separated by commas.</summary>
+    private static bool IsMalformedPrincipal(string principal) =>
+        !principal.Contains(':', StringComparison.Ordinal) || principal.Contains(",User:", StringComparison.Ordinal);
 
     private static string[] SuperUsersOf(StaticConfig config) =>
         (config[SuperUsers] ?? "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

@@ -84,11 +84,8 @@ public sealed record BalancerSettings
         {
             if (Text(name) is not { } text)
                 return null;
-            if (
-                long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
-                && value >= min
-                && value <= max
-            )
+            var isNumber = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value);
+            if (isNumber && value >= min && value <= max)
                 return value;
             onInvalid(name, $"a whole number from {min} to {max}");
             return null;

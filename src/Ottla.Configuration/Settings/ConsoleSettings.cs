@@ -52,12 +52,11 @@ public sealed record ConsoleSettings
     private static List<ConsoleUser> LoadUsers(StaticConfig config, ConfigDiagnostics diagnostics)
     {
         var users = new List<ConsoleUser>();
-        foreach (
-            var item in (config[UsersName] ?? "").Split(
-                ',',
-                StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
-            )
-        )
+        var items = (config[UsersName] ?? "").Split(
+            ',',
+            StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
+        );
+        foreach (var item in items)
         {
             if (ConsoleUser.Parse(item) is not { } user)
                 diagnostics.AddRedactedError(

@@ -29,10 +29,8 @@ public sealed record ConsoleUser(string Name, int Iterations, byte[] Salt, byte[
     {
         if (text.Split(':') is not [var name, Scheme, var iterations, var salt, var hash] || !IsName(name))
             return null;
-        if (
-            !int.TryParse(iterations, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-            || count is < IterationsMin or > IterationsMax
-        )
+        var isNumber = int.TryParse(iterations, NumberStyles.None, CultureInfo.InvariantCulture, out var count);
+        if (!isNumber || count is < IterationsMin or > IterationsMax)
             return null;
         if (DecodeBase64(salt) is not { Length: >= SaltBytesMin and <= SaltBytesMax } saltBytes)
             return null;

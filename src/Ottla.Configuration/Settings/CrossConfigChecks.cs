@@ -19,30 +19,34 @@ internal static class CrossConfigChecks
     public static List<ConfigViolation> FindViolations(EffectiveConfig config)
     {
         var reader = new ConfigReader(config);
-        return [.. CheckLogs(reader), .. CheckReplication(reader), .. CheckConnections(reader), .. CheckGroups(reader)];
+        return
+        [
+            .. CheckRetentionAndRolling(reader),
+            .. CheckCordonedDirectories(reader),
+            .. CheckCleaner(reader),
+            .. CheckReplication(reader),
+            .. CheckConnections(reader),
+            .. CheckGroups(reader),
+        ];
     }
 
     /// <summary>Returns warnings for static settings that are valid but risky or ineffective.</summary>
     public static IEnumerable<string> FindWarnings(EffectiveConfig config, NodeSettings node)
     {
         var reader = new ConfigReader(config);
-        var (heartbeat, session) = (
-            reader.Int("broker.heartbeat.interval.ms"),
-            reader.Int("broker.session.timeout.ms")
-        );
+        var heartbeat = reader.Int("broker.heartbeat.interval.ms");
+        var session = reader.Int("broker.session.timeout.ms");
         if (heartbeat > session / 2)
             yield return $"broker.heartbeat.interval.ms ({heartbeat} ms) is more than half of broker.session.timeout.ms ({session} ms): a single late heartbeat can get the "
                 + "broker fenced. Raise the session timeout on the controllers or lower the interval on the brokers.";
         if (node.Voters.Count > 0 && reader.Bool("controller.quorum.auto.join.enable"))
             yield return "controller.quorum.auto.join.enable has no effect with controller.quorum.voters: the voter set is static.";
-        if (
-            reader.Text("replica.selector.class") is { Length: > 0 } selector
-            && !ReplicationSettings.IsKnownSelector(selector)
-        )
+        var selector = reader.Text("replica.selector.class");
+        if (!string.IsNullOrEmpty(selector) && !ReplicationSettings.IsKnownSelector(selector))
             yield return $"replica.selector.class={selector} has no effect: only {ReplicationSettings.RackAwareSelector} is supported. Consumers read from leaders.";
     }
 
-    private static IEnumerable<ConfigViolation> CheckLogs(ConfigReader reader)
+    private static IEnumerable<ConfigViolation> CheckRetentionAndRolling(ConfigReader reader)
     {
         foreach (var name in (string[])["log.retention.ms", "log.retention.minutes", "log.retention.hours"])
         {
@@ -52,14 +56,21 @@ internal static class CrossConfigChecks
 
         if (reader.Config.ValueOf("log.roll.ms") is { IsNull: false } roll && roll.AsLong() == 0)
             yield return new("log.roll.ms", "it must be at least 1");
+    }
+
+    private static IEnumerable<ConfigViolation> CheckCordonedDirectories(ConfigReader reader)
+    {
         var cordoned = reader.List("cordoned.log.dirs");
         var directories = reader.List(reader.Config.ValueOf("log.dirs").IsNull ? "log.dir" : "log.dirs");
+        var unknown = cordoned.FirstOrDefault(directory => directory != "*" && !directories.Contains(directory));
         if (cordoned.Count > 1 && cordoned.Contains("*"))
             yield return new("cordoned.log.dirs", "* means all directories and cannot be combined with other entries");
-        else if (
-            cordoned.FirstOrDefault(directory => directory != "*" && !directories.Contains(directory)) is { } unknown
-        )
+        else if (unknown is not null)
             yield return new("cordoned.log.dirs", $"{unknown} is not in log.dirs or log.dir");
+    }
+
+    private static IEnumerable<ConfigViolation> CheckCleaner(ConfigReader reader)
+    {
         var threads = reader.Int("log.cleaner.threads");
         if (threads == 0)
             yield return new("log.cleaner.threads", "it must be at least 1, or compacted topics grow without limit");
@@ -114,11 +125,9 @@ internal static class CrossConfigChecks
         {
             foreach (var suffix in (string[])["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"])
             {
-                var (minName, configName, maxName) = (
-                    $"group.{kind}.min.{suffix}",
-                    $"group.{kind}.{suffix}",
-                    $"group.{kind}.max.{suffix}"
-                );
+                var minName = $"group.{kind}.min.{suffix}";
+                var configName = $"group.{kind}.{suffix}";
+                var maxName = $"group.{kind}.max.{suffix}";
                 if (reader.Int(configName) < reader.Int(minName))
                     yield return new(configName, $"it must not be below {minName}");
                 if (reader.Int(configName) > reader.Int(maxName))

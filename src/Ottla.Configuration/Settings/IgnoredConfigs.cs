@@ -18,17 +18,20 @@ public static class IgnoredConfigs
     /// </summary>
     public static string? Reason(ConfigResourceType type, string name)
     {
-        if (type != ConfigResourceType.Broker)
-        {
-            var isIgnored = type switch
-            {
-                ConfigResourceType.Topic => !Obeyed.ByTopic(name),
-                ConfigResourceType.Group => !Obeyed.ByGroup(name),
-                _ => false,
-            };
-            return isIgnored ? $"{WithoutEffect.Reason(name) ?? "Ottla does not know it"}." : null;
-        }
+        if (type == ConfigResourceType.Broker)
+            return BrokerReason(name);
 
+        var isIgnored = type switch
+        {
+            ConfigResourceType.Topic => !Obeyed.ByTopic(name),
+            ConfigResourceType.Group => !Obeyed.ByGroup(name),
+            _ => false,
+        };
+        return isIgnored ? $"{WithoutEffect.Reason(name) ?? "Ottla does not know it"}." : null;
+    }
+
+    private static string? BrokerReason(string name)
+    {
         var baseName = ListenerConfigs.BaseNameOf(name);
         if (baseName.StartsWith("sasl.", StringComparison.Ordinal) && Obeyed.ByBroker(baseName))
             return "SASL settings are read when a listener opens; for a listener of the properties file, change that file and restart the node.";
@@ -38,11 +41,11 @@ public static class IgnoredConfigs
             return "only the providers of the properties file are used.";
         // These take effect: Kafka configs that Ottla implements, Ottla's dynamic configs, and the configs in which
         // Ottla stores its own state.
-        if (
+        var isApplied =
             Obeyed.ByBrokerOrListener(name)
             || OwnConfigNames.IsDynamic(name)
-            || StateConfigs.Find(type, name) is not null
-        )
+            || StateConfigs.Find(ConfigResourceType.Broker, name) is not null;
+        if (isApplied)
             return null;
         if (OwnConfig.IsKnown(name))
             return "it is read at startup; set it in the properties file and restart the node.";

@@ -12,8 +12,9 @@ internal static class ListenerParser
     public static ParsedAddress? ParseEndpoint(string text)
     {
         var nameEnd = text.IndexOf("://", StringComparison.Ordinal);
+        var hostStart = nameEnd + "://".Length;
         var colon = text.LastIndexOf(':');
-        if (nameEnd < 1 || colon < nameEnd + 3)
+        if (nameEnd < 1 || colon < hostStart)
             return null;
         if (!int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port))
             return null;
@@ -21,7 +22,7 @@ internal static class ListenerParser
             return null;
 
         // Brackets around an IPv6 address are optional, because the port always follows the last colon.
-        var host = text[(nameEnd + 3)..colon];
+        var host = text[hostStart..colon];
         if (host.StartsWith('['))
             host = host[1..];
         if (host.EndsWith(']'))

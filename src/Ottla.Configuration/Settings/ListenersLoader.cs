@@ -50,17 +50,18 @@ internal sealed class ListenersLoader(
         if (diagnostics.Errors.Count > 0)
             return null;
         var interBroker = LoadInterBrokerName(advertised, controllerNames, protocols);
+        if (interBroker is null)
+            return null;
+
         var controllerProtocol = controllerNames is [var first, ..] ? protocols.Find(first) : null;
-        return interBroker is null
-            ? null
-            : new(
-                boundListeners,
-                controllerNames,
-                advertised,
-                advertisedControllers,
-                interBroker,
-                controllerProtocol ?? SecurityProtocol.Plaintext
-            );
+        return new(
+            boundListeners,
+            controllerNames,
+            advertised,
+            advertisedControllers,
+            interBroker,
+            controllerProtocol ?? SecurityProtocol.Plaintext
+        );
     }
 
     // As in Kafka, controller listeners default to PLAINTEXT if the map is not set, so that a simple config needs no
@@ -152,31 +153,39 @@ internal sealed class ListenersLoader(
         if (isController)
             validatedListeners.AddRange(controllerListeners);
         foreach (var listener in validatedListeners)
-        {
-            if (listener.Host == AnyAddress)
-            {
-                var message =
-                    $"clients cannot connect to {AnyAddress}; set advertised.listeners to a reachable address";
-                diagnostics.AddError(isConfigured ? name : "listeners", message);
-            }
-
-            if (isConfigured && !boundListeners.Any(bound => bound.Name == listener.Name))
-                diagnostics.AddError(name, $"{listener.Name} is not in listeners");
-        }
+            ValidateAdvertised(listener, boundListeners, isConfigured);
 
         if (isBroker && brokerListeners.Count == 0 && diagnostics.Errors.Count == 0)
             diagnostics.AddError(name, "a broker needs a listener that is not in controller.listener.names");
         // A controller listener that is not in advertised.listeners is advertised with an address derived from its own.
         foreach (var listener in boundListeners)
         {
-            if (
-                controllerNames.Contains(listener.Name)
-                && !controllerListeners.Exists(other => other.Name == listener.Name)
-            )
+            var isAdvertised = controllerListeners.Exists(other => other.Name == listener.Name);
+            if (controllerNames.Contains(listener.Name) && !isAdvertised)
                 controllerListeners.Add(ToAdvertisedAddress(listener, controllerNames));
         }
 
         return (brokerListeners, controllerListeners);
+    }
+
+    /// <param name="isConfigured">
+    /// Whether `advertised.listeners` is set. Otherwise the bound listeners are advertised as they are.
+    /// </param>
+    private void ValidateAdvertised(
+        ListenerAddress listener,
+        IReadOnlyList<ListenerAddress> boundListeners,
+        bool isConfigured
+    )
+    {
+        const string name = "advertised.listeners";
+        if (listener.Host == AnyAddress)
+        {
+            var message = $"clients cannot connect to {AnyAddress}; set advertised.listeners to a reachable address";
+            diagnostics.AddError(isConfigured ? name : "listeners", message);
+        }
+
+        if (isConfigured && !boundListeners.Any(bound => bound.Name == listener.Name))
+            diagnostics.AddError(name, $"{listener.Name} is not in listeners");
     }
 
     // Other nodes cannot connect to a wildcard address. Advertise this node's voter address instead, or else an empty

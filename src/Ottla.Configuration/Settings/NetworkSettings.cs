@@ -73,9 +73,8 @@ public sealed class NetworkSettings
     {
         invalidItem = null;
         var overrides = new Dictionary<string, int>(StringComparer.Ordinal);
-        foreach (
-            var item in (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-        )
+        var items = (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        foreach (var item in items)
         {
             var colon = item.LastIndexOf(':');
             if (colon < 1 || !int.TryParse(item.AsSpan(colon + 1), out var count))

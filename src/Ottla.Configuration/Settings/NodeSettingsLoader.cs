@@ -140,20 +140,15 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
         var voters = new List<StaticVoter>();
         foreach (var item in _reader.List(name))
         {
-            var at = item.IndexOf('@');
-            var address = at < 1 ? null : ParseAddress(item[(at + 1)..]);
-            if (
-                address is null
-                || !int.TryParse(item.AsSpan(0, at), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            )
+            if (ParseVoter(item) is not { } parsed)
             {
                 diagnostics.AddError(name, $"{item} is not ID@HOST:PORT");
                 return [];
             }
 
-            if (voters.Exists(voter => voter.Id.Value == id))
-                diagnostics.AddError(name, $"node {id} appears twice");
-            voters.Add(new StaticVoter(new BrokerId(id), address.Host, address.Port));
+            if (voters.Exists(voter => voter.Id == parsed.Id))
+                diagnostics.AddError(name, $"node {parsed.Id.Value} appears twice");
+            voters.Add(parsed);
         }
 
         var isVoter = voters.Exists(voter => voter.Id == self);
@@ -165,6 +160,18 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
                 $"node {self} does not have the controller role, so it must not be one of the voters"
             );
         return voters;
+    }
+
+    /// <summary>Parses ID@HOST:PORT. Returns null if it is invalid.</summary>
+    private static StaticVoter? ParseVoter(string text)
+    {
+        var at = text.IndexOf('@');
+        var address = at < 1 ? null : ParseAddress(text[(at + 1)..]);
+        if (address is null)
+            return null;
+        if (!int.TryParse(text.AsSpan(0, at), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
+            return null;
+        return new StaticVoter(new BrokerId(id), address.Host, address.Port);
     }
 
     private List<HostAndPort> LoadBootstrapServers()

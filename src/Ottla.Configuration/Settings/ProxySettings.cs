@@ -65,7 +65,12 @@ internal static class ProxySettings
     private static IPNetwork ParseNetwork(string text, ConfigDiagnostics diagnostics)
     {
         if (IPAddress.TryParse(text, out var address))
-            return new(address, address.GetAddressBytes().Length * 8);
+        {
+            // A prefix that covers all bits matches only this address.
+            var addressBits = address.GetAddressBytes().Length * 8;
+            return new(address, addressBits);
+        }
+
         if (!IPNetwork.TryParse(text, out var network))
             diagnostics.AddError(TrustedName, $"{text} is neither an IP address nor a range such as 10.0.0.0/8");
         return network;

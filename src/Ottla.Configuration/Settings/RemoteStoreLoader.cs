@@ -48,24 +48,29 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
         RejectUnsupportedFormats();
         var backend = ReadBackend();
         var topicPrefix = _metadataPrefix + "remote.log.metadata.topic.";
+        var s3 = backend == Backend.S3 ? LoadS3() : null;
+        var directory =
+            backend == Backend.FileSystem
+                ? ReadRequiredText(_storePrefix + "storage.root", "it is the directory for remote segments")
+                : null;
+        var keyPrefix = ReadText(_storePrefix + "key.prefix");
+        var chunkBytes = ReadNumber(_storePrefix + "chunk.size", min: 1, max: int.MaxValue / 2);
+        var cacheBytes = LoadCacheBytes();
+        var partitions = ReadNumber(topicPrefix + "num.partitions", min: 1, max: 10_000);
+        var replicationFactor = ReadNumber(topicPrefix + "replication.factor", min: 1, max: short.MaxValue);
+        var minIsr = ReadNumber(topicPrefix + "min.isr", min: 1, max: short.MaxValue);
+        var retentionMs = ReadNumber(topicPrefix + "retention.ms", min: -1, max: long.MaxValue);
         var settings = new RemoteStoreSettings
         {
-            S3 = backend == Backend.S3 ? LoadS3() : null,
-            Directory =
-                backend == Backend.FileSystem
-                    ? ReadRequiredText(_storePrefix + "storage.root", "it is the directory for remote segments")
-                    : null,
-            KeyPrefix = ReadText(_storePrefix + "key.prefix") ?? "",
-            ChunkBytes = (int)(
-                ReadNumber(_storePrefix + "chunk.size", min: 1, max: int.MaxValue / 2) ?? DefaultChunkBytes
-            ),
-            CacheBytes = LoadCacheBytes(),
-            MetadataPartitions = (int)(
-                ReadNumber(topicPrefix + "num.partitions", min: 1, max: 10_000) ?? DefaultMetadataPartitions
-            ),
-            MetadataReplicationFactor = (short?)ReadNumber(topicPrefix + "replication.factor", 1, short.MaxValue),
-            MetadataMinIsr = (int?)ReadNumber(topicPrefix + "min.isr", 1, short.MaxValue),
-            MetadataRetentionMs = ReadNumber(topicPrefix + "retention.ms", -1, long.MaxValue) ?? -1,
+            S3 = s3,
+            Directory = directory,
+            KeyPrefix = keyPrefix ?? "",
+            ChunkBytes = (int)(chunkBytes ?? DefaultChunkBytes),
+            CacheBytes = cacheBytes,
+            MetadataPartitions = (int)(partitions ?? DefaultMetadataPartitions),
+            MetadataReplicationFactor = (short?)replicationFactor,
+            MetadataMinIsr = (int?)minIsr,
+            MetadataRetentionMs = retentionMs ?? -1,
         };
         ReportProblems(settings, topicPrefix);
         return settings;
@@ -101,10 +106,8 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     /// </summary>
     private long? LoadCacheBytes()
     {
-        var isDiskCache =
-            ReadText(_storePrefix + "fetch.chunk.cache.class")?.EndsWith("DiskChunkCache", StringComparison.Ordinal)
-            == true;
-        if (isDiskCache)
+        var cacheClass = ReadText(_storePrefix + "fetch.chunk.cache.class");
+        if (cacheClass is not null && cacheClass.EndsWith("DiskChunkCache", StringComparison.Ordinal))
             return null;
 
         var bytes = ReadNumber(_storePrefix + "fetch.chunk.cache.size", -1, long.MaxValue);
@@ -141,7 +144,8 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
                 _storePrefix + "encryption.enabled",
                 $"Ottla cannot read or write segments that the plugin encrypts. {KeepKafkaAdvice}"
             );
-        if (ReadText(_storePrefix + "segment.format")?.Equals("kafka", StringComparison.OrdinalIgnoreCase) == false)
+        var format = ReadText(_storePrefix + "segment.format");
+        if (format is not null && !format.Equals("kafka", StringComparison.OrdinalIgnoreCase))
             diagnostics.AddError(
                 _storePrefix + "segment.format",
                 $"Ottla supports only the format kafka. {KeepKafkaAdvice}"
@@ -187,29 +191,9 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     private S3Settings LoadS3()
     {
         var (s3Prefix, awsPrefix) = (_storePrefix + "storage.s3.", _storePrefix + "storage.aws.");
-        Uri? endpoint = null;
-        if (ReadText(s3Prefix + "endpoint.url") is { } url)
-        {
-            var isHttpUrl =
-                Uri.TryCreate(url, UriKind.Absolute, out endpoint) && endpoint.Scheme is ("http" or "https");
-            if (!isHttpUrl)
-                diagnostics.AddError(
-                    s3Prefix + "endpoint.url",
-                    "it must be a URL that starts with http:// or https://"
-                );
-        }
-
+        var endpoint = ReadEndpoint(s3Prefix + "endpoint.url");
         CheckCredentialsProvider(awsPrefix + "credentials.provider.class");
-        if (ReadText(awsPrefix + "credentials.file") is not null)
-            diagnostics.AddError(
-                awsPrefix + "credentials.file",
-                $"Ottla does not read this file. {DefaultChainAdvice}"
-            );
-        if (ReadFlag(awsPrefix + "certificate.check.enabled") == false)
-            diagnostics.AddError(
-                awsPrefix + "certificate.check.enabled",
-                "Ottla always verifies certificates. Add the issuer to the system's trust store"
-            );
+        RejectUnsupportedAwsConfigs(awsPrefix);
         var (id, secret) = (ReadText(awsPrefix + "access.key.id"), ReadText(awsPrefix + "secret.access.key"));
         if ((id is null) != (secret is null))
             diagnostics.AddError(
@@ -227,6 +211,31 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
             SecretAccessKey = secret,
             SessionToken = ReadText(awsPrefix + "session.token"),
         };
+    }
+
+    private Uri? ReadEndpoint(string name)
+    {
+        if (ReadText(name) is not { } url)
+            return null;
+
+        var isHttpUrl = Uri.TryCreate(url, UriKind.Absolute, out var endpoint) && endpoint.Scheme is "http" or "https";
+        if (!isHttpUrl)
+            diagnostics.AddError(name, "it must be a URL that starts with http:// or https://");
+        return endpoint;
+    }
+
+    private void RejectUnsupportedAwsConfigs(string awsPrefix)
+    {
+        if (ReadText(awsPrefix + "credentials.file") is not null)
+            diagnostics.AddError(
+                awsPrefix + "credentials.file",
+                $"Ottla does not read this file. {DefaultChainAdvice}"
+            );
+        if (ReadFlag(awsPrefix + "certificate.check.enabled") == false)
+            diagnostics.AddError(
+                awsPrefix + "certificate.check.enabled",
+                "Ottla always verifies certificates. Add the issuer to the system's trust store"
+            );
     }
 
     private void CheckCredentialsProvider(string name)

@@ -45,21 +45,27 @@ internal static class SecurityNameCheck
                 var hasListenerPrefix = baseName != name;
                 if (isSecured && hasListenerPrefix && IsSecurityConfig(baseName))
                     CheckListener(name, config, node, diagnostics);
-                continue;
             }
-
-            var nearest = BrokerConfigs.FindSimilarName(baseName);
-            var resemblesSecurityConfig =
-                IsSecurityConfig(baseName)
-                || IsSecurityConfig(nearest ?? "")
-                || name.EndsWith("jaas.config", StringComparison.Ordinal);
-            var isAlwaysRejected = nearest == AuthorizerCheck.Name || IsHttpSecurityConfig(name);
-            if (isAlwaysRejected || (isSecured && resemblesSecurityConfig))
-                diagnostics.AddRedactedError(
-                    name,
-                    "it is not a known security setting" + (nearest is null ? "" : $"; the nearest is {nearest}")
-                );
+            else
+            {
+                CheckUnknownName(name, baseName, isSecured, diagnostics);
+            }
         }
+    }
+
+    private static void CheckUnknownName(string name, string baseName, bool isSecured, ConfigDiagnostics diagnostics)
+    {
+        var nearest = BrokerConfigs.FindSimilarName(baseName);
+        var resemblesSecurityConfig =
+            IsSecurityConfig(baseName)
+            || IsSecurityConfig(nearest ?? "")
+            || name.EndsWith("jaas.config", StringComparison.Ordinal);
+        var isAlwaysRejected = nearest == AuthorizerCheck.Name || IsHttpSecurityConfig(name);
+        if (isAlwaysRejected || (isSecured && resemblesSecurityConfig))
+            diagnostics.AddRedactedError(
+                name,
+                "it is not a known security setting" + (nearest is null ? "" : $"; the nearest is {nearest}")
+            );
     }
 
     private static bool IsSecurityConfig(string name) =>

@@ -44,14 +44,14 @@ internal static class SettingsLoader
         // enabled only so that it accepts the configs of tiered topics.
         var isTiered = node is { IsBroker: true } && effective.ValueOf(TieringSettings.EnableName).AsBoolean();
         var remoteStore = isTiered ? new RemoteStoreLoader(effective, diagnostics).Load() : null;
+        BrokerSettings? settings = null;
         if (diagnostics.Errors.Count == 0 && node is not null)
         {
             foreach (var warning in CrossConfigChecks.FindWarnings(effective, node))
                 diagnostics.Warn(warning);
+            settings = new BrokerSettings(effective, node, remoteStore);
         }
 
-        var settings =
-            diagnostics.Errors.Count == 0 && node is not null ? new BrokerSettings(effective, node, remoteStore) : null;
         return new LoadedSettings(settings, diagnostics.Errors, diagnostics.Warnings, diagnostics.NoEffectNotices);
     }
 
@@ -78,15 +78,27 @@ internal static class SettingsLoader
             if (isSetByUser)
                 ReportIfNotApplied(name, baseName, value, diagnostics);
         }
-        else if (
-            name.StartsWith(ConfigProviders.Name + ".", StringComparison.Ordinal)
-            || name is AuthorizerCheck.SuperUsers or AuthorizerCheck.AllowEveryone
-        )
+        else
         {
-            // These are not in the catalog. ConfigProviders and AuthorizerCheck read them.
-            return;
+            ReportNameOutsideCatalog(name, value, config, diagnostics);
         }
-        else if (name.StartsWith("zookeeper.", StringComparison.Ordinal))
+    }
+
+    private static void ReportNameOutsideCatalog(
+        string name,
+        StaticValue value,
+        StaticConfig config,
+        ConfigDiagnostics diagnostics
+    )
+    {
+        // ConfigProviders and AuthorizerCheck validate these.
+        var isValidatedElsewhere =
+            name.StartsWith(ConfigProviders.Name + ".", StringComparison.Ordinal)
+            || name is AuthorizerCheck.SuperUsers or AuthorizerCheck.AllowEveryone;
+        if (isValidatedElsewhere)
+            return;
+
+        if (name.StartsWith("zookeeper.", StringComparison.Ordinal))
             diagnostics.NoEffectNotices.Add(NoEffectMessage(name, value));
         else if (RemoteStoreLoader.IsPluginConfig(name, config))
         {

@@ -35,10 +35,8 @@ internal sealed class TopicRules
     public TopicRules(Func<string, string?> valueOf)
     {
         _ruleValues = Names.ToDictionary(name => name, name => valueOf(name)?.Trim() ?? "");
-        (_namePattern, _exemptNamePattern) = (
-            ParsePattern(_ruleValues[PatternName]),
-            ParsePattern(_ruleValues[ExemptName])
-        );
+        _namePattern = ParsePattern(_ruleValues[PatternName]);
+        _exemptNamePattern = ParsePattern(_ruleValues[ExemptName]);
     }
 
     public static string[] Names => OwnConfigNames.TopicRuleNames;

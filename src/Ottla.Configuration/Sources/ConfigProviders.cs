@@ -235,21 +235,33 @@ public sealed class ConfigProviders
     )
     {
         provider = new Provider(kind, AllowedVariables: null, AllowedPaths: null);
-        if (kind == Kind.Environment)
-        {
-            if (lookUp(prefix + "allowlist.pattern") is not { Length: > 0 } pattern)
-                return null;
-            try
-            {
-                provider = provider with { AllowedVariables = new JavaPattern(pattern) };
-                return null;
-            }
-            catch (ArgumentException invalid)
-            {
-                return $"{prefix}allowlist.pattern={Quote.Of(pattern)} is not allowed: {invalid.Message}";
-            }
-        }
+        return kind == Kind.Environment
+            ? ReadAllowedVariables(prefix, lookUp, ref provider)
+            : ReadAllowedPaths(prefix, lookUp, files, ref provider);
+    }
 
+    private static string? ReadAllowedVariables(string prefix, Func<string, string?> lookUp, ref Provider provider)
+    {
+        if (lookUp(prefix + "allowlist.pattern") is not { Length: > 0 } pattern)
+            return null;
+        try
+        {
+            provider = provider with { AllowedVariables = new JavaPattern(pattern) };
+            return null;
+        }
+        catch (ArgumentException invalid)
+        {
+            return $"{prefix}allowlist.pattern={Quote.Of(pattern)} is not allowed: {invalid.Message}";
+        }
+    }
+
+    private static string? ReadAllowedPaths(
+        string prefix,
+        Func<string, string?> lookUp,
+        IFileSystem files,
+        ref Provider provider
+    )
+    {
         if (lookUp(prefix + "allowed.paths") is not { Length: > 0 } paths)
             return null;
         var roots = ConfigText.SplitList(paths);

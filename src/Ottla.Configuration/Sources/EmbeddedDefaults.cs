@@ -127,20 +127,22 @@ public static class EmbeddedDefaults
         if (string.IsNullOrWhiteSpace(listeners.Text))
             return;
         var hasConfiguredControllerNames = values["controller.listener.names"].Origin.Kind != OriginKind.BuiltIn;
-        if (
-            hasConfiguredControllerNames
-            || listeners.Text.Contains(ControllerListener + "://", StringComparison.OrdinalIgnoreCase)
-        )
+        var hasListener = listeners.Text.Contains(ControllerListener + "://", StringComparison.OrdinalIgnoreCase);
+        if (hasConfiguredControllerNames || hasListener)
             return;
         if (!values["process.roles"].Text.Contains("controller", StringComparison.Ordinal))
             return;
         var port = ChooseControllerPort(listeners.Text, values);
         values["listeners"] = listeners with { Text = $"{listeners.Text},{ControllerListener}://{Host}:{port}" };
+        AddControllerToProtocolMap(values);
+    }
+
+    private static void AddControllerToProtocolMap(Dictionary<string, StaticValue> values)
+    {
         const string map = "listener.security.protocol.map";
-        if (
-            values.TryGetValue(map, out var protocols)
-            && !protocols.Text.Contains(ControllerListener + ":", StringComparison.OrdinalIgnoreCase)
-        )
+        if (!values.TryGetValue(map, out var protocols))
+            return;
+        if (!protocols.Text.Contains(ControllerListener + ":", StringComparison.OrdinalIgnoreCase))
             values[map] = protocols with { Text = $"{protocols.Text},{ControllerListener}:PLAINTEXT" };
     }
 

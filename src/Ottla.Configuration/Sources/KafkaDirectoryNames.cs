@@ -21,12 +21,13 @@ internal static class KafkaDirectoryNames
     /// </summary>
     public static IEnumerable<string> FindConflicts(IReadOnlyDictionary<string, StaticValue> values, IFileSystem files)
     {
-        foreach (var name in new[] { values.ContainsKey("log.dirs") ? "log.dirs" : "log.dir", "metadata.log.dir" })
+        var logDirsName = values.ContainsKey("log.dirs") ? "log.dirs" : "log.dir";
+        foreach (var name in new[] { logDirsName, "metadata.log.dir" })
         {
-            if (
-                values.GetValueOrDefault(name) is not { Origin.Kind: OriginKind.File } value
-                || Ascii.IsValid(value.Text)
-            )
+            // Only non-ASCII text in the properties file is read differently.
+            if (values.GetValueOrDefault(name) is not { Origin.Kind: OriginKind.File } value)
+                continue;
+            if (Ascii.IsValid(value.Text))
                 continue;
             foreach (var directory in value.Text.Split(',', StringSplitOptions.TrimEntries))
             {

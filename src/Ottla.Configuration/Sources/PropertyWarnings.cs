@@ -38,11 +38,7 @@ internal static class PropertyWarnings
         var isPath = HasEnding(entry.Name, ".dir", ".dirs", ".location", ".path", ".file");
         if (raw.Contains(" #", StringComparison.Ordinal) || raw.Contains("\t#", StringComparison.Ordinal))
             return "the text after # is part of the value. Put a comment on a line of its own";
-        if (
-            raw.Length > 1
-            && Quotes.Contains(raw[0], StringComparison.Ordinal)
-            && Quotes.Contains(raw[^1], StringComparison.Ordinal)
-        )
+        if (IsQuoted(raw))
             return "the quotes are part of the value. Remove them";
         if (LosesBackslash(raw, isPath))
             return @"a backslash starts an escape. Write \\ for a backslash, or / in a path";
@@ -52,6 +48,11 @@ internal static class PropertyWarnings
             return "the semicolon is part of the value. Remove it";
         return isPath ? FindPathMistake(raw, isUtf8) : null;
     }
+
+    private static bool IsQuoted(string raw) =>
+        raw.Length > 1
+        && Quotes.Contains(raw[0], StringComparison.Ordinal)
+        && Quotes.Contains(raw[^1], StringComparison.Ordinal);
 
     /// <summary>Matches ~, %NAME% and $NAME, but not ${...}, which is a config provider reference.</summary>
     private static bool NeedsShellExpansion(string path) => path is ['~' or '%', ..] or ['$', not '{', ..];
