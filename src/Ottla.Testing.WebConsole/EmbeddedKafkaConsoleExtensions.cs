@@ -23,16 +23,17 @@ public static class EmbeddedKafkaConsoleExtensions
         var server = kafka.Attach(() =>
             WebServer.Listen(kafka.Cluster.Network.Sockets, ClusterNetwork.Host, port, TimeProvider.System, logs)
         );
-        server.Begin(() =>
-            new Routes().AddConsole(
-                new ConsoleOptions(() => kafka.Clients.Addresses, kafka.Clients.NewPlatform())
-                {
-                    Registry = RegistryOf(kafka),
-                },
-                logs
-            )
-        );
+        server.Begin(BuildRoutes);
         return new Uri($"http://{ClusterNetwork.Host}:{server.Port}/");
+
+        Routes BuildRoutes()
+        {
+            var options = new ConsoleOptions(() => kafka.Clients.Addresses, kafka.Clients.NewPlatform())
+            {
+                Registry = RegistryOf(kafka),
+            };
+            return new Routes().AddConsole(options, logs);
+        }
     }
 
     /// <summary>The registry of a running broker, as the user <c>admin</c>.</summary>
@@ -40,12 +41,9 @@ public static class EmbeddedKafkaConsoleExtensions
     {
         var first = kafka.Cluster.Security.RegistryAt(kafka.Brokers[0].SchemaRegistryUrl);
         return new(() =>
-            kafka.Brokers.FirstOrDefault(broker => broker.IsRunning) is { } running
-                ? first with
-                {
-                    Url = new(running.SchemaRegistryUrl),
-                }
-                : first
-        );
+        {
+            var running = kafka.Brokers.FirstOrDefault(broker => broker.IsRunning);
+            return running is null ? first : first with { Url = new(running.SchemaRegistryUrl) };
+        });
     }
 }

@@ -167,11 +167,8 @@ public sealed class EmbeddedFaults
         ArgumentException.ThrowIfNullOrWhiteSpace(text, parameter);
         // Enum.TryParse would also accept a comma-separated list of names.
         var isSingleName = !text.Contains(',');
-        if (
-            isSingleName
-            && Enum.TryParse<T>(text.Replace("_", ""), ignoreCase: true, out var value)
-            && Enum.IsDefined(value)
-        )
+        var name = text.Replace("_", "");
+        if (isSingleName && Enum.TryParse<T>(name, ignoreCase: true, out var value) && Enum.IsDefined(value))
             return value;
         throw new ArgumentException(
             $"Unknown {parameter} '{text}'. Use a name of Kafka's protocol, such as {examples}.",
@@ -210,19 +207,20 @@ public sealed class EmbeddedFaults
     private Task WaitUntilApplied(RequestFault fault, CancellationToken cancellationToken) =>
         _cluster.Health.RunWithTimeout(
             $"apply a fault to {fault.Count} {fault.Api} request(s)",
-            call =>
-                call.Until(() =>
-                {
-                    // Null ends the wait. Any text describes the state for the timeout message.
-                    if (fault.Hits >= fault.Count)
-                        return null;
-                    var mismatchNote = fault.LastMismatch is { } last
-                        ? $"; one of client {last.ClientId} for [{string.Join(", ", last.Topics)}] did not match"
-                        : "";
-                    return $"{fault.Hits} matching request(s){mismatchNote}";
-                }),
+            call => call.Until(() => DescribeIfIncomplete(fault)),
             cancellationToken
         );
+
+    /// <summary>Describes a fault's progress for the timeout message. Returns null to end the wait.</summary>
+    private static string? DescribeIfIncomplete(RequestFault fault)
+    {
+        if (fault.Hits >= fault.Count)
+            return null;
+        var mismatchNote = fault.LastMismatch is { } last
+            ? $"; one of client {last.ClientId} for [{string.Join(", ", last.Topics)}] did not match"
+            : "";
+        return $"{fault.Hits} matching request(s){mismatchNote}";
+    }
 
     private sealed class NetworkSplit(Action heal) : IDisposable
     {

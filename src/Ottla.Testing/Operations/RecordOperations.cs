@@ -65,17 +65,20 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
                 await Read(call, ranges, records, int.MaxValue).ConfigureAwait(false);
                 foreach (var range in ranges)
                     readUpTo[range.Partition] = range.End;
-                var last = records
-                    .TakeLast(ShownRecords)
-                    .Select(record => record.ToString())
-                    .Select(text => text[..Math.Min(text.Length, ShownChars)]);
                 // Null ends the wait. Any text describes the state for the timeout message.
-                return records.Count >= count
-                    ? null
-                    : $"{records.Count} record(s), ending with [{string.Join(", ", last)}]";
+                return records.Count >= count ? null : DescribeLastRecords(records);
             })
             .ConfigureAwait(false);
         return Sorted(records);
+    }
+
+    private static string DescribeLastRecords(List<EmbeddedRecord> records)
+    {
+        var last = records
+            .TakeLast(ShownRecords)
+            .Select(record => record.ToString())
+            .Select(text => text[..Math.Min(text.Length, ShownChars)]);
+        return $"{records.Count} record(s), ending with [{string.Join(", ", last)}]";
     }
 
     /// <summary>The readable offsets of each partition of a topic.</summary>
@@ -90,11 +93,11 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
         var partitions = Enumerable.Range(0, count).Select(number => new TopicPartition(topic, number)).ToList();
         var starts = await ListOffsets(call, partitions, EarliestTimestamp).ConfigureAwait(false);
         var ends = await ListOffsets(call, partitions, LatestTimestamp).ConfigureAwait(false);
-        return partitions.ConvertAll(p => new OffsetRange(
-            p,
-            Offset.Max(starts[p], from?.GetValueOrDefault(p) ?? Offset.Zero),
-            ends[p]
-        ));
+        return partitions.ConvertAll(partition =>
+        {
+            var requestedStart = from?.GetValueOrDefault(partition) ?? Offset.Zero;
+            return new OffsetRange(partition, Offset.Max(starts[partition], requestedStart), ends[partition]);
+        });
     }
 
     /// <summary>
@@ -138,17 +141,18 @@ internal sealed class RecordOperations(EmbeddedCluster cluster, HelperClients cl
             HeaderBytes = [.. record.Headers.Select(header => KeyValuePair.Create(header.Key, header.Value))],
         };
 
-    private ProducerRecord ToProducerRecord(EmbeddedRecord record) =>
-        new(record.Topic)
+    private ProducerRecord ToProducerRecord(EmbeddedRecord record)
+    {
+        var timestamp = record.Timestamp == default ? cluster.Clock.GetUtcNow() : record.Timestamp;
+        return new(record.Topic)
         {
             Partition = record.Partition < 0 ? null : record.Partition,
             Key = record.KeyBytes,
             Value = record.ValueBytes,
             Headers = [.. record.HeaderBytes.Select(header => new RecordHeader(header.Key, header.Value))],
-            TimestampMs = (
-                record.Timestamp == default ? cluster.Clock.GetUtcNow() : record.Timestamp
-            ).ToUnixTimeMilliseconds(),
+            TimestampMs = timestamp.ToUnixTimeMilliseconds(),
         };
+    }
 
     private async Task<Dictionary<TopicPartition, Offset>> ListOffsets(
         HelperCall call,

@@ -45,9 +45,8 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
     public async Task Create(HelperCall call, NewTopic topic, bool mayExist)
     {
         call.DescribeLastState = cluster.DescribeNodes;
-        var result = (await clients.Admin.CreateTopics([topic], validateOnly: false, call.Token).ConfigureAwait(false))[
-            0
-        ];
+        var results = await clients.Admin.CreateTopics([topic], validateOnly: false, call.Token).ConfigureAwait(false);
+        var result = results[0];
         if (!mayExist || result.Error != ErrorCode.TopicAlreadyExists)
             result.ThrowIfFailed();
         await cluster
@@ -99,10 +98,10 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
             .Admin.Replicas.Reassign(move, mayChangeFactor: true, call.Token)
             .ConfigureAwait(false);
         reassigned[partition].ThrowIfFailed();
-        await WaitForPartitionState(call, partition, state =>
-                state.Replicas.SequenceEqual(target) && state.Isr.Contains(brokerId)
-            )
-            .ConfigureAwait(false);
+        bool IsReassigned(PartitionRegistration state) =>
+            state.Replicas.SequenceEqual(target) && state.Isr.Contains(brokerId);
+        await WaitForPartitionState(call, partition, IsReassigned).ConfigureAwait(false);
+
         var elected = await clients
             .Admin.Replicas.ElectLeaders(ElectionType.Preferred, [partition], call.Token)
             .ConfigureAwait(false);
@@ -137,9 +136,15 @@ internal sealed class TopicOperations(EmbeddedCluster cluster, HelperClients cli
         HelperCall call,
         TopicPartition partition,
         Func<PartitionRegistration, bool> condition
-    ) => cluster.WaitForMetadata(call, image => image.Topics.Find(partition) switch
-            {
-                null => "the partition is unknown",
-                var state => condition(state) ? null : $"the partition has {Describe(state)}",
-            });
+    )
+    {
+        return cluster.WaitForMetadata(call, DescribeIfUnmet);
+
+        string? DescribeIfUnmet(MetadataImage image)
+        {
+            if (image.Topics.Find(partition) is not { } state)
+                return "the partition is unknown";
+            return condition(state) ? null : $"the partition has {Describe(state)}";
+        }
+    }
 }

@@ -203,16 +203,7 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
     {
         while (_bufferEnd - _bufferStart < count)
         {
-            var buffered = _bufferEnd - _bufferStart;
-            // Grow a full buffer, and shrink an empty one back to its normal size.
-            var target = _buffer;
-            if (buffered == _buffer.Length)
-                target = new byte[Math.Min(count, 2 * buffered)];
-            else if (buffered == 0 && _buffer.Length > BufferBytes)
-                target = new byte[BufferBytes];
-            if (_bufferStart > 0 || target != _buffer)
-                Array.Copy(_buffer, _bufferStart, target, 0, buffered);
-            (_buffer, _bufferStart, _bufferEnd) = (target, 0, buffered);
+            MakeRoom(count);
             var received = await base.Receive(_buffer.AsMemory(_bufferEnd)).ConfigureAwait(false);
             if (received == 0)
                 return false;
@@ -220,5 +211,22 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// Moves the buffered bytes to the front. It grows a full buffer towards <paramref name="count"/> bytes, and
+    /// shrinks an empty one back to its normal size.
+    /// </summary>
+    private void MakeRoom(int count)
+    {
+        var buffered = _bufferEnd - _bufferStart;
+        var target = _buffer;
+        if (buffered == _buffer.Length)
+            target = new byte[Math.Min(count, 2 * buffered)];
+        else if (buffered == 0 && _buffer.Length > BufferBytes)
+            target = new byte[BufferBytes];
+        if (_bufferStart > 0 || target != _buffer)
+            Array.Copy(_buffer, _bufferStart, target, 0, buffered);
+        (_buffer, _bufferStart, _bufferEnd) = (target, 0, buffered);
     }
 }

@@ -30,10 +30,8 @@ internal sealed class ParsedRequest(
         {
             var reader = new MessageReader(frame);
             var header = RequestHeader.Read(ref reader);
-            if (
-                server.BrokerEndpoints?.Find(header.ApiKey) is not { } endpoint
-                || !endpoint.Versions.Contains(header.ApiVersion)
-            )
+            var endpoint = server.BrokerEndpoints?.Find(header.ApiKey);
+            if (endpoint is null || !endpoint.Versions.Contains(header.ApiVersion))
                 return null;
             var context = new RequestContext
             {

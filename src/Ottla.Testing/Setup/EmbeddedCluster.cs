@@ -97,6 +97,14 @@ internal sealed class EmbeddedCluster
                     controllerPort
                 )
             );
+        AddBrokers(options, controllerId, controllerPort);
+        await Health
+            .RunWithTimeout("start the embedded cluster", call => StartNodes(options, call), cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    private void AddBrokers(EmbeddedKafkaOptions options, int controllerId, int controllerPort)
+    {
         var address = options.ResolveListenAddress();
         for (var id = 1; id <= options.Brokers; id++)
         {
@@ -115,10 +123,6 @@ internal sealed class EmbeddedCluster
         }
 
         Brokers = _nodes.FindAll(node => node.Layout.IsBroker);
-
-        await Health
-            .RunWithTimeout("start the embedded cluster", call => StartNodes(options, call), cancellationToken)
-            .ConfigureAwait(false);
     }
 
     /// <summary>Starts the controller first, because the brokers are formatted with its cluster ID.</summary>
@@ -226,9 +230,9 @@ internal sealed class EmbeddedCluster
     private void AddNode(EmbeddedKafkaOptions options, NodeLayout layout)
     {
         IFileSystem disk = DataDirectory is null ? new MemoryFileSystem { Time = Clock } : new OsFileSystem();
-        var node = new EmbeddedNode(layout.Id, disk, Network, Clock, CreateLoggerFactory(options, layout.Id), failed =>
-            OnFatalError($"Node {layout.Id} has failed", failed)
-        )
+        var logs = CreateLoggerFactory(options, layout.Id);
+        void OnNodeFailed(Exception failure) => OnFatalError($"Node {layout.Id} has failed", failure);
+        var node = new EmbeddedNode(layout.Id, disk, Network, Clock, logs, OnNodeFailed)
         {
             CollectsMetrics = options.CollectsMetrics,
         };

@@ -122,6 +122,14 @@ public sealed class EmbeddedKafkaOptions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Brokers, BrokersMax);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Timeout, TimeSpan.FromDays(1));
+        ValidateAddresses();
+        ValidateDirectories();
+        if (LoggerFactory is not null && Output is not null)
+            throw new ArgumentException("Set either LoggerFactory or Output.");
+    }
+
+    private void ValidateAddresses()
+    {
         // The brokers use consecutive ports, so both ranges must end within the valid ports and must not overlap.
         ArgumentOutOfRangeException.ThrowIfNegative(Port);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(Port, IPEndPoint.MaxPort + 1 - Brokers);
@@ -135,6 +143,10 @@ public sealed class EmbeddedKafkaOptions
             );
         if (ListenAddress is { AddressFamily: not AddressFamily.InterNetwork })
             throw new ArgumentException("ListenAddress must be IPv4.");
+    }
+
+    private void ValidateDirectories()
+    {
         if (DataDirectory is not null)
             ArgumentException.ThrowIfNullOrWhiteSpace(DataDirectory);
         if (DataDirectory is not null && UseTemporaryDirectory)
@@ -143,7 +155,5 @@ public sealed class EmbeddedKafkaOptions
             ArgumentException.ThrowIfNullOrWhiteSpace(BackupDirectory);
         if (BackupId is not null && BackupDirectory is null)
             throw new ArgumentException("BackupId needs a BackupDirectory.");
-        if (LoggerFactory is not null && Output is not null)
-            throw new ArgumentException("Set either LoggerFactory or Output.");
     }
 }

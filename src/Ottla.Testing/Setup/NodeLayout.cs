@@ -57,6 +57,21 @@ internal sealed record NodeLayout(
                 $"{(security.UsesTls ? "https://" : "")}{ListenHost}:{RegistryPort}";
         if (AdvertisedHost != ListenHost)
             reservedConfigs["advertised.listeners"] = BrokerListeners(AdvertisedHost);
+        ValidateOverrides(overrides, reservedConfigs);
+
+        // A later entry overrides an earlier one with the same name.
+        var all = Defaults(brokerCount)
+            .Concat(security.NodeConfig(IsBroker, [AdvertisedHost, ListenHost]))
+            .Concat(overrides)
+            .Concat(reservedConfigs);
+        return LoadOrThrow(all);
+    }
+
+    private static void ValidateOverrides(
+        IDictionary<string, string> overrides,
+        Dictionary<string, string> reservedConfigs
+    )
+    {
         foreach (var (name, value) in overrides)
         {
             if (value is null)
@@ -68,13 +83,11 @@ internal sealed record NodeLayout(
                     $"The broker config {name} is set by the embedded cluster. Use its options instead."
                 );
         }
+    }
 
-        // A later entry overrides an earlier one with the same name.
-        var all = Defaults(brokerCount)
-            .Concat(security.NodeConfig(IsBroker, [AdvertisedHost, ListenHost]))
-            .Concat(overrides)
-            .Concat(reservedConfigs);
-        var loaded = BrokerSettings.Load(StaticConfig.Of(all.Select(entry => (entry.Key, entry.Value))));
+    private static BrokerSettings LoadOrThrow(IEnumerable<KeyValuePair<string, string>> configs)
+    {
+        var loaded = BrokerSettings.Load(StaticConfig.Of(configs.Select(entry => (entry.Key, entry.Value))));
         // A broker only logs a warning for a misspelled config name, which a test would not notice, so it is an error
         // here.
         var unknown = loaded.Warnings.Where(warning =>
