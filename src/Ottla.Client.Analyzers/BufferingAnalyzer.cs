@@ -111,11 +111,18 @@ public sealed class BufferingAnalyzer : DiagnosticAnalyzer
             && source == consume
             && !isShareConsumer
             && consume.TargetMethod.Name == "ConsumeAsync";
-        var advice = isShareConsumer
-            ? "Process each record inside the loop, and run several share consumers for more throughput"
-            : $"Use {(isParallel ? "ProcessAsync" : "ConsumeBatchesAsync")}, or set AutoCommit = false and commit after processing";
+        var advice = AdviceFor(isShareConsumer, isParallel);
         var rule = isOttlaChunkOnConsumer ? WaitsWithoutLimit : LosesRecords;
         context.ReportDiagnostic(Diagnostic.Create(rule, call.Syntax.GetLocation(), method.Name, advice));
+    }
+
+    private static string AdviceFor(bool isShareConsumer, bool isParallel)
+    {
+        if (isShareConsumer)
+            return "Process each record inside the loop, and run several share consumers for more throughput";
+
+        var safeMethod = isParallel ? "ProcessAsync" : "ConsumeBatchesAsync";
+        return $"Use {safeMethod}, or set AutoCommit = false and commit after processing";
     }
 
     /// <summary>

@@ -15,11 +15,12 @@ internal static class AvroDecimals
     public static AvroDecimal Convert(AvroDecimal number, Schema target)
     {
         var (scale, precision) = (Scale(target), Precision(target));
-        var (digits, lost) = BigInteger.DivRem(
+        // An Avro decimal is UnscaledValue / 10^Scale. For example, 12.5 is 125 at scale 1 and 1250 at scale 2.
+        var (digits, remainder) = BigInteger.DivRem(
             number.UnscaledValue * BigInteger.Pow(10, scale),
             BigInteger.Pow(10, number.Scale)
         );
-        if (lost.IsZero && BigInteger.Abs(digits) < BigInteger.Pow(10, precision))
+        if (remainder.IsZero && BigInteger.Abs(digits) < BigInteger.Pow(10, precision))
             return new AvroDecimal(digits, scale);
         throw new FormatException(
             $"A decimal with scale {number.Scale} would lose digits in a schema with precision {precision} and scale {scale}. "

@@ -34,9 +34,8 @@ internal static class JsonMembers
             .Properties.Where(isMapped)
             .Select(property => (property.AttributeProvider as MemberInfo)?.Name)
             .ToHashSet();
-        foreach (
-            var member in type.Type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
-        )
+        var members = type.Type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic);
+        foreach (var member in members)
         {
             if (mapped.Contains(member.Name) || IsAlwaysIgnored(member))
                 continue;

@@ -89,11 +89,11 @@ public sealed class JsonSchemaSerde<T> : SchemaRegistrySerde<T>
     /// </summary>
     private static JsonNode ForbidAdditionalProperties(JsonSchemaExporterContext context, JsonNode node)
     {
-        if (
-            node is JsonObject schema
-            && schema.ContainsKey("properties")
-            && !context.TypeInfo.Properties.Any(p => p.IsExtensionData)
-        )
+        if (node is not JsonObject schema || !schema.ContainsKey("properties"))
+            return node;
+
+        var acceptsAnyProperty = context.TypeInfo.Properties.Any(property => property.IsExtensionData);
+        if (!acceptsAnyProperty)
             schema["additionalProperties"] = false;
         return node;
     }

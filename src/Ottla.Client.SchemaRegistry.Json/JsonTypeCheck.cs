@@ -76,6 +76,11 @@ internal sealed class JsonTypeCheck
 
         if (AreDisjoint(derived.EnumValues, registered.EnumValues))
             return $"the schema does not allow the value \"{derived.EnumValues[0]}\". Use [JsonStringEnumMemberName]";
+        return FindForbiddenProperty(type, derived, registered);
+    }
+
+    private string? FindForbiddenProperty(JsonTypeInfo? type, JsonShape derived, JsonShape registered)
+    {
         // A forbidden property is acceptable if the serializer may omit it. Each value is then checked when it is
         // written.
         List<string> forbidden = registered.ForbidsAdditionalProperties
@@ -92,11 +97,8 @@ internal sealed class JsonTypeCheck
     {
         try
         {
-            Enqueue(
-                type.GetJsonSchemaAsNode(new() { TransformSchemaNode = TagWithTypeIndex }),
-                JsonNode.Parse(schema),
-                "$"
-            );
+            var derived = type.GetJsonSchemaAsNode(new() { TransformSchemaNode = TagWithTypeIndex });
+            Enqueue(derived, registered: JsonNode.Parse(schema), path: "$");
             while (_pending.TryDequeue(out var next))
             {
                 if (Compare(new JsonShape(next.Derived), new JsonShape(next.Registered), next.Path) is { } problem)
@@ -150,10 +152,9 @@ internal sealed class JsonTypeCheck
     /// </summary>
     private string? CompareProperties(JsonTypeInfo type, JsonShape derived, JsonShape registered, string path)
     {
-        var comparer =
-            !_isWriting && type.Options.PropertyNameCaseInsensitive
-                ? StringComparer.OrdinalIgnoreCase
-                : StringComparer.Ordinal;
+        // The option PropertyNameCaseInsensitive applies only to reading.
+        var ignoresCase = !_isWriting && type.Options.PropertyNameCaseInsensitive;
+        var comparer = ignoresCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
         var onlyInType = derived.Properties.Keys.Except(registered.Properties.Keys, comparer).ToList();
         var inBoth = derived.Properties.Keys.Except(onlyInType).ToHashSet(comparer);
         foreach (var (name, schema) in registered.Properties)
@@ -178,6 +179,7 @@ internal sealed class JsonTypeCheck
             return null;
         if (_isWriting && registered.Required.Except(derived.Properties.Keys).FirstOrDefault() is { } missing)
             return $"the type lacks the required property \"{missing}\"";
+        // A type that shares no property with the schema is probably the wrong type, or uses other names.
         var areUnrelated =
             inBoth.Count == 0 && onlyInType.Count > 0 && registered.Properties.Count > 0 && !registered.IsIncomplete;
         var isRoot = path == "$";

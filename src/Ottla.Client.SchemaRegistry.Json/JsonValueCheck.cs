@@ -35,14 +35,16 @@ internal sealed class JsonValueCheck(string typeName, string schema)
         var rules = _rules.GetValue(node, static node => new Rules(new JsonShape(node)));
         return value.ValueKind switch
         {
-            JsonValueKind.Number
-                when rules.ForbidsFractions && value.TryGetDecimal(out var number) && !decimal.IsInteger(number) =>
+            JsonValueKind.Number when rules.ForbidsFractions && HasFraction(value) =>
                 ": the value has a fraction, but the schema requires an integer",
             JsonValueKind.Array => FindInItems(value, rules),
             JsonValueKind.Object => FindInProperties(value, rules),
             _ => null,
         };
     }
+
+    private static bool HasFraction(JsonElement number) =>
+        number.TryGetDecimal(out var value) && !decimal.IsInteger(value);
 
     private string? FindInItems(JsonElement array, Rules rules)
     {

@@ -62,9 +62,12 @@ public sealed class ProtobufSerde<T>(SchemaRegistryClient registry, SchemaSerdeO
     /// <param name="known">The imports that have been resolved, by their paths.</param>
     private async Task<RegistrySchema> Resolve(FileDescriptor file, Dictionary<string, SchemaReference> known)
     {
+        // A built-in file needs no reference, unless the application has listed one for it.
         var imports = file.Dependencies.Where(import => !IsBuiltIn(import) || known.ContainsKey(import.Name)).ToList();
-        foreach (var import in imports.Where(import => !known.ContainsKey(import.Name)))
+        foreach (var import in imports)
         {
+            if (known.ContainsKey(import.Name))
+                continue;
             var schema = await Resolve(import, known).ConfigureAwait(false);
             if (Options.AutoRegisterSchemas)
                 await Registry.RegisterAsync(import.Name, schema, Options.NormalizeSchemas).ConfigureAwait(false);

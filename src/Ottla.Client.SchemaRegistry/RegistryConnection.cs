@@ -31,10 +31,8 @@ internal sealed class RegistryConnection : IDisposable
         _urls = Array.ConvertAll(options.Url.Split(',', StringSplitOptions.TrimEntries), ParseUrl);
         if ((options.Username is null) != (options.Password is null))
             throw new ArgumentException("Set both Username and Password.");
-        if (
-            options.CaCertificatePem is not null
-            && (options.HttpHandler is not null || _urls.Any(url => url.Scheme != "https"))
-        )
+        var ignoresCaCertificate = options.HttpHandler is not null || _urls.Any(url => url.Scheme != "https");
+        if (options.CaCertificatePem is not null && ignoresCaCertificate)
             throw new ArgumentException(
                 "CaCertificatePem has no effect with an HttpHandler or with a URL that does not use https."
             );
@@ -85,10 +83,8 @@ internal sealed class RegistryConnection : IDisposable
                 // a retry does not fix.
                 var completedRounds = (failures + 1) / _urls.Length;
                 var isTlsFailure = failed.InnerException?.InnerException is AuthenticationException;
-                if (
-                    completedRounds > 0
-                    && (isTlsFailure || TimeProvider.System.GetElapsedTime(started) >= _retryTimeout)
-                )
+                var hasTimedOut = TimeProvider.System.GetElapsedTime(started) >= _retryTimeout;
+                if (completedRounds > 0 && (isTlsFailure || hasTimedOut))
                     throw;
                 var backoff = TimeSpan.FromMilliseconds(Math.Min(BackoffMaxMs, completedRounds * BackoffStepMs));
                 await Task.Delay(backoff, TimeProvider.System, cancellationToken).ConfigureAwait(false);

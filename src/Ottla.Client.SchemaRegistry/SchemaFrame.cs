@@ -31,10 +31,8 @@ internal readonly record struct SchemaFrame(SchemaKey Schema, ReadOnlyMemory<byt
             return Split(data);
 
         // A header can hold Protobuf's message indexes after the ID. They belong in front of the payload.
-        return frame with
-        {
-            Payload = frame.Payload.IsEmpty ? data : (byte[])[.. frame.Payload.Span, .. data.Span],
-        };
+        var payload = frame.Payload.IsEmpty ? data : (byte[])[.. frame.Payload.Span, .. data.Span];
+        return new SchemaFrame(frame.Schema, payload);
     }
 
     public static void WritePrefix(int id, IBufferWriter<byte> destination, KafkaSerializationContext context)

@@ -88,11 +88,10 @@ internal static class ConfigurationKeys
             warnings.Add(
                 $"The value of {section.Path} has no effect, because it is a section. Its keys are {string.Join(", ", names)}."
             );
-        foreach (
-            var key in section.GetChildren().Where(key => !names.Contains(key.Key, StringComparer.OrdinalIgnoreCase))
-        )
+        foreach (var key in section.GetChildren())
         {
-            if (confluent.WasApplied(key))
+            var isOption = names.Contains(key.Key, StringComparer.OrdinalIgnoreCase);
+            if (isOption || confluent.WasApplied(key))
                 continue;
             var suggestion = FindSimilarName(key.Key, names);
             // A misspelled Protocol is an error, because the client would otherwise connect in plaintext.

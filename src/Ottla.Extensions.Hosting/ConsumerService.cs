@@ -42,12 +42,7 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
         var client = services.GetClientService<IKafkaClient>(handler.ClientKey);
-        if (handler.Kind != HandlerKind.Queue)
-            _members.Add(CreateConsumer(client));
-        else
-            _members.AddRange(Enumerable.Range(0, _options.MaxConcurrency).Select(_ => CreateQueueWorker(client)));
-        if (_options.RetryTopics.Count > 0)
-            _members.Add(CreateRetryConsumer(client));
+        CreateMembers(client);
         if (_options.DeadLetterTopic is not null || _options.RetryTopics.Count > 0)
             _failedRecordWriter = new FailedRecordWriter(client, handler.GroupId, _log);
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
@@ -96,27 +91,22 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
         }
     }
 
+    private void CreateMembers(IKafkaClient client)
+    {
+        if (handler.Kind == HandlerKind.Queue)
+            _members.AddRange(Enumerable.Range(0, _options.MaxConcurrency).Select(_ => CreateQueueWorker(client)));
+        else
+            _members.Add(CreateConsumer(client));
+        if (_options.RetryTopics.Count > 0)
+            _members.Add(CreateRetryConsumer(client));
+    }
+
+    /// <summary>Runs one member until the host stops. If it fails, it stops the other members too.</summary>
     private async Task RunMember(Member member, CancellationTokenSource stopping)
     {
         try
         {
-            // A retry uses the records that are being handled to detect that a rebalance has revoked them. Share
-            // consumers and custom consumer types do not track them, so the value is null there.
-            var recordsInProgress = (member.Consumer as KafkaConsumer<TKey, TValue>)?.Current;
-            var retryWaiter = new RetryWaiter<TKey, TValue>(
-                recordsInProgress,
-                services.GetService<TimeProvider>() ?? TimeProvider.System,
-                stopping.Token
-            );
-            var processor = new RecordProcessor<TKey, TValue>(
-                services,
-                handler,
-                _failedRecordWriter,
-                retryWaiter,
-                _log,
-                stopping.Token,
-                _handlerCancellation.Token
-            );
+            var processor = CreateProcessor(member, stopping.Token);
             await member.Read(processor, stopping.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
@@ -138,6 +128,16 @@ internal sealed class ConsumerService<TKey, TValue>(IServiceProvider services, H
             // A failed commit is ignored here: the client has logged it, and those records are redelivered.
             await member.Close(_handlerCancellation.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    private RecordProcessor<TKey, TValue> CreateProcessor(Member member, CancellationToken stopping)
+    {
+        // A retry uses the records that are being handled to detect that a rebalance has revoked them. Share consumers
+        // and custom consumer types do not track them, so the value is null there.
+        var recordsInProgress = (member.Consumer as KafkaConsumer<TKey, TValue>)?.Current;
+        var time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+        var retryWaiter = new RetryWaiter<TKey, TValue>(recordsInProgress, time, stopping);
+        return new(services, handler, _failedRecordWriter, retryWaiter, _log, stopping, _handlerCancellation.Token);
     }
 
     private void Configure(KafkaConsumerOptions<TKey, TValue> consumer)

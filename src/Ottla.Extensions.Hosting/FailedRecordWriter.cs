@@ -71,19 +71,7 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
         headers[DeadLetterHeaders.Omitted] = "value";
         var withoutValue = new RawMessage(topic, record.RawKey, Array.Empty<byte>()) { Headers = headers };
         if (!await SendUnlessTooLarge(_producer, withoutValue, cancellationToken).ConfigureAwait(false))
-        {
-            // The key or the headers are still too large, so keep only the headers that identify the original.
-            var origin = new KafkaHeaders { [DeadLetterHeaders.Omitted] = "record" };
-            foreach (var name in OriginHeaders)
-                origin[name] = headers[name];
-
-            // A compacted topic requires a key and keeps only one record per key, so the key must be unique. It is the
-            // original's position, such as "orders-0@42".
-            var key = Encoding.UTF8.GetBytes(record.ToString());
-            await _producer
-                .SendAsync(new(topic, key, Array.Empty<byte>()) { Headers = origin }, cancellationToken)
-                .ConfigureAwait(false);
-        }
+            await _producer.SendAsync(OriginOnly(topic, record, headers), cancellationToken).ConfigureAwait(false);
 
         HostingLog.LogTooLarge(
             log,
@@ -100,6 +88,26 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
         await _producer.DisposeAsync().ConfigureAwait(false);
         if (_compressingProducer.IsValueCreated)
             await _compressingProducer.Value.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// The last resort if even the key or the headers are too large: a record with only the headers that identify the
+    /// original.
+    /// </summary>
+    private static RawMessage OriginOnly<TKey, TValue>(
+        string topic,
+        KafkaRecord<TKey, TValue> record,
+        KafkaHeaders headers
+    )
+    {
+        var origin = new KafkaHeaders { [DeadLetterHeaders.Omitted] = "record" };
+        foreach (var name in OriginHeaders)
+            origin[name] = headers[name];
+
+        // A compacted topic requires a key and keeps only one record per key, so the key must be unique. It is the
+        // original's position, such as "orders-0@42".
+        var key = Encoding.UTF8.GetBytes(record.ToString());
+        return new(topic, key, Array.Empty<byte>()) { Headers = origin };
     }
 
     private static RawProducer CreateProducer(IKafkaClient client, bool compresses) =>
@@ -156,9 +164,8 @@ internal sealed class FailedRecordWriter(IKafkaClient client, string groupId, IL
 
         headers[DeadLetterHeaders.Group] = groupId;
         headers[DeadLetterHeaders.ExceptionType] = error.GetType().FullName;
-        headers[DeadLetterHeaders.ExceptionMessage] = error.Message[
-            ..Math.Min(error.Message.Length, ExceptionMessageCharsMax)
-        ];
+        var message = error.Message;
+        headers[DeadLetterHeaders.ExceptionMessage] = message[..Math.Min(message.Length, ExceptionMessageCharsMax)];
         return headers;
     }
 }

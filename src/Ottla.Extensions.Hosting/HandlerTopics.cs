@@ -22,7 +22,9 @@ internal sealed record HandlerTopics(
         var registered = services.Where(service => service.ServiceType == typeof(HandlerTopics));
         foreach (var other in registered.Select(service => (HandlerTopics)service.ImplementationInstance!))
         {
-            if (other.ClientKey != ClientKey || other.GroupId != GroupId || other.Topics.SetEquals(Topics))
+            // Registrations for the same topics are instances of one consumer, so they may share retry topics.
+            var isSameGroup = other.ClientKey == ClientKey && other.GroupId == GroupId;
+            if (!isSameGroup || other.Topics.SetEquals(Topics))
                 continue;
             var shared = RetryTopics.FirstOrDefault(other.Reads) ?? other.RetryTopics.FirstOrDefault(Reads);
             if (shared is null)

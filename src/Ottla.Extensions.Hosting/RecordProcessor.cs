@@ -205,10 +205,7 @@ internal sealed class RecordProcessor<TKey, TValue>(
                     continue;
                 }
 
-                if (nextRetry is null)
-                    LogDeadLetter(log, failure.Error, handler.GroupId, record.ToString(), topic);
-                else
-                    LogRetryTopic(log, failure.Error, handler.GroupId, record.ToString(), topic);
+                LogWritten(record, failure, topic, isDeadLetter: nextRetry is null);
                 return;
             }
             catch (BrokerException failed) when (failed.IsRetriable)
@@ -224,6 +221,14 @@ internal sealed class RecordProcessor<TKey, TValue>(
                     return;
             }
         }
+    }
+
+    private void LogWritten(KafkaRecord<TKey, TValue> record, Failure failure, string topic, bool isDeadLetter)
+    {
+        if (isDeadLetter)
+            LogDeadLetter(log, failure.Error, handler.GroupId, record.ToString(), topic);
+        else
+            LogRetryTopic(log, failure.Error, handler.GroupId, record.ToString(), topic);
     }
 
     /// <summary>

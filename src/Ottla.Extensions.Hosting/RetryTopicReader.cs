@@ -28,7 +28,8 @@ internal sealed class RetryTopicReader<TKey, TValue>(
             var partition = record.TopicPartition;
             var age = DateTimeOffset.UtcNow - record.Timestamp;
             var wait = delays[record.Topic] - (age > TimeSpan.Zero ? age : TimeSpan.Zero);
-            var isDue = wait <= TimeSpan.Zero || _delayedOffsets.GetValueOrDefault(partition, -1) == record.Offset;
+            var hasWaitedAlready = _delayedOffsets.GetValueOrDefault(partition, -1) == record.Offset;
+            var isDue = wait <= TimeSpan.Zero || hasWaitedAlready;
             if (isDue)
             {
                 await processor.Process(record).ConfigureAwait(false);
