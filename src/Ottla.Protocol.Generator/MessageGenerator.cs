@@ -59,27 +59,26 @@ public sealed class MessageGenerator : IIncrementalGenerator
         if (files.Length == 0)
             return;
         // The tables find APIs and metadata records by their numeric keys, which must be unique within each kind.
-        var keyedFiles = files
-            .Where(file =>
-                file.Schema is { Kind: SchemaKind.Api } or { Kind: SchemaKind.Record, Family: Family.Metadata }
-            )
-            .ToList();
+        var keyedFiles = files.Where(file => IsInTables(file.Schema));
         var unique = new List<Schema>();
-        foreach (var group in keyedFiles.GroupBy(file => (file.Schema!.Kind, file.Schema.Key)))
+        foreach (var sameKey in keyedFiles.GroupBy(file => (file.Schema!.Kind, file.Schema.Key)))
         {
-            unique.Add(group.First().Schema!);
-            foreach (var file in group.Skip(1))
-            {
-                var keyOwner = group.First();
-                var text =
-                    $"key {group.Key.Key} of '{file.Schema!.Name}' is taken by '{keyOwner.Schema!.Name}' ({keyOwner.Path})";
-                context.ReportDiagnostic(
-                    Diagnostics.Create(
-                        new Problem(Diagnostics.DuplicateKey, file.Path, Line: 0, Column: 0, Length: 1, text)
-                    )
-                );
-            }
+            var keyOwner = sameKey.First();
+            unique.Add(keyOwner.Schema!);
+            foreach (var duplicate in sameKey.Skip(1))
+                context.ReportDiagnostic(DuplicateKeyError(duplicate, keyOwner));
         }
         context.AddSource("Tables.g.cs", TableEmitter.Emit(unique));
+    }
+
+    private static bool IsInTables(Schema? schema) =>
+        schema is { Kind: SchemaKind.Api } or { Kind: SchemaKind.Record, Family: Family.Metadata };
+
+    private static Diagnostic DuplicateKeyError(ParsedFile file, ParsedFile keyOwner)
+    {
+        var text =
+            $"key {file.Schema!.Key} of '{file.Schema.Name}' is taken by '{keyOwner.Schema!.Name}' ({keyOwner.Path})";
+        var problem = new Problem(Diagnostics.DuplicateKey, file.Path, Line: 0, Column: 0, Length: 1, text);
+        return Diagnostics.Create(problem);
     }
 }

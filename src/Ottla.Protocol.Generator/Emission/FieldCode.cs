@@ -94,10 +94,8 @@ internal static class FieldCode
             return ReadAs(field, flexibleExpression, nullable: false);
         if (field.NullableVersions.Covers(reachableVersions))
             return ReadAs(field, flexibleExpression, nullable: true);
-        var (nullableRead, nonNullableRead) = (
-            ReadAs(field, flexibleExpression, nullable: true),
-            ReadAs(field, flexibleExpression, nullable: false)
-        );
+        var nullableRead = ReadAs(field, flexibleExpression, nullable: true);
+        var nonNullableRead = ReadAs(field, flexibleExpression, nullable: false);
         return $"{VersionCondition(field.NullableVersions, reachableVersions)} ? {nullableRead} : {nonNullableRead}";
     }
 

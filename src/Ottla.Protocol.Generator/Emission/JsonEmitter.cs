@@ -33,7 +33,7 @@ internal sealed class JsonEmitter(CodeWriter code, Message message, Structure st
         var conditions = new List<string>();
         if (FieldCode.VersionCondition(field.Versions, _present) is { } versions)
             conditions.Add(versions);
-        if (field.Tag >= 0)
+        if (field.IsTagged)
             conditions.Add($"({FieldCode.DiffersFromDefault(field)})");
         code.Open(conditions.Count > 0 ? $"if ({string.Join(" && ", conditions)})" : "");
         code.Line($"json.Name(\"{char.ToLowerInvariant(field.Name[0])}{field.Name.Substring(1)}\");");

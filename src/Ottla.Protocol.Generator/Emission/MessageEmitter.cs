@@ -47,6 +47,22 @@ internal static class MessageEmitter
         if (HasThrottleTime(message))
             interfaces += ", IThrottledResponse";
         code.Open($"public sealed partial class {message.Name} : {interfaces}");
+        EmitMessageConstants(code, schema, message, errorField);
+        new StructureEmitter(code, message, message.Root, withJson).EmitMembers();
+        // The first structure is the root, which was emitted above.
+        foreach (var structure in message.Structures.Skip(1))
+        {
+            code.Line();
+            code.Open($"public sealed class {structure.Name}");
+            new StructureEmitter(code, message, structure, withJson).EmitMembers();
+            code.Close();
+        }
+        code.Close();
+    }
+
+    /// <summary>Emits the properties that describe the message type: its version ranges and its key.</summary>
+    private static void EmitMessageConstants(CodeWriter code, Schema schema, Message message, Field? errorField)
+    {
         code.Line($"public static VersionRange Versions => {VersionRangeExpression(message.Versions)};");
         code.Line();
         code.Line(
@@ -60,9 +76,8 @@ internal static class MessageEmitter
         }
         if (errorField is not null)
         {
-            code.Line(
-                $"VersionRange IErrorResponse.ErrorVersions => {VersionRangeExpression(errorField.Versions.Intersect(message.Versions))};"
-            );
+            var errorVersions = errorField.Versions.Intersect(message.Versions);
+            code.Line($"VersionRange IErrorResponse.ErrorVersions => {VersionRangeExpression(errorVersions)};");
             code.Line();
         }
         if (schema.Kind == SchemaKind.Record)
@@ -70,16 +85,6 @@ internal static class MessageEmitter
             code.Line($"public static short RecordKey => {schema.Key};");
             code.Line();
         }
-        new StructureEmitter(code, message, message.Root, withJson).EmitMembers();
-        // The first structure is the root, which was emitted above.
-        foreach (var structure in message.Structures.Skip(1))
-        {
-            code.Line();
-            code.Open($"public sealed class {structure.Name}");
-            new StructureEmitter(code, message, structure, withJson).EmitMembers();
-            code.Close();
-        }
-        code.Close();
     }
 
     /// <summary>

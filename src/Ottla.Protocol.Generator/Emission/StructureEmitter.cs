@@ -93,8 +93,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
             code.Line($"var flexible = version >= {_flexibleVersions.Min};");
         foreach (var field in UntaggedFields)
         {
-            var line =
-                $"read.{FieldCode.StorageName(field)} = {FieldCode.ReadExpression(field, FlexibleExpression, field.Versions.Intersect(_presentVersions))};";
+            var value = FieldCode.ReadExpression(field, FlexibleExpression, field.Versions.Intersect(_presentVersions));
+            var line = $"read.{FieldCode.StorageName(field)} = {value};";
             var condition = FieldCode.VersionCondition(field.Versions, _presentVersions);
             code.Line(condition is null ? line : $"if ({condition}) {line}");
         }
@@ -119,18 +119,17 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         var count = NeedsFlexibleVariable ? "flexible ? reader.ReadTagCount() : 0" : "reader.ReadTagCount()";
         code.Open($"for (var tags = {count}; tags > 0; tags--)");
         code.Line("var tag = reader.ReadTag(out var end);");
-        var isFirstBranch = true;
+        var elsePrefix = "";
         foreach (var field in TaggedFields)
         {
             var condition = FieldCode.VersionCondition(field.Versions, _flexibleVersions);
             var guard = condition is null ? $"tag == {field.Tag}" : $"tag == {field.Tag} && {condition}";
-            var value = FieldCode.ReadExpression(field, "true", field.Versions.Intersect(_presentVersions));
-            code.Line($"{(isFirstBranch ? "" : "else ")}if ({guard}) read.{FieldCode.StorageName(field)} = {value};");
-            isFirstBranch = false;
+            var fieldVersions = field.Versions.Intersect(_presentVersions);
+            var value = FieldCode.ReadExpression(field, flexibleExpression: "true", fieldVersions);
+            code.Line($"{elsePrefix}if ({guard}) read.{FieldCode.StorageName(field)} = {value};");
+            elsePrefix = "else ";
         }
-        code.Line(
-            $"{(isFirstBranch ? "" : "else ")}read.UnknownTags = reader.KeepUnknownTag(read.UnknownTags, tag, end);"
-        );
+        code.Line($"{elsePrefix}read.UnknownTags = reader.KeepUnknownTag(read.UnknownTags, tag, end);");
         code.Line("reader.EndTag(end);");
         code.Close();
     }
@@ -218,7 +217,7 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
             var guard = condition is null ? differs : $"{condition} && {differs}";
             code.Open($"if ({guard})");
             code.Line($"tags.Begin({field.Tag});");
-            code.Line(FieldCode.WriteStatement(field, "true"));
+            code.Line(FieldCode.WriteStatement(field, flexibleExpression: "true"));
             code.Line("tags.End();");
             code.Close();
         }

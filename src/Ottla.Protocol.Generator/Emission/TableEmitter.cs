@@ -16,15 +16,10 @@ internal static class TableEmitter
         code.Line();
         code.Line("namespace Ottla.Protocol.Wire;");
         code.Line();
-        EmitApis(code, schemas.Where(schema => schema.Kind == SchemaKind.Api).OrderBy(schema => schema.Key).ToList());
+        var byKey = schemas.OrderBy(schema => schema.Key).ToList();
+        EmitApis(code, byKey.FindAll(schema => schema.Kind == SchemaKind.Api));
         code.Line();
-        EmitRecords(
-            code,
-            schemas
-                .Where(schema => schema is { Kind: SchemaKind.Record, Family: Family.Metadata })
-                .OrderBy(schema => schema.Key)
-                .ToList()
-        );
+        EmitRecords(code, byKey.FindAll(schema => schema is { Kind: SchemaKind.Record, Family: Family.Metadata }));
         return code.ToString();
     }
 
@@ -37,12 +32,8 @@ internal static class TableEmitter
         {
             var request = api.Messages.First(message => message.Section == SectionKind.Request);
             var response = api.Messages.First(message => message.Section == SectionKind.Response);
-            var versions = string.Join(
-                ", ",
-                new[] { request.Versions, response.Versions, request.FlexibleVersions }.Select(
-                    MessageEmitter.VersionRangeExpression
-                )
-            );
+            Versions[] ranges = [request.Versions, response.Versions, request.FlexibleVersions];
+            var versions = string.Join(", ", ranges.Select(MessageEmitter.VersionRangeExpression));
             var flags = $"{Flag(api.ServedByBroker)}, {Flag(api.ServedByController)}, {Flag(request.LatestUnstable)}";
             code.Line($"    new(ApiKey.{api.Name}, \"{api.Name}\", {versions}, {flags}),");
         }

@@ -17,7 +17,7 @@ internal readonly record struct Versions(int Min, int Max)
 
     public bool Contains(int version) => version >= Min && version <= Max;
 
-    public bool Covers(Versions other) => other.IsEmpty || Min <= other.Min && Max >= other.Max;
+    public bool Covers(Versions other) => other.IsEmpty || (Min <= other.Min && Max >= other.Max);
 
     public Versions Intersect(Versions other)
     {

@@ -22,7 +22,7 @@ internal sealed class EncodedSizes(IReadOnlyDictionary<string, StructureDraft> s
         // In a flexible version, the count of tagged fields takes at least one byte.
         var bytes = compact ? 1 : 0;
         foreach (var (field, structure) in draft.Fields)
-            if (field.Tag < 0 && field.Versions.Contains(version))
+            if (!field.IsTagged && field.Versions.Contains(version))
                 bytes += MinSizeOf(field, structure, version, compact);
         return bytes;
     }
@@ -54,6 +54,7 @@ internal sealed class EncodedSizes(IReadOnlyDictionary<string, StructureDraft> s
             case Scalar.Records:
                 return compact ? 1 : 4;
             default:
+                // A null structure is only its presence byte.
                 return field.IsNullable ? 1 : MinSizeOf(structures[structure!.Name], version);
         }
     }

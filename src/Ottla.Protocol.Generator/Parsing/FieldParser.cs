@@ -42,19 +42,9 @@ internal static class FieldParser
                 $"'{name.Text}' is not a name: a capital letter, then letters and digits"
             );
         var @default = tokens.TryConsume("=") ? tokens.Next("a default") : null;
-        return ParseModifiers(
-            tokens,
-            new RawField(
-                name,
-                type,
-                versions.Intersect(messageVersions),
-                @default,
-                tag: -1,
-                tagAt: default,
-                ignorable: false
-            ),
-            problems
-        );
+        var fieldVersions = versions.Intersect(messageVersions);
+        var untagged = new RawField(name, type, fieldVersions, @default, tag: -1, tagAt: default, ignorable: false);
+        return ParseModifiers(tokens, untagged, problems);
     }
 
     private static RawField ParseModifiers(TokenReader tokens, RawField field, ProblemList problems)

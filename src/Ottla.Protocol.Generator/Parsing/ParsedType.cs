@@ -71,7 +71,7 @@ internal readonly record struct ParsedType(Scalar Scalar, bool IsArray, string S
         versions = Versions.None;
         if (text[0] != '(' || text[text.Length - 1] != ')')
             return false;
-        return VersionText.TryRead(text.Substring(1, text.Length - 2), null, out versions);
+        return VersionText.TryRead(text.Substring(1, text.Length - 2), all: null, out versions);
     }
 
     private bool Validate(Token token, ProblemList problems)

@@ -285,7 +285,7 @@ internal sealed class SchemaParser
             return null;
         // A section defines the message's last version, so an open range such as `2+` has no meaning here.
         var isOpenRange = range.Text.EndsWith("+", StringComparison.Ordinal);
-        if (!VersionText.TryRead(range.Text, null, out var versions) || isOpenRange)
+        if (!VersionText.TryRead(range.Text, all: null, out var versions) || isOpenRange)
         {
             _problems.Add(
                 Diagnostics.BadVersions,
@@ -294,6 +294,12 @@ internal sealed class SchemaParser
             );
             return null;
         }
+        return ReadSectionOptions(reader, kind, head, versions);
+    }
+
+    /// <summary>Parses the rest of a section's header, such as `, flexible 2+, latest unstable`.</summary>
+    private RawSection ReadSectionOptions(TokenReader reader, SectionKind kind, Token head, Versions versions)
+    {
         var flexible = Versions.None;
         var isLatestUnstable = false;
         while (reader.TryConsume(","))

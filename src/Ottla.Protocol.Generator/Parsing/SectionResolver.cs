@@ -32,14 +32,11 @@ internal sealed class SectionResolver
     {
         var root = new StructureDraft(_section.Head, _messageName, _section.Fields) { ClassName = _messageName };
         _draftsRootFirst.Add(root);
-        DeclareNestedStructures(_section.Fields);
-        foreach (var structure in _section.Structures)
-            if (TryDeclare(structure.Name, structure.Name.Text, structure.Fields))
-                DeclareNestedStructures(structure.Fields);
+        DeclareAllStructures();
         NameClasses();
         foreach (var draft in _draftsRootFirst)
             ResolveFields(draft);
-        if (!_problems.IsEmpty || !TryPropagateVersions(root, _section.Versions, []))
+        if (!_problems.IsEmpty || !TryPropagateVersions(root, _section.Versions, ancestors: []))
             return null;
         foreach (var draft in _draftsRootFirst.Where(draft => draft.PresentVersions.IsEmpty))
             _problems.Add(
@@ -59,6 +56,17 @@ internal sealed class SectionResolver
             _section.LatestUnstable,
             EquatableArray.From(_draftsRootFirst.Select(draft => draft.Build(sizes.Min(draft))))
         );
+    }
+
+    /// <summary>Declares the inline structures of the message, and then each `struct` with its inline ones.</summary>
+    private void DeclareAllStructures()
+    {
+        DeclareNestedStructures(_section.Fields);
+        foreach (var structure in _section.Structures)
+        {
+            if (TryDeclare(structure.Name, structure.Name.Text, structure.Fields))
+                DeclareNestedStructures(structure.Fields);
+        }
     }
 
     /// <summary>Declares the structures that are defined inline, by fields indented below another field.</summary>
