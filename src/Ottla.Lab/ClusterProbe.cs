@@ -17,6 +17,8 @@ internal sealed class ClusterProbe(CliContext context, string? clientFile = null
     /// <summary>Long enough for a node that has just started, and short enough for a user at the prompt.</summary>
     private const string TimeoutMs = "5000";
 
+    private const int ExamplesMax = 5;
+
     public async Task<int> CountNodes(IReadOnlyList<string> addresses, CancellationToken cancellation)
     {
         try
@@ -67,10 +69,11 @@ internal sealed class ClusterProbe(CliContext context, string? clientFile = null
             return text.Append(". All replicas are in sync.").ToString();
         var examples = string.Join(
             ", ",
-            underReplicated.Take(5).Select(entry => $"{entry.Topic}-{entry.Partition.Index}")
+            underReplicated.Take(ExamplesMax).Select(entry => $"{entry.Topic}-{entry.Partition.Index}")
         );
         text.Append($". Under-replicated: {examples}");
-        text.Append(underReplicated.Count > 5 ? $" and {underReplicated.Count - 5} more." : ".");
+        var omitted = underReplicated.Count - ExamplesMax;
+        text.Append(omitted > 0 ? $" and {omitted} more." : ".");
         return text.ToString();
     }
 

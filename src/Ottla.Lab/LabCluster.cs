@@ -128,21 +128,7 @@ internal sealed class LabCluster : IDisposable
     {
         var text = new StringBuilder();
         foreach (var node in Nodes)
-        {
-            var description = node.State switch
-            {
-                NodeState.Running when node.Disk == DiskSpeed.Slow =>
-                    $"running with a slow disk, process {node.ProcessId}",
-                NodeState.Running when node.Disk == DiskSpeed.Hung =>
-                    $"running with a hung disk, process {node.ProcessId}",
-                NodeState.Running => $"running, process {node.ProcessId}",
-                NodeState.Frozen => $"frozen, process {node.ProcessId}",
-                NodeState.Stopped => "stopped",
-                NodeState.Killed => "killed",
-                _ => $"exited with status {node.ExitStatus}; see {node.Plan.OutputFile}",
-            };
-            text.Append($"node {node.Plan.Id}  {node.Plan.Address}  {description}\n");
-        }
+            text.Append($"node {node.Plan.Id}  {node.Plan.Address}  {DescribeState(node)}\n");
 
         // A node with a hung disk has stale metadata, so query only the nodes with the best disk speed. The speeds sort
         // as normal, slow, hung.
@@ -157,6 +143,18 @@ internal sealed class LabCluster : IDisposable
         );
         return text.ToString();
     }
+
+    private static string DescribeState(LabNode node) =>
+        node.State switch
+        {
+            NodeState.Running when node.Disk == DiskSpeed.Slow => $"running with a slow disk, process {node.ProcessId}",
+            NodeState.Running when node.Disk == DiskSpeed.Hung => $"running with a hung disk, process {node.ProcessId}",
+            NodeState.Running => $"running, process {node.ProcessId}",
+            NodeState.Frozen => $"frozen, process {node.ProcessId}",
+            NodeState.Stopped => "stopped",
+            NodeState.Killed => "killed",
+            _ => $"exited with status {node.ExitStatus}; see {node.Plan.OutputFile}",
+        };
 }
 
 /// <summary>Queries the lab's nodes over the network.</summary>

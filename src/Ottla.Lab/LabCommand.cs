@@ -64,11 +64,8 @@ internal sealed record LabCommand(LabAction Action, int Node = 0)
 
         if (!needsNode)
             return new LabCommand(action);
-        if (
-            int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out var node)
-            && node >= 1
-            && node <= nodeCount
-        )
+        var isNumber = int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out var node);
+        if (isNumber && node >= 1 && node <= nodeCount)
             return new LabCommand(action, node);
         problem = $"There is no node '{words[1]}': nodes are numbered from 1 to {nodeCount}.";
         return null;

@@ -91,6 +91,7 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             ',',
             Nodes.Where(other => other.IsController).Select(other => $"{other.Id}@{Host}:{other.ControllerPort}")
         );
+        var clientListenerName = Security is null ? "PLAINTEXT" : SecuritySetup.ClientListener;
         var controllerListener = node.IsController ? $",CONTROLLER://{Host}:{node.ControllerPort}" : "";
         var minIsr = Math.Max(1, ReplicationFactor - 1);
         return $"""
@@ -99,9 +100,7 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
             node.id={node.Id}
             controller.quorum.voters={voters}
             controller.listener.names=CONTROLLER
-            listeners={(
-                Security is null ? "PLAINTEXT" : SecuritySetup.ClientListener
-            )}://{Host}:{node.ClientPort}{controllerListener}
+            listeners={clientListenerName}://{Host}:{node.ClientPort}{controllerListener}
             log.dirs={node.DataDirectory}
             default.replication.factor={ReplicationFactor}
             min.insync.replicas={minIsr}
@@ -148,18 +147,22 @@ internal sealed record LabPlan(string Directory, IReadOnlyList<NodePlan> Nodes)
                 words = words[..^1];
             }
 
-            if (
-                words.Length != 4
-                || !TryParsePort(words[1], out var client)
-                || !TryParsePort(words[2], out var controller)
-                || !TryParsePort(words[3], out var http)
-            )
+            if (ParsePorts(words) is not { } nodePorts)
                 return null;
-            ports.Add(new NodePorts(client, controller, http));
+            ports.Add(nodePorts);
         }
 
         var isValid = ports.Count is > 0 and <= NodesMax && controllerCount > 0;
         return isValid ? Create(directory, ports, controllerCount) : null;
+    }
+
+    private static NodePorts? ParsePorts(string[] words)
+    {
+        if (words is not [_, var clientText, var controllerText, var httpText])
+            return null;
+        if (!TryParsePort(clientText, out var client) || !TryParsePort(controllerText, out var controller))
+            return null;
+        return TryParsePort(httpText, out var http) ? new NodePorts(client, controller, http) : null;
     }
 
     private static NodePlan NodeOf(string directory, int id, NodePorts ports, bool isController) =>

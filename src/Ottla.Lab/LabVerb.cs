@@ -122,10 +122,7 @@ public sealed class LabVerb(
                 keepDirectory = args[++index];
             else if (args[index].StartsWith("--keep=", StringComparison.Ordinal))
                 keepDirectory = args[index]["--keep=".Length..];
-            else if (
-                nodeCount is null
-                && int.TryParse(args[index], NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-            )
+            else if (nodeCount is null && TryParseNumber(args[index], out var count))
             {
                 if (count is < 1 or > LabPlan.NodesMax)
                     return $"A lab has from 1 to {LabPlan.NodesMax} nodes, not {count}.";
@@ -137,6 +134,9 @@ public sealed class LabVerb(
 
         return keepDirectory is { Length: 0 } ? "--keep needs a directory." : null;
     }
+
+    private static bool TryParseNumber(ReadOnlySpan<char> text, out int number) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
 
     private async Task<int> SendToRunningLab(string line, CliContext context)
     {
@@ -180,9 +180,7 @@ public sealed class LabVerb(
         if (!files.FileExists(CommandPortFile))
             return null;
         var text = Encoding.UTF8.GetString(files.ReadAll(CommandPortFile, SmallFileBytesMax));
-        return int.TryParse(text.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            ? port
-            : null;
+        return TryParseNumber(text.AsSpan().Trim(), out var port) ? port : null;
     }
 
     /// <summary>
@@ -291,25 +289,43 @@ public sealed class LabVerb(
     )
     {
         var file = LabPlan.PlanFilePath(directory);
-        var security = new SecuritySetup(directory, context);
         // An empty placeholder, for the error returns.
         plan = LabPlan.Create(directory, []);
-        if (context.Files.FileExists(file))
-        {
-            var planText = Encoding.UTF8.GetString(context.Files.ReadAll(file, SmallFileBytesMax));
-            if (LabPlan.Parse(directory, planText) is not { } savedPlan)
-                return $"{file} is not a valid lab file. Nothing was changed.";
-            plan = PortAllocator.AssignRegistryPorts(context.Transport, savedPlan) with
-            {
-                Security = security.Exists ? security : null,
-            };
-            if (secure && !security.Exists)
-                return $"The lab in {directory} was created without --secure.";
-            return nodeCount is { } requested && requested != savedPlan.Nodes.Count
-                ? $"The lab in {directory} has {savedPlan.Nodes.Count} nodes, not {requested}."
-                : null;
-        }
+        return context.Files.FileExists(file)
+            ? LoadPlan(directory, nodeCount, secure, context, ref plan)
+            : CreatePlan(directory, nodeCount, secure, context, ref plan);
+    }
 
+    /// <summary>Resumes a lab that `--keep` has saved. Returns an error message or null.</summary>
+    private static string? LoadPlan(string directory, int? nodeCount, bool secure, CliContext context, ref LabPlan plan)
+    {
+        var file = LabPlan.PlanFilePath(directory);
+        var security = new SecuritySetup(directory, context);
+        var planText = Encoding.UTF8.GetString(context.Files.ReadAll(file, SmallFileBytesMax));
+        if (LabPlan.Parse(directory, planText) is not { } savedPlan)
+            return $"{file} is not a valid lab file. Nothing was changed.";
+        plan = PortAllocator.AssignRegistryPorts(context.Transport, savedPlan) with
+        {
+            Security = security.Exists ? security : null,
+        };
+        if (secure && !security.Exists)
+            return $"The lab in {directory} was created without --secure.";
+        if (nodeCount is { } requested && requested != savedPlan.Nodes.Count)
+            return $"The lab in {directory} has {savedPlan.Nodes.Count} nodes, not {requested}.";
+        return null;
+    }
+
+    /// <summary>Chooses the ports of a new lab and saves its plan. Returns an error message or null.</summary>
+    private static string? CreatePlan(
+        string directory,
+        int? nodeCount,
+        bool secure,
+        CliContext context,
+        ref LabPlan plan
+    )
+    {
+        var file = LabPlan.PlanFilePath(directory);
+        var security = new SecuritySetup(directory, context);
         var ports = PortAllocator.Find(context.Transport, nodeCount ?? NodesByDefault);
         if (security.Exists)
             return $"{directory} has the files of another secured cluster. Nothing was changed.";
@@ -337,11 +353,8 @@ public sealed class LabVerb(
     {
         var deadline = context.Time.GetUtcNow() + StartTimeout;
         var addresses = cluster.Plan.Nodes.Select(node => node.Address).ToList();
-        while (
-            context.Time.GetUtcNow() < deadline
-            && !context.Cancelled.IsCancellationRequested
-            && !cluster.QuitRequested.IsCompleted
-        )
+        bool IsInterrupted() => context.Cancelled.IsCancellationRequested || cluster.QuitRequested.IsCompleted;
+        while (context.Time.GetUtcNow() < deadline && !IsInterrupted())
         {
             if (cluster.Nodes.Any(node => node.State == NodeState.Ended))
                 return false;

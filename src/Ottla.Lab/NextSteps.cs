@@ -8,7 +8,8 @@ internal static class NextSteps
     public static string For(LabPlan plan)
     {
         var config = plan.Security is { } security ? $" --command-config {security.AdminFile}" : "";
-        var (first, all) = (plan.Nodes[0].Address + config, plan.BootstrapServers + config);
+        var first = plan.Nodes[0].Address + config;
+        var all = plan.BootstrapServers + config;
         var login = plan.Security is null
             ? ""
             : $"\nLog in to the consoles as {SecuritySetup.DefaultAdmin}, with the password in {plan.Security.AdminFile}.";

@@ -71,11 +71,12 @@ internal static class PortAllocator
             // plan.
             var port = Reserve(transport, FirstRegistryPort + node.Id - 1, reserved);
             while (taken.Contains(port))
-                port = Reserve(transport, 0, reserved);
+                port = Reserve(transport, preferredPort: 0, reserved);
             return port;
         }
     }
 
+    /// <summary>Binds the preferred port, or any free port if it is taken or 0. The caller closes the socket.</summary>
     private static int Reserve(ITransport transport, int preferredPort, List<IServerSocket> reserved)
     {
         IServerSocket socket;

@@ -42,15 +42,7 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
                     files.CreateDirectory(directory);
                 Write(path + PartialSuffix, content, cancellation);
                 files.Rename(path + PartialSuffix, path);
-
-                // Flush every directory up to the root, because the process that created one may have been killed
-                // before flushing it.
-                for (var levels = key.AsSpan().Count('/'); levels >= 0; levels--)
-                {
-                    files.FlushDirectory(directory);
-                    directory = Path.GetDirectoryName(directory)!;
-                }
-
+                FlushDirectoriesUpToRoot(directory, key);
                 return content.Length;
             },
             cancellation
@@ -131,6 +123,19 @@ public sealed class DirectoryStore(IFileSystem files, string root, ILoopSchedule
     public void Dispose()
     {
         // There is nothing to release: the worker threads end when they are idle.
+    }
+
+    /// <summary>
+    /// Flushes every directory from the object's up to the root, because the process that created one may have been
+    /// killed before flushing it.
+    /// </summary>
+    private void FlushDirectoriesUpToRoot(string directory, string key)
+    {
+        for (var levels = key.AsSpan().Count('/'); levels >= 0; levels--)
+        {
+            files.FlushDirectory(directory);
+            directory = Path.GetDirectoryName(directory)!;
+        }
     }
 
     private void ListRecursively(string directory, string prefix, List<StoredObject> objects)

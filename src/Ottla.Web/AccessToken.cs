@@ -13,16 +13,17 @@ public sealed class AccessToken(string token)
 
     /// <summary>Returns a 401 response, or null if the request has the token.</summary>
     /// <param name="authorization">The request's Authorization header.</param>
-    public PlainAnswer? Refuse(string? authorization) =>
-        CryptographicOperations.FixedTimeEquals(SecretOf(authorization), _token)
-            ? null
-            : PlainAnswer.Line(
-                401,
-                "This page requires the header Authorization: Bearer TOKEN, with the value of ottla.http.metrics.token."
-            ) with
-            {
-                Headers = new Dictionary<string, string?> { ["WWW-Authenticate"] = "Bearer" },
-            };
+    public PlainAnswer? Refuse(string? authorization)
+    {
+        if (CryptographicOperations.FixedTimeEquals(SecretOf(authorization), _token))
+            return null;
+
+        var unauthorized = PlainAnswer.Line(
+            401,
+            "This page requires the header Authorization: Bearer TOKEN, with the value of ottla.http.metrics.token."
+        );
+        return unauthorized with { Headers = new Dictionary<string, string?> { ["WWW-Authenticate"] = "Bearer" } };
+    }
 
     private static ReadOnlySpan<byte> SecretOf(string? authorization)
     {
@@ -30,11 +31,11 @@ public sealed class AccessToken(string token)
             return [];
         if (scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase))
             return Encoding.UTF8.GetBytes(value);
+        if (!scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase))
+            return [];
+
         var decoded = new byte[value.Length];
-        if (
-            !scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase)
-            || !Convert.TryFromBase64String(value, decoded, out var length)
-        )
+        if (!Convert.TryFromBase64String(value, decoded, out var length))
             return [];
         var userAndPassword = decoded.AsSpan(0, length);
         var passwordStart = userAndPassword.IndexOf((byte)':') + 1;

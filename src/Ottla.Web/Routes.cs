@@ -66,15 +66,11 @@ public sealed class Routes
         allowedMethods = [];
         if (HttpMethods.IsHead(method))
             method = HttpMethods.Get;
-        if (
-            _routesByExactPath.TryGetValue(path, out var exact)
-            && FindByMethod(exact, method, ref allowedMethods) is { } handler
-        )
-            return handler;
 
         // An exact path that has only other methods does not fall back to a prefix.
-        if (allowedMethods.Count > 0)
-            return null;
+        if (_routesByExactPath.TryGetValue(path, out var exact))
+            return FindByMethod(exact, method, ref allowedMethods);
+
         var matchingPrefixes = _prefixRoutes.FindAll(route => path.StartsWith(route.Path, StringComparison.Ordinal));
         return FindByMethod(matchingPrefixes, method, ref allowedMethods);
     }

@@ -13,23 +13,11 @@ internal static partial class Banner
     {
         var listeners = string.Join(", ", broker.Listeners);
         var directories = string.Join(", ", settings.Node.LogDirs.Select(Path.GetFullPath));
-
-        // A listener is written as NAME://HOST:PORT.
-        var firstListener = broker.Listeners.Count > 0 ? broker.Listeners[0] : null;
-        var address = firstListener is null
-            ? ""
-            : firstListener[(firstListener.IndexOf("//", StringComparison.Ordinal) + 2)..];
         var milliseconds = (int)broker.StartedIn.TotalMilliseconds;
         LogUp(log, Verbs.Version, settings.Node.Id.Value, broker.ClusterId, listeners, milliseconds);
         var partitions = broker.PartitionCount;
         LogData(log, directories, partitions);
-        var isSecured =
-            firstListener is not null
-            && settings.Node.Listeners.Any(listener =>
-                listener.Protocol != SecurityProtocol.Plaintext
-                && firstListener.StartsWith(listener.Name + "://", StringComparison.Ordinal)
-            );
-        var target = isSecured ? $"{address} --command-config CLIENT.properties" : address;
+        var target = broker.Listeners.Count > 0 ? ToolArgumentsFor(broker.Listeners[0], settings.Node) : "";
         if (settings.Node.IsBroker)
             LogTalk(log, target);
         if (broker.RegistryUrl is { } registry)
@@ -42,6 +30,17 @@ internal static partial class Banner
         if (hasConsole)
             LogConsole(log, http);
         LogWeb(log, http);
+    }
+
+    /// <summary>What follows `--bootstrap-server` for a listener that is written as NAME://HOST:PORT.</summary>
+    private static string ToolArgumentsFor(string endpoint, NodeSettings node)
+    {
+        var address = endpoint[(endpoint.IndexOf("//", StringComparison.Ordinal) + "//".Length)..];
+        var isSecured = node.Listeners.Any(listener =>
+            listener.Protocol != SecurityProtocol.Plaintext
+            && endpoint.StartsWith(listener.Name + "://", StringComparison.Ordinal)
+        );
+        return isSecured ? $"{address} --command-config CLIENT.properties" : address;
     }
 
     [LoggerMessage(

@@ -67,14 +67,8 @@ internal sealed class ConsoleArguments
                 return false;
             if (!int.TryParse(part.AsSpan(0, equalsAt), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
                 return false;
-            if (
-                !ushort.TryParse(
-                    part.AsSpan(colonAt + 1),
-                    NumberStyles.None,
-                    CultureInfo.InvariantCulture,
-                    out var port
-                )
-            )
+            var portText = part.AsSpan(colonAt + 1);
+            if (!ushort.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
                 return false;
             addresses[id] = new NodeAddress(part[(equalsAt + 1)..colonAt].Trim('[', ']'), port);
         }

@@ -39,10 +39,10 @@ internal static class HealthCheck
     private static async Task<int> Check(BrokerSettings settings, CancellationToken timeout)
     {
         var node = settings.Node;
-        if (
-            node.BrokerListeners.FirstOrDefault(listener => listener.Protocol == SecurityProtocol.Plaintext) is
-            { } clientListener
-        )
+        var clientListener = node.BrokerListeners.FirstOrDefault(candidate =>
+            candidate.Protocol == SecurityProtocol.Plaintext
+        );
+        if (clientListener is not null)
             return await Tool.Run("cluster", ["cluster-id", "--bootstrap-server", AddressOf(clientListener)]);
         var listener = node.BrokerListeners.Concat(node.ControllerListeners).First();
 

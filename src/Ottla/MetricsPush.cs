@@ -49,19 +49,20 @@ internal static partial class MetricsPush
         {
             return Start(node, settings, otlp, revoked, log);
         }
-        catch (Exception invalid)
-            when (invalid
-                    is FormatException
-                        or ArgumentException
-                        or IOException
-                        or UnauthorizedAccessException
-                        or CryptographicException
-            )
+        catch (Exception invalid) when (IsInvalidSetting(invalid))
         {
             LogInvalid(log, invalid.Message.TrimEnd('.'));
             return null;
         }
     }
+
+    private static bool IsInvalidSetting(Exception failure) =>
+        failure
+            is FormatException
+                or ArgumentException
+                or IOException
+                or UnauthorizedAccessException
+                or CryptographicException;
 
     private static ActivePush Start(
         BrokerServer node,

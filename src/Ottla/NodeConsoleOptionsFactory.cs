@@ -67,10 +67,6 @@ internal sealed class NodeConsoleOptionsFactory(
         if (passwordLogin is null && singleSignOn is null && !usesOwnIdentity)
             return null;
 
-        // The console is given this node's metrics address directly. With HTTPS it must discover the address instead,
-        // because only the advertised name matches the certificate.
-        var listensOnAllAddresses = server.Host is "" or "0.0.0.0" or "::";
-        var ownMetricsAddress = new NodeAddress(listensOnAllAddresses ? "127.0.0.1" : server.Host, server.Port);
         return new ConsoleOptions(
             () => ownClientOptions?.BootstrapServers ?? AddressesOf(plaintextListener),
             new(host.Transport, host.Time, host.Random, host.Fault)
@@ -84,12 +80,24 @@ internal sealed class NodeConsoleOptionsFactory(
             Registry = FindRegistry(),
             IsReadOnly = _node.Console.IsReadOnly,
             Users = _node.Console.Users,
-            Metrics = _node.HttpUsesTls
-                ? []
-                : new Dictionary<int, NodeAddress> { [settings.NodeId.Value] = ownMetricsAddress },
+            Metrics = KnownMetricsAddresses(server),
             MetricsToken = NodePages.TokenOf(settings),
             MetricsTls = _node.HttpUsesTls ? GetMetricsTls : null,
         };
+    }
+
+    /// <summary>
+    /// The console is given this node's metrics address directly. With HTTPS it must discover the address instead,
+    /// because only the advertised name matches the certificate.
+    /// </summary>
+    private Dictionary<int, NodeAddress> KnownMetricsAddresses(WebServer server)
+    {
+        if (_node.HttpUsesTls)
+            return [];
+
+        var listensOnAllAddresses = server.Host is "" or "0.0.0.0" or "::";
+        var address = new NodeAddress(listensOnAllAddresses ? "127.0.0.1" : server.Host, server.Port);
+        return new() { [settings.NodeId.Value] = address };
     }
 
     /// <summary>

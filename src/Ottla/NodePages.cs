@@ -32,13 +32,16 @@ internal static class NodePages
         if (node.Metrics is not { } metrics)
             return PlainAnswer.Line(Unavailable, node.Missing ?? "The node has not started yet.");
         var names = ParseMetricNames(query);
-        return new PlainAnswer(200, NodeMetrics.ContentType, async (body, cancellation) =>
+        var headers = new Dictionary<string, string?> { [ConsoleRoutes.IdentityHeader] = node.Identity };
+        return new PlainAnswer(200, NodeMetrics.ContentType, WriteBody) { Headers = headers };
+
+        async Task WriteBody(Stream body, CancellationToken cancellation)
         {
             await metrics.Write(body, names.Count == 0 ? null : names, cancellation).ConfigureAwait(false);
             // Collect the scrape's garbage now. On an idle node, no collection would run until 4 MiB of garbage had
             // accumulated.
             GC.Collect(0);
-        }) { Headers = new Dictionary<string, string?> { [ConsoleRoutes.IdentityHeader] = node.Identity } };
+        }
     }
 
     /// <summary>Parses `name[]=a&amp;name[]=b`, as in the Prometheus Java client.</summary>

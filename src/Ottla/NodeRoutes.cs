@@ -19,22 +19,18 @@ internal static class NodeRoutes
     /// <param name="console">Null if the node serves no console.</param>
     public static Routes Create(NodeStatus node, ConsoleOptions? console, AccessToken? token, ILoggerFactory logs)
     {
-        var routes = new Routes().AddSegments(
-            () => node.Identity,
-            topic =>
-                [
-                    .. node.Segments(topic)
-                        .Select(found => new SegmentRow(
-                            found.Partition,
-                            found.Segment.BaseOffset.Value,
-                            found.Segment.EndOffset.Value,
-                            found.Segment.Bytes,
-                            found.Segment.NewestMs,
-                            found.Segment.DueMs
-                        )),
-                ],
-            token
-        );
+        var routes = new Routes().AddSegments(() => node.Identity, topic => [.. SegmentRows(node, topic)], token);
         return console is null ? routes : routes.AddConsole(console, logs);
     }
+
+    private static IEnumerable<SegmentRow> SegmentRows(NodeStatus node, string topic) =>
+        node.Segments(topic)
+            .Select(found => new SegmentRow(
+                found.Partition,
+                found.Segment.BaseOffset.Value,
+                found.Segment.EndOffset.Value,
+                found.Segment.Bytes,
+                found.Segment.NewestMs,
+                found.Segment.DueMs
+            ));
 }

@@ -111,10 +111,8 @@ internal static partial class NodeWeb
         else if (!server.IsLoopback && !node.HttpUsesTls)
             LogWithoutTls(log, address);
 
-        if (
-            console?.OidcLogin is { Claims.AdmitsEveryAccount: true } login
-            && !AuthorizerDeniesByDefault(settings.Config.Static)
-        )
+        var login = console?.OidcLogin;
+        if (login is { Claims.AdmitsEveryAccount: true } && !AuthorizerDeniesByDefault(settings.Config.Static))
             LogEveryAccount(log, login.Issuer);
     }
 

@@ -50,10 +50,10 @@ internal sealed class OtlpSettings(IReadOnlyDictionary<string, string> variables
         options.Compression = EqualsIgnoreCase(ExporterSetting("COMPRESSION"), "gzip")
             ? OtlpExportCompression.GZip
             : OtlpExportCompression.None;
-        if (
-            int.TryParse(ExporterSetting("TIMEOUT"), NumberStyles.None, CultureInfo.InvariantCulture, out var timeoutMs)
-        )
-            // A timeout of 0 means no limit.
+
+        // A timeout of 0 means no limit.
+        var timeoutText = ExporterSetting("TIMEOUT");
+        if (int.TryParse(timeoutText, NumberStyles.None, CultureInfo.InvariantCulture, out var timeoutMs))
             options.TimeoutMilliseconds = timeoutMs == 0 ? int.MaxValue : timeoutMs;
     }
 

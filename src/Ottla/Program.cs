@@ -28,6 +28,7 @@ switch (args)
     case ["help", "server-start", ..]:
         Console.Out.WriteLine(ServerStart.Usage);
         return 0;
+    // `ottla help VERB`. Any other word after `help`, such as an option, shows the general help below.
     case ["help", not ("help" or "version" or ['-', ..]), ..]:
         return await Tool.PrintHelp(args[1], subcommand: args.ElementAtOrDefault(2));
     case ["--version"] or ["version", ..]:

@@ -52,6 +52,14 @@ internal static class Tool
         return verb;
     }
 
+    /// <summary>Runs a tool and returns the process's exit code.</summary>
+    /// <remarks>
+    /// A run ends in one of these ways:
+    /// 1. The tool finishes by itself, and its own exit code is returned.
+    /// 2. A signal cancels it. If it does not finish in time, a timer ends the process.
+    /// 3. Standard output is closed or cannot be written, which also cancels it.
+    /// 4. It throws an unexpected exception, which is printed.
+    /// </remarks>
     private static async Task<int> Run(string name, IVerb verb, string[] args, bool errorsToOutput)
     {
         // The AWS SDK makes blocking reads on whichever thread completes its previous read, so that must not be a

@@ -57,7 +57,7 @@ internal sealed class ProbeResponder(IReadOnlyList<PlainPage> pages, Audience ho
             return null;
         if (request.Headers["Host"] is not { } host || host.Contains(',', StringComparison.Ordinal))
             return null;
-        return hostPolicy.Refuses(host, changes: false, null, null) is null
+        return hostPolicy.Refuses(host, changes: false, origin: null, fetchSite: null) is null
             ? pages.FirstOrDefault(page => page.Path == request.Path)
             : null;
     }
