@@ -57,11 +57,17 @@ internal sealed class CompletionScripts(IEnumerable<string> kafkaVerbs) : IVerb
             ["powershell"] => PowerShell,
             _ => null,
         };
-        var isValidUsage = script is not null || args is ["--help"];
-        var writer = isValidUsage ? context.Out : context.Error;
-        var text = script?.Replace(Tools, string.Join(',', kafkaVerbs), StringComparison.Ordinal)
-            ?? "usage: ottla completion bash|zsh|fish|powershell     prints a completion script with installation instructions";
-        writer.WriteLine(text);
-        return Task.FromResult(isValidUsage ? 0 : 1);
+        if (script is not null)
+        {
+            context.Out.WriteLine(script.Replace(Tools, string.Join(',', kafkaVerbs), StringComparison.Ordinal));
+            return Task.FromResult(0);
+        }
+
+        var isHelpRequest = args is ["--help"];
+        var writer = isHelpRequest ? context.Out : context.Error;
+        writer.WriteLine(
+            "usage: ottla completion bash|zsh|fish|powershell     prints a completion script with installation instructions"
+        );
+        return Task.FromResult(isHelpRequest ? 0 : 1);
     }
 }

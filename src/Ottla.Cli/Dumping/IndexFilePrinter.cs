@@ -14,8 +14,13 @@ namespace Ottla.Cli.Dumping;
 /// <param name="verifyOnly">Whether to verify an index's entries without printing them.</param>
 internal sealed class IndexFilePrinter(CliContext context, bool sanityCheck, bool verifyOnly)
 {
+    /// <summary>An entry is an int32 offset, relative to the base offset, and an int32 position in the log.</summary>
     private const int OffsetEntryBytes = 8;
+
+    /// <summary>An entry is an int64 timestamp and an int32 offset, relative to the base offset.</summary>
     private const int TimeEntryBytes = 12;
+
+    /// <summary>An entry describes an aborted transaction with an int16 version and four int64 fields.</summary>
     private const int TransactionEntryBytes = 34;
 
     private readonly TextWriter _out = context.Out;

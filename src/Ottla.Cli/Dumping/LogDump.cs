@@ -17,6 +17,8 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
 {
     private readonly TextWriter _out = context.Out;
     private readonly List<(long Last, long Next)> _gaps = [];
+
+    /// <summary>The offset of the previous record. Where the next one does not follow it, a gap is reported.</summary>
     private long _lastOffset = -1;
 
     /// <exception cref="ToolException">The file is not there.</exception>
@@ -50,7 +52,9 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
             context.Error.WriteLine($"  {last} is followed by {next}");
     }
 
-    /// <summary>The offset in the file's name; for a snapshot its end and epoch.</summary>
+    /// <summary>
+    /// Describes a file by its name. A segment is named `OFFSET.log`, and a snapshot `ENDOFFSET-EPOCH.checkpoint`.
+    /// </summary>
     private static string Heading(string name)
     {
         var stem = name.Split('.')[0];
@@ -125,32 +129,35 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
             return;
         _out.Write('|');
         if (!settings.SkipMetadata)
-        {
-            var sequence =
-                batch.BaseSequence == BatchHeader.None
-                    ? BatchHeader.None
-                    : BatchHeader.AddToSequence(batch.BaseSequence, (int)(record.Offset - batch.BaseOffset));
-            _out.Write($" offset: {record.Offset} {TimestampName(batch.TimestampType)}: {record.Timestamp} ");
-            _out.Write(
-                $"keySize: {SizeOrMinusOne(record.Key)} valueSize: {SizeOrMinusOne(record.Value)} sequence: {sequence} headerKeys: ["
-            );
-            var first = true;
-            foreach (var header in record.Headers)
-            {
-                if (!first)
-                    _out.Write(',');
-                first = false;
-                _out.Write(header.Key);
-            }
-
-            _out.Write(']');
-        }
+            PrintRecordMetadata(batch, record);
 
         if (batch.IsControl)
             PrintControl(record);
         else if (settings.PrintsKeysAndValues)
             PrintData(record);
         _out.WriteLine();
+    }
+
+    private void PrintRecordMetadata(in BatchHeader batch, in Record record)
+    {
+        var sequence =
+            batch.BaseSequence == BatchHeader.None
+                ? BatchHeader.None
+                : BatchHeader.AddToSequence(batch.BaseSequence, (int)(record.Offset - batch.BaseOffset));
+        _out.Write($" offset: {record.Offset} {TimestampName(batch.TimestampType)}: {record.Timestamp} ");
+        _out.Write(
+            $"keySize: {SizeOrMinusOne(record.Key)} valueSize: {SizeOrMinusOne(record.Value)} sequence: {sequence} headerKeys: ["
+        );
+        var first = true;
+        foreach (var header in record.Headers)
+        {
+            if (!first)
+                _out.Write(',');
+            first = false;
+            _out.Write(header.Key);
+        }
+
+        _out.Write(']');
     }
 
     private void PrintData(in Record record)

@@ -15,6 +15,8 @@ internal static class ColumnWidths
         var widths = longest.Zip(minWidths, Math.Max).ToArray();
         if (terminalWidth is not { } columns || widths.Sum() + separators <= columns)
             return widths;
+
+        // The table is too wide. Drop the padding to the minimum widths, then shrink the widest column until it fits.
         widths = [.. longest];
         while (widths.Sum() + separators > columns)
         {
@@ -24,7 +26,8 @@ internal static class ColumnWidths
                 break;
             // Shrink only to the next smaller width, so that equally wide columns are truncated alike.
             var nextWidest = widths.Where(width => width < widths[widest]).DefaultIfEmpty(TruncatedWidthMin).Max();
-            widths[widest] = Math.Max(Math.Max(nextWidest, TruncatedWidthMin), widths[widest] - excess);
+            var narrowestAllowed = Math.Max(nextWidest, TruncatedWidthMin);
+            widths[widest] = Math.Max(narrowestAllowed, widths[widest] - excess);
         }
 
         return widths;

@@ -17,13 +17,21 @@ internal static class JavaDateFormat
             var letter = pattern[at];
             // Two single quotes are one literal quote. A single one starts or ends literal text.
             if (pattern.AsSpan(at).StartsWith("''"))
-                text.Append(pattern[at++]);
+            {
+                text.Append('\'');
+                at++;
+            }
             else if (letter == '\'')
+            {
                 isQuoted = !isQuoted;
+            }
             else if (isQuoted || !char.IsAsciiLetter(letter))
+            {
                 text.Append(letter);
+            }
             else
             {
+                // A run of the same letter is one field, such as `yyyy`.
                 var afterRepeats = pattern.AsSpan(at).TrimStart(letter);
                 var count = pattern.Length - at - afterRepeats.Length;
                 var formatted = FormatField(time, letter, count)
@@ -48,13 +56,14 @@ internal static class JavaDateFormat
             'G' => "AD",
             'y' => Year(time.Year),
             'Y' => Year(saturday.Year),
-            'M' or 'L' => count < 3 ? Number(time.Month) : WithDotNetFormat(count == 3 ? "MMM" : "MMMM"),
-            // The week in the year, and the week in the month.
+            'M' or 'L' when count < 3 => Number(time.Month),
+            'M' or 'L' => WithDotNetFormat(count == 3 ? "MMM" : "MMMM"),
+            // The week in the year.
             'w' => Number(((saturday.DayOfYear - 1) / 7) + 1),
-            'W' => Number(((time.Day + 5 - (int)time.DayOfWeek) / 7) + 1),
+            'W' => Number(WeekOfMonth(time)),
             'D' => Number(time.DayOfYear),
             'd' => Number(time.Day),
-            // Which occurrence of its weekday in the month.
+            // The occurrence of the weekday in the month: 2 for the second Tuesday.
             'F' => Number(((time.Day - 1) / 7) + 1),
             'E' => WithDotNetFormat(count < 4 ? "ddd" : "dddd"),
             'u' => Number(time.DayOfWeek == DayOfWeek.Sunday ? 7 : (int)time.DayOfWeek),
@@ -78,5 +87,13 @@ internal static class JavaDateFormat
         string Year(int year) => Number(count == 2 ? year % 100 : year);
         string Number(int value) => value.ToString(CultureInfo.InvariantCulture).PadLeft(count, '0');
         string WithDotNetFormat(string format) => time.ToString(format, CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Week 1 is the week that contains the first day of the month.</summary>
+    private static int WeekOfMonth(DateTimeOffset time)
+    {
+        // The day of the month on which the week ends. It may lie beyond the end of the month.
+        var dayOfSaturday = time.Day + (DayOfWeek.Saturday - time.DayOfWeek);
+        return ((dayOfSaturday - 1) / 7) + 1;
     }
 }

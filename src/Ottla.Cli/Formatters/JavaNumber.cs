@@ -21,6 +21,12 @@ internal static class JavaNumber
             return plain.Contains('.', StringComparison.Ordinal) ? plain : $"{plain}.0";
         }
 
+        return WithExponent(number);
+    }
+
+    private static string WithExponent(double number)
+    {
+        // .NET writes 1.0000000000000000E+007, so only the exponent is taken from its format.
         var scientific = number.ToString("E16", CultureInfo.InvariantCulture);
         var exponentText = scientific.AsSpan(scientific.IndexOf('E', StringComparison.Ordinal) + 1);
         var exponent = int.Parse(exponentText, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);

@@ -94,11 +94,15 @@ internal sealed class Table(string separator, params (string Name, int MinWidth)
     {
         var name = new StringBuilder();
         var canStartWord = true;
-        foreach (var letter in heading.Split('(')[0].Trim())
+        var words = heading.Split('(')[0].Trim();
+        foreach (var letter in words)
         {
-            var isFirstLetter = name.Length == 0;
             if (char.IsAsciiLetterOrDigit(letter))
-                name.Append(canStartWord && !isFirstLetter ? letter : char.ToLowerInvariant(letter));
+            {
+                var keepsCase = canStartWord && name.Length > 0;
+                name.Append(keepsCase ? letter : char.ToLowerInvariant(letter));
+            }
+
             // A capital starts a new word unless it follows another capital or a digit.
             canStartWord = !char.IsAsciiLetterUpper(letter) && !char.IsAsciiDigit(letter);
         }

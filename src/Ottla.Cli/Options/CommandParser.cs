@@ -91,10 +91,10 @@ internal sealed class CommandParser(string program, string description, params C
             if (option.Required && !valuesByOption.ContainsKey(option))
                 throw UsageError(command, $"argument {option} is required", error);
 
-            if (
+            var lacksRequiredGroup =
                 option.IsGroupRequired
-                && !valuesByOption.Keys.Any(other => other.ExclusiveGroup == option.ExclusiveGroup)
-            )
+                && !valuesByOption.Keys.Any(other => other.ExclusiveGroup == option.ExclusiveGroup);
+            if (lacksRequiredGroup)
             {
                 var alternatives = GlobalOptions
                     .Concat(command.Options)
@@ -129,27 +129,52 @@ internal sealed class CommandParser(string program, string description, params C
 
             if (!words[wordIndex].StartsWith('-'))
                 return true;
-            var (option, value) = Match(options, words[wordIndex])
-                ?? throw UnknownOption(command, options, words[wordIndex], error);
-            if (!valuesByOption.TryGetValue(option, out var values))
-                valuesByOption[option] = values = [];
-            if (option.TakesValue && value is null)
-            {
-                wordIndex++;
-                if (wordIndex >= words.Count || IsKnownOption(options, words[wordIndex]))
-                    throw UsageError(command, $"argument {option}: expected one argument", error);
-                value = words[wordIndex];
-            }
-
-            ValidateValue(command, option, value, values, error);
-            if (value is not null)
-                values.Add(value);
-            while (option.TakesMultipleWords && wordIndex + 1 < words.Count && !words[wordIndex + 1].StartsWith('-'))
-                values.Add(words[++wordIndex]);
-            RejectConflict(command, option, valuesByOption.Keys, error);
+            ParseOption(command, options, words, ref wordIndex, valuesByOption, error);
         }
 
         return true;
+    }
+
+    /// <summary>
+    /// Parses the option at <paramref name="wordIndex"/> with its values, and leaves the index at the last word used.
+    /// </summary>
+    private void ParseOption(
+        Command? command,
+        CommandOption[] options,
+        IReadOnlyList<string> words,
+        ref int wordIndex,
+        Dictionary<CommandOption, List<string>> valuesByOption,
+        TextWriter error
+    )
+    {
+        var word = words[wordIndex];
+        var (option, value) = Match(options, word) ?? throw UnknownOption(command, options, word, error);
+        if (!valuesByOption.TryGetValue(option, out var values))
+            valuesByOption[option] = values = [];
+
+        var isValueInNextWord = option.TakesValue && value is null;
+        if (isValueInNextWord)
+        {
+            wordIndex++;
+            if (wordIndex >= words.Count || IsKnownOption(options, words[wordIndex]))
+                throw UsageError(command, $"argument {option}: expected one argument", error);
+            value = words[wordIndex];
+        }
+
+        ValidateValue(command, option, value, values, error);
+        if (value is not null)
+            values.Add(value);
+
+        if (option.TakesMultipleWords)
+        {
+            while (wordIndex + 1 < words.Count && !words[wordIndex + 1].StartsWith('-'))
+            {
+                wordIndex++;
+                values.Add(words[wordIndex]);
+            }
+        }
+
+        RejectConflict(command, option, valuesByOption.Keys, error);
     }
 
     private void ValidateValue(

@@ -34,7 +34,7 @@ internal sealed record JsonItem(string Path, int Line, JsonTokenType Kind, strin
         try
         {
             reader.Read();
-            root = ReadValue(path, null, ref reader, lines);
+            root = ReadValue(path, name: null, ref reader, lines);
             // This read throws if text follows the document. The catch block recognizes that case because root is set.
             reader.Read();
             return root;
@@ -61,22 +61,28 @@ internal sealed record JsonItem(string Path, int Line, JsonTokenType Kind, strin
 
     private static JsonItem ReadValue(string path, string? name, ref Utf8JsonReader reader, LineCounter lines)
     {
-        var (line, kind) = (lines.LineAt(reader.TokenStartIndex), reader.TokenType);
+        var line = lines.LineAt(reader.TokenStartIndex);
+        var kind = reader.TokenType;
         var text = kind == JsonTokenType.String ? reader.GetString()! : Encoding.UTF8.GetString(reader.ValueSpan);
         if (kind is not (JsonTokenType.StartObject or JsonTokenType.StartArray))
             return new JsonItem(path, line, kind, text) { Name = name };
+
         var children = new List<JsonItem>();
         var fields = new HashSet<string>();
         while (reader.Read() && reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
         {
+            // In an object, a field name precedes each value. The elements of an array have no name.
             var field = reader.TokenType == JsonTokenType.PropertyName ? reader.GetString()! : null;
-            if (field is not null && !fields.Add(field))
-                throw new TextFormatException(
-                    lines.LineAt(reader.TokenStartIndex),
-                    $"The field `{field}` appears twice in one object"
-                );
             if (field is not null)
+            {
+                if (!fields.Add(field))
+                    throw new TextFormatException(
+                        lines.LineAt(reader.TokenStartIndex),
+                        $"The field `{field}` appears twice in one object"
+                    );
                 reader.Read();
+            }
+
             children.Add(ReadValue(path, field, ref reader, lines));
         }
 
@@ -107,6 +113,7 @@ internal sealed record JsonItem(string Path, int Line, JsonTokenType Kind, strin
         var rest = Encoding.UTF8.GetString(bytes.AsSpan(errorPosition));
         return rest switch
         {
+            // A single quote, or a typographic quote from a word processor.
             ['\'' or '\u201C' or '\u201D' or '\u201E' or '\u2018' or '\u2019', ..] =>
                 $"found the quote {rest[0]}. JSON needs straight double quotes",
             [> '\x7F', ..] => $"found the character U+{(int)rest[0]:X4} outside a string. Delete it, or type it again",

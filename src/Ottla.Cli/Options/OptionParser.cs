@@ -56,20 +56,24 @@ internal sealed class OptionParser
             optionsInOrder.Add(option);
             if (!valuesByOption.TryGetValue(option, out var values))
                 valuesByOption[option] = values = [];
-            switch (option.Argument)
+            if (option.Argument == Argument.None)
+                continue;
+
+            if (value is not null)
             {
-                case Argument.Required when value is not null:
-                case Argument.Optional when value is not null:
-                    values.Add(value);
-                    break;
-                case Argument.Required:
-                    if (++i >= words.Count)
-                        throw new OptionException($"Option {option.Name} requires an argument");
-                    values.Add(words[i]);
-                    break;
-                case Argument.Optional when i + 1 < words.Count && CanBeValue(words[i + 1], option):
-                    values.Add(words[++i]);
-                    break;
+                // The word has the form --name=value.
+                values.Add(value);
+                continue;
+            }
+
+            var hasNextWord = i + 1 < words.Count;
+            var isValueRequired = option.Argument == Argument.Required;
+            if (isValueRequired && !hasNextWord)
+                throw new OptionException($"Option {option.Name} requires an argument");
+            if (isValueRequired || (hasNextWord && CanBeValue(words[i + 1], option)))
+            {
+                i++;
+                values.Add(words[i]);
             }
         }
 

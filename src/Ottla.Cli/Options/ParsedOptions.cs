@@ -36,16 +36,13 @@ internal sealed class ParsedOptions(
     public IReadOnlyList<string> All(Option option) => given.TryGetValue(option, out var values) ? values : [];
 
     /// <exception cref="OptionException">The value is not an integer, or is given more than once.</exception>
-    public int? Int(Option option) =>
-        Text(option) is not { } text ? null : JavaSyntax.Int(text) ?? throw ParseError(option, text);
+    public int? Int(Option option) => ParseValue(option, JavaSyntax.Int);
 
     /// <exception cref="OptionException">The value is not an integer, or is given more than once.</exception>
-    public long? Long(Option option) =>
-        Text(option) is not { } text ? null : JavaSyntax.Long(text) ?? throw ParseError(option, text);
+    public long? Long(Option option) => ParseValue(option, JavaSyntax.Long);
 
     /// <exception cref="OptionException">The value is not a number, or is given more than once.</exception>
-    public double? Number(Option option) =>
-        Text(option) is not { } text ? null : JavaSyntax.Double(text) ?? throw ParseError(option, text);
+    public double? Number(Option option) => ParseValue(option, JavaSyntax.Double);
 
     /// <exception cref="UsageException">One of the options is missing.</exception>
     public void Require(params ReadOnlySpan<Option> options)
@@ -69,6 +66,16 @@ internal sealed class ParsedOptions(
             if (Has(other))
                 throw new UsageException($"Option \"{used}\" can't be used with option \"{other}\"");
         }
+    }
+
+    /// <summary>Returns null if the option has neither a value nor a default.</summary>
+    /// <param name="parse">Returns null for an invalid value.</param>
+    private T? ParseValue<T>(Option option, Func<string, T?> parse)
+        where T : struct
+    {
+        if (Text(option) is not { } text)
+            return null;
+        return parse(text) ?? throw ParseError(option, text);
     }
 
     private static OptionException ParseError(Option option, string text) =>

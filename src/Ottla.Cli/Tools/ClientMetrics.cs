@@ -64,21 +64,7 @@ internal sealed class ClientMetrics : OptionTool
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
-        options.Require(_server);
-        if (new[] { _alter, _delete, _describe, _list }.Count(options.Has) != 1)
-            throw new UsageException(
-                "Command must include exactly one action: --alter, --delete, --describe or --list."
-            );
-        var hasExactlyOneNameOption = options.Has(_name) != options.Has(_generateName);
-        if (options.Has(_alter) && !hasExactlyOneNameOption)
-            throw new ToolException("One of --name or --generate-name must be specified with --alter.");
-        if (options.Has(_delete) && !options.Has(_name))
-            throw new ToolException("A client metrics resource name must be specified with --delete.");
-        if (
-            options.Text(_interval) is { Length: > 0 } interval
-            && !int.TryParse(interval, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _)
-        )
-            throw new ToolException("Invalid interval value. Enter an integer, or leave empty to reset.");
+        Validate(options);
         try
         {
             using var admin = Clients.CreateAdmin(options.Text(_server)!, options.Text(_config), context);
@@ -98,6 +84,28 @@ internal sealed class ClientMetrics : OptionTool
             context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
+    }
+
+    private void Validate(ParsedOptions options)
+    {
+        options.Require(_server);
+        if (new[] { _alter, _delete, _describe, _list }.Count(options.Has) != 1)
+            throw new UsageException(
+                "Command must include exactly one action: --alter, --delete, --describe or --list."
+            );
+
+        var hasExactlyOneNameOption = options.Has(_name) != options.Has(_generateName);
+        if (options.Has(_alter) && !hasExactlyOneNameOption)
+            throw new ToolException("One of --name or --generate-name must be specified with --alter.");
+        if (options.Has(_delete) && !options.Has(_name))
+            throw new ToolException("A client metrics resource name must be specified with --delete.");
+
+        var interval = options.Text(_interval);
+        var isValidInterval =
+            string.IsNullOrEmpty(interval)
+            || int.TryParse(interval, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _);
+        if (!isValidInterval)
+            throw new ToolException("Invalid interval value. Enter an integer, or leave empty to reset.");
     }
 
     private async Task Alter(AdminClient admin, ParsedOptions options, CliContext context)

@@ -119,13 +119,7 @@ internal static class Clients
         Func<ClientSettings, ClientOptions, T> factory
     )
     {
-        foreach (var (name, value) in settings)
-        {
-            if (ClientConfigNames.SuggestCorrection(name) is { } suggestion)
-                context.Warn(
-                    $"{name} is not a client config and is ignored; did you mean {suggestion}?{OriginSuffix(name, value, context)}"
-                );
-        }
+        WarnOfMisspelledConfigs(settings, context);
 
         // Kafka's clients trim every value.
         var values = new ClientSettings(settings.ToDictionary(setting => setting.Key, setting => setting.Value.Trim()))
@@ -134,25 +128,41 @@ internal static class Clients
         };
         try
         {
-            return factory(
-                values,
-                ClientOptions.From(values) with
-                {
-                    Waiting = reason => context.WriteNotice($"ottla: {reason}"),
-                }
-            );
+            var options = ClientOptions.From(values) with
+            {
+                Waiting = reason => context.WriteNotice($"ottla: {reason}"),
+            };
+            return factory(values, options);
         }
         catch (SettingException invalid)
         {
-            // If the message names a setting that came from a file, append the file and line.
-            var origin = settings
-                .Where(setting => invalid.Message.Contains($"configuration {setting.Key}:", StringComparison.Ordinal))
-                .Select(setting => OriginSuffix(setting.Key, setting.Value, context))
-                .FirstOrDefault();
-            throw origin is null
-                ? new ToolException(invalid.Message)
-                : new InputFileException(invalid.Message + origin);
+            throw ToToolException(invalid, settings, context);
         }
+    }
+
+    private static void WarnOfMisspelledConfigs(Dictionary<string, string> settings, CliContext context)
+    {
+        foreach (var (name, value) in settings)
+        {
+            if (ClientConfigNames.SuggestCorrection(name) is { } suggestion)
+                context.Warn(
+                    $"{name} is not a client config and is ignored; did you mean {suggestion}?{OriginSuffix(name, value, context)}"
+                );
+        }
+    }
+
+    /// <summary>If the error names a setting that came from a file, the file and line are appended.</summary>
+    private static ToolException ToToolException(
+        SettingException invalid,
+        Dictionary<string, string> settings,
+        CliContext context
+    )
+    {
+        var origin = settings
+            .Where(setting => invalid.Message.Contains($"configuration {setting.Key}:", StringComparison.Ordinal))
+            .Select(setting => OriginSuffix(setting.Key, setting.Value, context))
+            .FirstOrDefault();
+        return origin is null ? new ToolException(invalid.Message) : new InputFileException(invalid.Message + origin);
     }
 
     /// <summary>
@@ -169,6 +179,7 @@ internal static class Clients
         if (failed.InnerException is TlsException)
             return failed.Message;
         var name = failed.Code.ProtocolName();
+        // In an authorization error, a readable sentence replaces the error's name inside the message.
         var message = failed.Code.IsDenial()
             ? failed.Message.Replace(name, failed.Code.UsualMessage(), StringComparison.Ordinal)
             : failed.Message;

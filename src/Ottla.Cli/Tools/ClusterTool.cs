@@ -1,6 +1,7 @@
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools.Stopping;
+using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools;
 
@@ -10,7 +11,8 @@ namespace Ottla.Cli.Tools;
 /// </summary>
 internal sealed class ClusterTool : CommandTool
 {
-    // A short name of '\0' means that there is none.
+    private const char NoShortName = '\0';
+
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
         'b',
@@ -31,7 +33,11 @@ internal sealed class ClusterTool : CommandTool
         IsGroupRequired = true,
     };
 
-    private static readonly CommandOption _deprecatedConfig = new("config", '\0', "Deprecated: use --command-config.")
+    private static readonly CommandOption _deprecatedConfig = new(
+        "config",
+        NoShortName,
+        "Deprecated: use --command-config."
+    )
     {
         ExclusiveGroup = "properties",
     };
@@ -45,7 +51,7 @@ internal sealed class ClusterTool : CommandTool
     };
     private static readonly CommandOption _includeFenced = new(
         "include-fenced-brokers",
-        '\0',
+        NoShortName,
         "Include fenced brokers.",
         TakesValue: false
     );
@@ -97,13 +103,13 @@ internal sealed class ClusterTool : CommandTool
     };
     private static readonly CommandOption _wait = new(
         "wait",
-        '\0',
+        NoShortName,
         "Repeat the check while other nodes catch up.",
         TakesValue: false
     );
     private static readonly CommandOption _timeout = new(
         "timeout",
-        '\0',
+        NoShortName,
         "With --wait: give up after this many seconds."
     )
     {
@@ -113,21 +119,21 @@ internal sealed class ClusterTool : CommandTool
 
     private static readonly CommandOption _allowUnavoidableOutage = new(
         SafeToStop.AllowUnavoidableOption,
-        '\0',
+        NoShortName,
         "Accept an outage that waiting cannot prevent, as with two voters.",
         TakesValue: false
     );
 
     private static readonly CommandOption _queue = new(
         "queue",
-        '\0',
+        NoShortName,
         "Announce the stop, and count nodes that announced theirs earlier as down.",
         TakesValue: false
     );
 
     private static readonly CommandOption _firstId = new(
         "from-id",
-        '\0',
+        NoShortName,
         "Check the brokers with this id and all higher ones.",
         Required: true
     )
@@ -203,8 +209,13 @@ internal sealed class ClusterTool : CommandTool
             return 0;
         }
 
+        PrintEndpoints(cluster.Nodes, listsControllers: command.Has(_controllers), context);
+        return 0;
+    }
+
+    private static void PrintEndpoints(IEnumerable<NodeDescription> nodes, bool listsControllers, CliContext context)
+    {
         // Only brokers can be fenced, so controllers have no STATE column.
-        var listsControllers = command.Has(_controllers);
         var endpointType = listsControllers ? "controller" : "broker";
         (string, int)[] stateColumn = listsControllers ? [] : [("STATE", 10)];
         var table = new Table([
@@ -215,7 +226,7 @@ internal sealed class ClusterTool : CommandTool
             .. stateColumn,
             ("ENDPOINT_TYPE", 10),
         ]);
-        foreach (var node in cluster.Nodes)
+        foreach (var node in nodes)
         {
             List<string> cells = [$"{node.Id}", node.Host, $"{node.Port}", node.Rack ?? "null"];
             if (!listsControllers)
@@ -225,7 +236,6 @@ internal sealed class ClusterTool : CommandTool
         }
 
         table.Write(context);
-        return 0;
     }
 
     private static async Task<int> CheckSafety(ParsedCommand command, CliContext context)
@@ -245,7 +255,7 @@ internal sealed class ClusterTool : CommandTool
         var node = command.Int(_nodeId);
         var check = new SafeToStop(admin, node, command.Has(_allowUnavoidableOutage), context)
         {
-            Queue = command.Has(_queue) ? new(admin, node, context) : null,
+            Queue = command.Has(_queue) ? new StopQueueClient(admin, node, context) : null,
         };
         return await check.Run(wait);
     }

@@ -126,6 +126,42 @@ internal sealed class ConsoleConsumerOptions(OptionParser parser)
         var fileProperties = options.Text(fileOption) is { } file ? PropertyList.ReadFile(file, context) : [];
         var commandLineProperties = new Dictionary<string, string>();
         PropertyList.Add(commandLineProperties, options.All(propertyOption));
+        var groupId = FindGroupId(options, commandLineProperties, fileProperties);
+
+        var settings = fileProperties;
+        foreach (var (name, value) in commandLineProperties)
+            settings[name] = value;
+        settings["bootstrap.servers"] = options.Text(BootstrapServer)!;
+        if (options.Has(IsolationLevel) || !settings.ContainsKey("isolation.level"))
+            settings["isolation.level"] = options.Text(IsolationLevel)!;
+        settings.TryAdd("client.id", "console-consumer");
+        if (options.Has(FromBeginning))
+            StartFromBeginning(settings);
+
+        if (groupId is not null)
+        {
+            settings["group.id"] = groupId;
+        }
+        else
+        {
+            settings["group.id"] = $"console-consumer-{context.Random.Next(GroupSuffixLimit)}";
+            settings.TryAdd("enable.auto.commit", "false");
+        }
+
+        // A manually assigned partition is read without a group.
+        if (options.Has(Partition))
+            settings.Remove("group.id");
+        return settings;
+    }
+
+    /// <summary>Returns the group ID of --group or of the properties, or null if none of them has one.</summary>
+    /// <exception cref="UsageException">They name different groups.</exception>
+    private string? FindGroupId(
+        ParsedOptions options,
+        Dictionary<string, string> commandLineProperties,
+        Dictionary<string, string> fileProperties
+    )
+    {
         string?[] groupBySource =
         [
             options.Text(Group),
@@ -138,36 +174,15 @@ internal sealed class ConsoleConsumerOptions(OptionParser parser)
                 $"The group ids provided in different places (directly using '--group', via '--consumer-property', or via "
                     + $"'--consumer.config') do not match. Detected group ids: {string.Join(", ", groupIds.Select(g => $"'{g}'"))}"
             );
-        var settings = fileProperties;
-        foreach (var (name, value) in commandLineProperties)
-            settings[name] = value;
-        settings["bootstrap.servers"] = options.Text(BootstrapServer)!;
-        if (options.Has(IsolationLevel) || !settings.ContainsKey("isolation.level"))
-            settings["isolation.level"] = options.Text(IsolationLevel)!;
-        settings.TryAdd("client.id", "console-consumer");
-        if (
-            options.Has(FromBeginning)
-            && settings.TryGetValue("auto.offset.reset", out var reset)
-            && reset != "earliest"
-        )
+        return groupIds.FirstOrDefault();
+    }
+
+    private static void StartFromBeginning(Dictionary<string, string> settings)
+    {
+        if (settings.TryGetValue("auto.offset.reset", out var reset) && reset != "earliest")
             throw new ToolException(
                 $"Can't simultaneously specify --from-beginning and 'auto.offset.reset={reset}', please remove one option"
             );
-        if (options.Has(FromBeginning))
-            settings["auto.offset.reset"] = "earliest";
-        if (groupIds.Count == 1)
-        {
-            settings["group.id"] = groupIds[0]!;
-        }
-        else
-        {
-            settings["group.id"] = $"console-consumer-{context.Random.Next(GroupSuffixLimit)}";
-            settings.TryAdd("enable.auto.commit", "false");
-        }
-
-        // A manually assigned partition is read without a group.
-        if (options.Has(Partition))
-            settings.Remove("group.id");
-        return settings;
+        settings["auto.offset.reset"] = "earliest";
     }
 }

@@ -26,6 +26,7 @@ internal static class ConsumingGroupFinder
         CancellationToken cancellation
     )
     {
+        // A partition without a leader has no end offset from which to compute the lag.
         var partitions = topics
             .SelectMany(t => t.Partitions.Where(p => p.Leader >= 0).Select(p => new TopicPartition(t.Name, p.Index)))
             .ToHashSet();
@@ -48,20 +49,31 @@ internal static class ConsumingGroupFinder
                     continue;
                 }
 
-                foreach (var topic in offsets.Where(o => partitions.Contains(o.Key)).GroupBy(o => o.Key.Topic))
+                var offsetsByTopic = offsets
+                    .Where(entry => partitions.Contains(entry.Key))
+                    .GroupBy(entry => entry.Key.Topic);
+                foreach (var topic in offsetsByTopic)
                 {
-                    var lag = topic.Sum(o => Math.Max(0, endOffsets[o.Key].Offset.Value - o.Value.Offset.Value));
+                    var lag = topic.Sum(entry => LagOf(partition: entry.Key, committedOffset: entry.Value));
                     readers.Add((topic.Key, new ConsumingGroup(group.Id, group.State, topic.Count(), lag)));
                 }
             }
         }
 
-        return readers
-            .GroupBy(r => r.Topic)
-            .ToDictionary(
-                t => t.Key,
-                t => (IReadOnlyList<ConsumingGroup>)[.. t.Select(r => r.Reader).OrderByDescending(r => r.Lag)]
-            );
+        return GroupByTopic(readers);
+
+        long LagOf(TopicPartition partition, CommittedOffset committedOffset) =>
+            Math.Max(0, endOffsets[partition].Offset.Value - committedOffset.Offset.Value);
+    }
+
+    private static Dictionary<string, IReadOnlyList<ConsumingGroup>> GroupByTopic(
+        List<(string Topic, ConsumingGroup Reader)> readers
+    )
+    {
+        var groupsByTopic = new Dictionary<string, IReadOnlyList<ConsumingGroup>>();
+        foreach (var groups in readers.GroupBy(entry => entry.Topic, entry => entry.Reader))
+            groupsByTopic[groups.Key] = [.. groups.OrderByDescending(group => group.Lag)];
+        return groupsByTopic;
     }
 
     /// <summary>Returns null if the user may not read the offsets, and no offsets if the group is not found.</summary>

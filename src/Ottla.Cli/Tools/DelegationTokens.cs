@@ -97,50 +97,63 @@ internal sealed class DelegationTokens : OptionTool
         }
     }
 
-    private async Task RunAction(AdminClient admin, ParsedOptions options, CliContext context)
+    private Task RunAction(AdminClient admin, ParsedOptions options, CliContext context)
     {
         var owners = options.All(_owner).Select(ParsePrincipal).ToList();
         if (options.Has(_create))
-        {
-            var renewers = options.All(_renewer).Select(ParsePrincipal).ToList();
-            var maxLifetimeMs = options.Long(_maxLifetime) ?? -1;
-            context.Out.WriteLine(
-                $"Calling create token operation with renewers :[{string.Join(", ", renewers)}] , max-life-time-period :{maxLifetimeMs}"
-            );
-            var token = await admin.Tokens.Create(
-                owners.Count > 0 ? owners[0] : null,
-                renewers,
-                maxLifetimeMs,
-                context.Cancelled
-            );
-            context.Out.WriteLine($"Created delegation token with tokenId : {token.Id}");
-            Print([token], context);
-        }
-        else if (options.Has(_renew))
-        {
-            var (hmac, period) = (options.Text(_hmac)!, options.Long(_renewPeriod) ?? -1);
-            context.Out.WriteLine($"Calling renew token operation with hmac :{hmac} , renew-time-period :{period}");
-            var expiryMs = await admin.Tokens.Renew(ParseHmac(hmac), period, context.Cancelled);
-            context.Out.WriteLine($"Completed renew operation. New expiry date : {FormatTime(expiryMs)}");
-        }
-        else if (options.Has(_expire))
-        {
-            var (hmac, period) = (options.Text(_hmac)!, options.Long(_expiryPeriod) ?? -1);
-            context.Out.WriteLine($"Calling expire token operation with hmac :{hmac} , expire-time-period :{period}");
-            var expiryMs = await admin.Tokens.Expire(ParseHmac(hmac), period, context.Cancelled);
-            context.Out.WriteLine($"Completed expire operation. New expiry date : {FormatTime(expiryMs)}");
-        }
-        else
-        {
-            context.Out.WriteLine(
-                owners.Count == 0
-                    ? "Calling describe token operation for current user."
-                    : $"Calling describe token operation for owners :[{string.Join(", ", owners)}]"
-            );
-            var tokens = await admin.Tokens.List(owners, context.Cancelled);
-            context.Out.WriteLine($"Total number of tokens : {tokens.Count}");
-            Print(tokens, context);
-        }
+            return Create(admin, owners, options, context);
+        if (options.Has(_renew))
+            return Renew(admin, options, context);
+        if (options.Has(_expire))
+            return Expire(admin, options, context);
+        return Describe(admin, owners, context);
+    }
+
+    private async Task Create(AdminClient admin, List<Principal> owners, ParsedOptions options, CliContext context)
+    {
+        var renewers = options.All(_renewer).Select(ParsePrincipal).ToList();
+        var maxLifetimeMs = options.Long(_maxLifetime) ?? -1;
+        context.Out.WriteLine(
+            $"Calling create token operation with renewers :[{string.Join(", ", renewers)}] , max-life-time-period :{maxLifetimeMs}"
+        );
+        var token = await admin.Tokens.Create(
+            owners.Count > 0 ? owners[0] : null,
+            renewers,
+            maxLifetimeMs,
+            context.Cancelled
+        );
+        context.Out.WriteLine($"Created delegation token with tokenId : {token.Id}");
+        Print([token], context);
+    }
+
+    private async Task Renew(AdminClient admin, ParsedOptions options, CliContext context)
+    {
+        var hmac = options.Text(_hmac)!;
+        var period = options.Long(_renewPeriod) ?? -1;
+        context.Out.WriteLine($"Calling renew token operation with hmac :{hmac} , renew-time-period :{period}");
+        var expiryMs = await admin.Tokens.Renew(ParseHmac(hmac), period, context.Cancelled);
+        context.Out.WriteLine($"Completed renew operation. New expiry date : {FormatTime(expiryMs)}");
+    }
+
+    private async Task Expire(AdminClient admin, ParsedOptions options, CliContext context)
+    {
+        var hmac = options.Text(_hmac)!;
+        var period = options.Long(_expiryPeriod) ?? -1;
+        context.Out.WriteLine($"Calling expire token operation with hmac :{hmac} , expire-time-period :{period}");
+        var expiryMs = await admin.Tokens.Expire(ParseHmac(hmac), period, context.Cancelled);
+        context.Out.WriteLine($"Completed expire operation. New expiry date : {FormatTime(expiryMs)}");
+    }
+
+    private static async Task Describe(AdminClient admin, List<Principal> owners, CliContext context)
+    {
+        context.Out.WriteLine(
+            owners.Count == 0
+                ? "Calling describe token operation for current user."
+                : $"Calling describe token operation for owners :[{string.Join(", ", owners)}]"
+        );
+        var tokens = await admin.Tokens.List(owners, context.Cancelled);
+        context.Out.WriteLine($"Total number of tokens : {tokens.Count}");
+        Print(tokens, context);
     }
 
     private static void Print(IReadOnlyList<DelegationToken> tokens, CliContext context)

@@ -10,6 +10,10 @@ namespace Ottla.Cli.Tools;
 /// <summary>
 /// `ottla topics --describe`: prints one line per topic and partition, or only the partitions that match a filter.
 /// </summary>
+/// <remarks>
+/// A health filter is an option that selects partitions by their state, such as --under-replicated-partitions. With
+/// one, the summary line of each topic is left out.
+/// </remarks>
 internal sealed class DescribeTopicsAction(
     TopicsOptions definitions,
     AdminClient admin,
@@ -51,9 +55,8 @@ internal sealed class DescribeTopicsAction(
         var formattedRows = context.Format == OutputFormat.Kafka ? null : new TopicRowWriter(context);
         foreach (var topic in topics)
         {
-            var overrides = configs.TryGetValue(topic.Name, out var entries)
-                ? entries.Where(e => !e.IsDefault && !e.IsSensitive).ToList()
-                : [];
+            var entries = configs.GetValueOrDefault(topic.Name);
+            var overrides = OverridesAmong(entries);
             if (parsed.Has(definitions.WithOverrides) && overrides.Count == 0)
                 continue;
             var groups = groupsByTopic?.GetValueOrDefault(topic.Name, []) ?? [];
@@ -85,6 +88,9 @@ internal sealed class DescribeTopicsAction(
 
         formattedRows?.End();
     }
+
+    private static List<ConfigEntry> OverridesAmong(IReadOnlyList<ConfigEntry>? entries) =>
+        entries is null ? [] : [.. entries.Where(entry => !entry.IsDefault && !entry.IsSensitive)];
 
     private void WarnOfUnknownConfigs(List<string> topicsWithoutConfigs)
     {
@@ -182,11 +188,15 @@ internal sealed class DescribeTopicsAction(
         var replicationFactor = ReplicationFactorOf(partition, reassignment);
         var hasNoLeader = partition.Leader < 0;
 
+        if (parsed.Has(definitions.UnderReplicated) && inSync < replicationFactor)
+            return true;
+        if (parsed.Has(definitions.Unavailable) && (hasNoLeader || !isAlive(partition.Leader)))
+            return true;
+
         // If min.insync.replicas is unknown (null), both comparisons with it are false.
-        return (parsed.Has(definitions.UnderReplicated) && inSync < replicationFactor)
-            || (parsed.Has(definitions.Unavailable) && (hasNoLeader || !isAlive(partition.Leader)))
-            || (parsed.Has(definitions.UnderMinIsr) && (hasNoLeader || inSync < minIsr))
-            || (parsed.Has(definitions.AtMinIsr) && inSync == minIsr);
+        if (parsed.Has(definitions.UnderMinIsr) && (hasNoLeader || inSync < minIsr))
+            return true;
+        return parsed.Has(definitions.AtMinIsr) && inSync == minIsr;
     }
 
     private void PrintTopic(

@@ -55,24 +55,30 @@ internal static class FeatureLevels
                 );
             var (name, level) = Parse(text);
             if (name == FeatureCatalog.MetadataVersionName)
-            {
-                var version = new MetadataVersion(level);
-                if (!version.IsSupported)
-                    throw new ToolException($"Unknown metadata.version {level}");
-                output.WriteLine($"{name}={level} ({version.Name}) has no dependencies.");
-                continue;
-            }
-
-            var feature = FeatureCatalog.Find(name) ?? throw new ToolException($"Unknown feature: {name}");
-            if (level < 0 || level > feature.Max)
-                throw new ToolException($"Feature level {level} is not supported for feature {name}");
-            // The minimum metadata.version level for this feature level, or 0 if there is none.
-            var needed = feature.MetadataVersionNeeded[level];
-            output.WriteLine(needed == 0 ? $"{name}={level} has no dependencies." : $"{name}={level} requires:");
-            if (needed > 0)
-                output.WriteLine(
-                    $"    {FeatureCatalog.MetadataVersionName}={needed} ({new MetadataVersion(needed).Name})"
-                );
+                PrintMetadataVersion(name, level, output);
+            else
+                PrintDependenciesOf(name, level, output);
         }
+    }
+
+    private static void PrintMetadataVersion(string name, short level, TextWriter output)
+    {
+        var version = new MetadataVersion(level);
+        if (!version.IsSupported)
+            throw new ToolException($"Unknown metadata.version {level}");
+        output.WriteLine($"{name}={level} ({version.Name}) has no dependencies.");
+    }
+
+    private static void PrintDependenciesOf(string name, short level, TextWriter output)
+    {
+        var feature = FeatureCatalog.Find(name) ?? throw new ToolException($"Unknown feature: {name}");
+        if (level < 0 || level > feature.Max)
+            throw new ToolException($"Feature level {level} is not supported for feature {name}");
+
+        // The minimum metadata.version level for this feature level, or 0 if there is none.
+        var needed = feature.MetadataVersionNeeded[level];
+        output.WriteLine(needed == 0 ? $"{name}={level} has no dependencies." : $"{name}={level} requires:");
+        if (needed > 0)
+            output.WriteLine($"    {FeatureCatalog.MetadataVersionName}={needed} ({new MetadataVersion(needed).Name})");
     }
 }

@@ -271,7 +271,7 @@ internal sealed class FeaturesTool : CommandTool
     {
         var downgradeType = command.Has(_unsafe) ? FeatureUpgrade.UnsafeDowngrade : FeatureUpgrade.SafeDowngrade;
         var upgradeType = command.Command == _upgrade ? FeatureUpgrade.Upgrade : downgradeType;
-        var (verb, isDryRun) = (command.Command.Name, command.Has(_dryRun));
+        var isDryRun = command.Has(_dryRun);
         string? errorMessage = null;
         try
         {
@@ -283,7 +283,21 @@ internal sealed class FeaturesTool : CommandTool
             errorMessage = Failures.Message(failure);
         }
 
-        // The update has one result, which applies to every feature.
+        PrintResults(command, levels, errorMessage, context);
+        return errorMessage is null ? 0 : 1;
+    }
+
+    /// <summary>Prints a line for each feature. The update has one result, which applies to all of them.</summary>
+    /// <param name="errorMessage">Why the update was rejected, or null if it succeeded.</param>
+    private static void PrintResults(
+        ParsedCommand command,
+        SortedDictionary<string, short> levels,
+        string? errorMessage,
+        CliContext context
+    )
+    {
+        var verb = command.Command.Name;
+        var isDryRun = command.Has(_dryRun);
         foreach (var (name, level) in levels)
         {
             var levelSuffix = command.Command == _disable ? "" : $" to {level}";
@@ -297,9 +311,7 @@ internal sealed class FeaturesTool : CommandTool
                 );
         }
 
-        if (errorMessage is null)
-            return 0;
-        context.Error.WriteLine($"{levels.Count} out of {levels.Count} operation(s) failed.");
-        return 1;
+        if (errorMessage is not null)
+            context.Error.WriteLine($"{levels.Count} out of {levels.Count} operation(s) failed.");
     }
 }

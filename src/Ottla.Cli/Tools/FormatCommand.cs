@@ -24,17 +24,20 @@ public static class FormatCommand
     {
         var asUser = string.IsNullOrEmpty(user) ? "" : $"runuser -u {ShellWord.Quote(user)} -- ";
         var id = clusterId is null ? "$(ottla storage random-uuid)" : ShellWord.Quote(clusterId);
-        var standaloneOption = node.IsController && node.Voters.Count == 0 ? " --standalone" : "";
+        var needsStandalone = node.IsController && node.Voters.Count == 0;
+        var standaloneOption = needsStandalone ? " --standalone" : "";
         var ignoreFormattedOption = clusterId is null ? "" : " --ignore-formatted";
         var command =
             $"{asUser}ottla storage format -t {id} -c {ShellWord.Quote(file)}{standaloneOption}{ignoreFormattedOption}";
+
+        // A node that is its own only static voter needs no advice about other nodes.
         var isSingleNode = node.IsController && node.IsBroker && node.Voters.Count <= 1;
-        if (isSingleNode && standaloneOption.Length == 0)
+        if (isSingleNode && !needsStandalone)
             return $"Format it with:\n\n    {command}\n";
-        var joinHint =
-            standaloneOption.Length == 0
-                ? ""
-                : "\nFor a controller that joins an existing quorum, use --no-initial-controllers instead of --standalone.";
+
+        var joinHint = needsStandalone
+            ? "\nFor a controller that joins an existing quorum, use --no-initial-controllers instead of --standalone."
+            : "";
         return $"Format it with:\n\n    {command}\n\nUse the same cluster id on all nodes of a cluster.{joinHint}";
     }
 }

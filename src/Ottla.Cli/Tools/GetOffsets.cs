@@ -86,13 +86,21 @@ internal sealed class GetOffsets : OptionTool
             .Order(StringComparer.Ordinal)
             .ToList();
         var topics = names.Count == 0 ? [] : await admin.DescribeTopics(names, cancellation: context.Cancelled);
-        var topicPartitions = topics
-            .OrderBy(topic => topic.Name, StringComparer.Ordinal)
-            .SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Name, p.Index)));
-        var partitions = topicPartitions.Where(partition => ranges.Any(range => range.Matches(partition))).ToList();
+        var partitions = SelectPartitions(topics, ranges);
         if (partitions.Count == 0)
             throw new ToolException("Could not match any topic-partitions with the specified filters");
         await PrintOffsets(admin, partitions, time, context);
+    }
+
+    private static List<TopicPartition> SelectPartitions(
+        IEnumerable<TopicDescription> topics,
+        PartitionFilter[] filters
+    )
+    {
+        var allPartitions = topics
+            .OrderBy(topic => topic.Name, StringComparer.Ordinal)
+            .SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Name, p.Index)));
+        return [.. allPartitions.Where(partition => filters.Any(filter => filter.Matches(partition)))];
     }
 
     private static async Task PrintOffsets(

@@ -15,6 +15,7 @@ internal static class HashOrder
 
     public static List<T> Of<T>(IReadOnlyCollection<T> items, Func<T, string> name)
     {
+        // A HashMap has a power of two of buckets, and doubles them when it is fuller than the load factor.
         var buckets = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(1, items.Count));
         if (items.Count > buckets * LoadFactor)
             buckets *= 2;
@@ -27,6 +28,7 @@ internal static class HashOrder
         var hash = 0u;
         foreach (var letter in name)
             hash = (31 * hash) + letter;
-        return (int)((hash ^ hash >> 16) & (uint)(buckets - 1));
+        var spreadHash = hash ^ (hash >> 16);
+        return (int)(spreadHash & (uint)(buckets - 1));
     }
 }

@@ -61,21 +61,9 @@ internal sealed class Jmx : OptionTool
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         var url = options.Text(_url)!;
-        if (url.StartsWith(RmiUrlPrefix, StringComparison.Ordinal))
-        {
-            throw new ToolException(
-                $"{url} is a Java RMI address, which Ottla does not support. "
-                    + "For an Ottla node use --jmx-url http://HOST:PORT, as set in ottla.http.listener; for Apache Kafka use its own kafka-jmx.sh."
-            );
-        }
-
+        RejectRmiUrl(url);
         var page = new MetricsPage(url, context);
-        var beans = new MBeanSelector(
-            options.All(_objectName),
-            options
-                .Text(_attributes)
-                ?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-        );
+        var beans = CreateSelector(options);
         var isOnce = options.Has(_oneTime);
         var format = options.Text(_reportFormat)!;
         for (var isFirst = true; ; isFirst = false)
@@ -103,6 +91,24 @@ internal sealed class Jmx : OptionTool
 
             await Task.Delay(TimeSpan.FromMilliseconds(options.Int(_interval)!.Value), context.Time, context.Cancelled);
         }
+    }
+
+    private static void RejectRmiUrl(string url)
+    {
+        if (url.StartsWith(RmiUrlPrefix, StringComparison.Ordinal))
+        {
+            throw new ToolException(
+                $"{url} is a Java RMI address, which Ottla does not support. "
+                    + "For an Ottla node use --jmx-url http://HOST:PORT, as set in ottla.http.listener; for Apache Kafka use its own kafka-jmx.sh."
+            );
+        }
+    }
+
+    private MBeanSelector CreateSelector(ParsedOptions options)
+    {
+        const StringSplitOptions SplitOptions = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
+        var attributes = options.Text(_attributes)?.Split(',', SplitOptions);
+        return new MBeanSelector(options.All(_objectName), attributes);
     }
 
     private string FormatCurrentTime(ParsedOptions options, CliContext context) =>

@@ -45,25 +45,8 @@ internal sealed class LeaderElection : OptionTool
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
-        var missing = new[] { _server, _electionType }.Where(o => !options.Has(o)).Select(o => o.Name).ToList();
-        if (options.Has(_topic) && !options.Has(_partition))
-            missing.Add(_partition.Name);
-        if (missing.Count > 0)
-            throw new ToolException($"Missing required option(s): {string.Join(", ", missing)}");
-        if (new[] { _topic, _allPartitions, _jsonFile }.Count(options.Has) != 1)
-            throw new ToolException(
-                "One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file"
-            );
-        if (options.Has(_partition) && !options.Has(_topic))
-            throw new ToolException("Option partition is only allowed if topic is used");
-        var type = options.Text(_electionType)!.ToLowerInvariant() switch
-        {
-            "preferred" => ElectionType.Preferred,
-            "unclean" => ElectionType.Unclean,
-            _ => throw new OptionException(
-                $"Cannot parse argument '{options.Text(_electionType)}' of option {_electionType.Name}: it is not one of PREFERRED, UNCLEAN"
-            ),
-        };
+        ValidateOptions(options);
+        var type = ParseElectionType(options.Text(_electionType)!);
         var config = Deprecated.Choose(options, _config, _deprecatedConfig, context.Out);
         var partitions = SelectPartitions(options, context);
         using var admin = Clients.CreateAdmin(options.Text(_server)!, options.Text(config), context);
@@ -77,6 +60,32 @@ internal sealed class LeaderElection : OptionTool
             return 1;
         }
     }
+
+    private void ValidateOptions(ParsedOptions options)
+    {
+        var missing = new[] { _server, _electionType }.Where(o => !options.Has(o)).Select(o => o.Name).ToList();
+        if (options.Has(_topic) && !options.Has(_partition))
+            missing.Add(_partition.Name);
+        if (missing.Count > 0)
+            throw new ToolException($"Missing required option(s): {string.Join(", ", missing)}");
+
+        if (new[] { _topic, _allPartitions, _jsonFile }.Count(options.Has) != 1)
+            throw new ToolException(
+                "One and only one of the following options is required: topic, all-topic-partitions, path-to-json-file"
+            );
+        if (options.Has(_partition) && !options.Has(_topic))
+            throw new ToolException("Option partition is only allowed if topic is used");
+    }
+
+    private ElectionType ParseElectionType(string text) =>
+        text.ToLowerInvariant() switch
+        {
+            "preferred" => ElectionType.Preferred,
+            "unclean" => ElectionType.Unclean,
+            _ => throw new OptionException(
+                $"Cannot parse argument '{text}' of option {_electionType.Name}: it is not one of PREFERRED, UNCLEAN"
+            ),
+        };
 
     /// <summary>The selected partitions, or null for all partitions of all topics.</summary>
     private HashSet<TopicPartition>? SelectPartitions(ParsedOptions options, CliContext context)

@@ -45,24 +45,14 @@ internal sealed class LogDirs : OptionTool
         using var admin = Clients.CreateAdmin(options.Text(_server)!, options.Text(_config), context);
         try
         {
-            var liveBrokers = (await admin.Nodes.Describe(cancellation: context.Cancelled))
-                .Nodes.Select(n => n.Id)
-                .ToList();
-            var brokers = options.Text(_brokers) is { } list ? ParseBrokerIds(list) : liveBrokers;
-            var absent = brokers.Except(liveBrokers).ToList();
-            if (absent.Count > 0)
-                throw new ToolException(
-                    $"ERROR: The given brokers do not exist from --broker-list: {string.Join(",", absent)}. Current existent brokers: {string.Join(",", liveBrokers)}"
-                );
+            var cluster = await admin.Nodes.Describe(cancellation: context.Cancelled);
+            var brokers = SelectBrokers(options, liveBrokers: [.. cluster.Nodes.Select(node => node.Id)]);
             var topics = options.Text(_topics)?.Split(',', StringSplitOptions.RemoveEmptyEntries).ToHashSet();
             bool IsSelected(TopicPartition p) => topics is null || topics.Count == 0 || topics.Contains(p.Topic);
             if (context.Format != OutputFormat.Kafka)
             {
-                PrintTable(
-                    await admin.Replicas.DescribeLogDirs(brokers, cancellation: context.Cancelled),
-                    IsSelected,
-                    context
-                );
+                var logDirs = await admin.Replicas.DescribeLogDirs(brokers, cancellation: context.Cancelled);
+                PrintTable(logDirs, IsSelected, context);
                 return 0;
             }
 
@@ -77,6 +67,18 @@ internal sealed class LogDirs : OptionTool
             context.Error.WriteLine(Failures.FormatWithExceptionName(failure));
             return 1;
         }
+    }
+
+    /// <summary>Returns the brokers of --broker-list, which must be alive. The default is all live ones.</summary>
+    private List<int> SelectBrokers(ParsedOptions options, List<int> liveBrokers)
+    {
+        var brokers = options.Text(_brokers) is { } list ? ParseBrokerIds(list) : liveBrokers;
+        var absent = brokers.Except(liveBrokers).ToList();
+        if (absent.Count > 0)
+            throw new ToolException(
+                $"ERROR: The given brokers do not exist from --broker-list: {string.Join(",", absent)}. Current existent brokers: {string.Join(",", liveBrokers)}"
+            );
+        return brokers;
     }
 
     /// <summary>Prints one row per replica, and one for each directory without replicas.</summary>

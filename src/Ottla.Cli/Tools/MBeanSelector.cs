@@ -87,23 +87,25 @@ internal sealed class MBeanSelector(IReadOnlyList<string> beans, IReadOnlyList<s
     private static (string Name, Dictionary<string, string> Labels) ToMetricAndLabels(string bean)
     {
         var colon = bean.IndexOf(':', StringComparison.Ordinal);
-        var properties = bean[(colon + 1)..].Split(',').Select(p => p.Split('=', 2)).ToList();
-        if (colon <= 0 || properties.Any(p => p.Length != 2))
+        var pairs = bean[(colon + 1)..].Split(',').Select(property => property.Split('=', 2)).ToList();
+        if (colon <= 0 || pairs.Any(pair => pair.Length != 2))
             throw new ToolException(
                 $"--object-name {bean} is not a valid MBean name: expected DOMAIN:type=TYPE,name=NAME"
             );
-        var byKey = properties.ToLookup(p => p[0], p => p[1]);
+
+        var properties = pairs.ConvertAll(pair => (Key: pair[0], Value: pair[1]));
+        var valuesByKey = properties.ToLookup(property => property.Key, property => property.Value);
         var domain = bean[..colon].Replace('.', '_');
-        var name = string.Join('_', new[] { domain }.Concat(byKey["type"]).Concat(byKey["name"]));
+        string[] nameParts = [domain, .. valuesByKey["type"], .. valuesByKey["name"]];
         var labels = properties
-            .Where(p => p[0] is not ("type" or "name"))
-            .ToDictionary(p => ToPrometheusName(p[0]), p => p[1]);
-        return (ToPrometheusName(name), labels);
+            .Where(property => property.Key is not ("type" or "name"))
+            .ToDictionary(property => ToPrometheusName(property.Key), property => property.Value);
+        return (ToPrometheusName(string.Join('_', nameParts)), labels);
     }
 
     private static string ToPrometheusName(string name) => name.Replace('-', '_').ToLowerInvariant();
 
-    /// <summary>0.99 is the 99thPercentile, 0.999 the 999thPercentile.</summary>
+    /// <summary>Names a quantile as JMX does: 0.5 is the 50thPercentile, and 0.999 the 999thPercentile.</summary>
     private static string Percentile(string quantile)
     {
         var digits = quantile.StartsWith("0.", StringComparison.Ordinal) ? quantile[2..] : quantile;
@@ -131,10 +133,7 @@ internal sealed class MBeanSelector(IReadOnlyList<string> beans, IReadOnlyList<s
                 var name = rest[..equalsAt].TrimStart(", ").ToString();
                 rest = rest[(equalsAt + 2)..];
                 var end = FindClosingQuote(rest);
-                labels[name] = rest[..end]
-                    .ToString()
-                    .Replace("\\\"", "\"", StringComparison.Ordinal)
-                    .Replace("\\\\", "\\", StringComparison.Ordinal);
+                labels[name] = Unescape(rest[..end].ToString());
                 rest = rest[Math.Min(end + 1, rest.Length)..];
             }
 
@@ -143,6 +142,9 @@ internal sealed class MBeanSelector(IReadOnlyList<string> beans, IReadOnlyList<s
 
         public bool HasLabels(Dictionary<string, string> required) =>
             required.All(label => Labels.TryGetValue(label.Key, out var actual) && actual == label.Value);
+
+        private static string Unescape(string labelValue) =>
+            labelValue.Replace("\\\"", "\"", StringComparison.Ordinal).Replace("\\\\", "\\", StringComparison.Ordinal);
 
         /// <summary>Returns the index of the first unescaped quote, or the text's length if there is none.</summary>
         private static int FindClosingQuote(ReadOnlySpan<char> text)

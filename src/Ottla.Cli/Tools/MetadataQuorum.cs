@@ -154,35 +154,41 @@ internal sealed class MetadataQuorum : CommandTool
 
     private static void PrintStatus(string clusterId, QuorumDescription quorum, CliContext context)
     {
-        var output = context.Out;
+        if (context.Format == OutputFormat.Kafka)
+            PrintStatusInKafkaFormat(clusterId, quorum, context.Out);
+        else
+            PrintStatusTable(clusterId, quorum, context);
+    }
+
+    private static void PrintStatusTable(string clusterId, QuorumDescription quorum, CliContext context)
+    {
         var (lag, lagTimeMs) = MaxFollowerLag(quorum);
+        var table = new Table(
+            ("CLUSTER-ID", 0),
+            ("LEADER-ID", 0),
+            ("LEADER-EPOCH", 0),
+            ("HIGH-WATERMARK", 0),
+            ("MAX-FOLLOWER-LAG", 0),
+            ("MAX-FOLLOWER-LAG-TIME-MS", 0),
+            ("VOTERS", 0),
+            ("OBSERVERS", 0)
+        );
+        table.Add(
+            clusterId,
+            $"{quorum.LeaderId}",
+            $"{quorum.LeaderEpoch}",
+            $"{quorum.HighWatermark}",
+            $"{lag}",
+            $"{lagTimeMs}",
+            string.Join(',', quorum.Voters.Select(replica => replica.Id)),
+            string.Join(',', quorum.Observers.Select(replica => replica.Id))
+        );
+        table.Write(context);
+    }
 
-        if (context.Format != OutputFormat.Kafka)
-        {
-            var table = new Table(
-                ("CLUSTER-ID", 0),
-                ("LEADER-ID", 0),
-                ("LEADER-EPOCH", 0),
-                ("HIGH-WATERMARK", 0),
-                ("MAX-FOLLOWER-LAG", 0),
-                ("MAX-FOLLOWER-LAG-TIME-MS", 0),
-                ("VOTERS", 0),
-                ("OBSERVERS", 0)
-            );
-            table.Add(
-                clusterId,
-                $"{quorum.LeaderId}",
-                $"{quorum.LeaderEpoch}",
-                $"{quorum.HighWatermark}",
-                $"{lag}",
-                $"{lagTimeMs}",
-                string.Join(',', quorum.Voters.Select(replica => replica.Id)),
-                string.Join(',', quorum.Observers.Select(replica => replica.Id))
-            );
-            table.Write(context);
-            return;
-        }
-
+    private static void PrintStatusInKafkaFormat(string clusterId, QuorumDescription quorum, TextWriter output)
+    {
+        var (lag, lagTimeMs) = MaxFollowerLag(quorum);
         output.WriteLine($"ClusterId:              {clusterId}");
         output.WriteLine($"LeaderId:               {quorum.LeaderId}");
         output.WriteLine($"LeaderEpoch:            {quorum.LeaderEpoch}");
@@ -204,11 +210,18 @@ internal sealed class MetadataQuorum : CommandTool
     private static string FormatReplica(QuorumReplica replica, QuorumDescription quorum)
     {
         var directory = replica.DirectoryId.IsZero ? "" : $", \"directoryId\": \"{replica.DirectoryId}\"";
-        var endpoints = quorum.Nodes.TryGetValue(replica.Id, out var listeners)
-            ? $", \"endpoints\": [{string.Join(", ", listeners.Select(e => $"\"{e.Listener}://{BracketIPv6(e.Host)}:{e.Port}\""))}]"
-            : "";
+        var endpoints = "";
+        if (quorum.Nodes.TryGetValue(replica.Id, out var listeners))
+        {
+            var quotedEndpoints = listeners.Select(endpoint => $"\"{FormatEndpoint(endpoint)}\"");
+            endpoints = $", \"endpoints\": [{string.Join(", ", quotedEndpoints)}]";
+        }
+
         return $"{{\"id\": {replica.Id}{directory}{endpoints}}}";
     }
+
+    private static string FormatEndpoint(QuorumEndpoint endpoint) =>
+        $"{endpoint.Listener}://{BracketIPv6(endpoint.Host)}:{endpoint.Port}";
 
     private static string BracketIPv6(string host) =>
         host.Contains(':', StringComparison.Ordinal) && !host.StartsWith('[') ? $"[{host}]" : host;
@@ -282,7 +295,7 @@ internal sealed class MetadataQuorum : CommandTool
         var endpoints = node
             .AdvertisedControllerListeners.Select(l => new QuorumEndpoint(l.Name, l.Host, l.Port))
             .ToList();
-        var endpointsText = string.Join(", ", endpoints.Select(e => $"{e.Listener}://{BracketIPv6(e.Host)}:{e.Port}"));
+        var endpointsText = string.Join(", ", endpoints.Select(FormatEndpoint));
         if (!command.Has(_dryRun))
         {
             using var admin = Connect(command, _servers, _controllers, _config, context);
@@ -315,12 +328,11 @@ internal sealed class MetadataQuorum : CommandTool
         var propertiesByDirectory = MetaPropertiesEnsemble
             .Load(context.Files, node.LogDirs, node.MetadataLogDir)
             .Formatted;
-        return
-            propertiesByDirectory.TryGetValue(node.MetadataLogDir, out var properties)
-            && properties.DirectoryId is { } id
-            ? id
-            : throw new ToolException(
-                $"{node.MetadataLogDir} has no directory.id: format it and start the controller before adding it"
-            );
+        if (propertiesByDirectory.GetValueOrDefault(node.MetadataLogDir)?.DirectoryId is { } id)
+            return id;
+
+        throw new ToolException(
+            $"{node.MetadataLogDir} has no directory.id: format it and start the controller before adding it"
+        );
     }
 }

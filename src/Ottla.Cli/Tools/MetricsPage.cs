@@ -16,12 +16,7 @@ internal sealed class MetricsPage(string url, CliContext context)
     /// <exception cref="ToolException">The URL is invalid, or the request fails.</exception>
     public async Task<IReadOnlyList<(string Name, string Value)>> Read()
     {
-        var urlWithScheme = url.Contains("://", StringComparison.Ordinal) ? url : $"http://{url}";
-        if (
-            !Uri.TryCreate(urlWithScheme, UriKind.Absolute, out var address)
-            || address.Scheme is not ("http" or "https")
-        )
-            throw new ToolException($"--jmx-url {url} is invalid: expected http://HOST:PORT");
+        var address = ParseUrl();
         var endpoint = new NodeAddress(address.DnsSafeHost, address.Port);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(context.Cancelled);
         using var timer = context.Time.CreateTimer(_ => timeout.Cancel(), null, _timeout, Timeout.InfiniteTimeSpan);
@@ -52,5 +47,14 @@ internal sealed class MetricsPage(string url, CliContext context)
                 $"Cannot read the metrics of {url}: {failed.Message}. Does the node have ottla.http.listener set to that address?"
             );
         }
+    }
+
+    private Uri ParseUrl()
+    {
+        var urlWithScheme = url.Contains("://", StringComparison.Ordinal) ? url : $"http://{url}";
+        if (Uri.TryCreate(urlWithScheme, UriKind.Absolute, out var address) && address.Scheme is ("http" or "https"))
+            return address;
+
+        throw new ToolException($"--jmx-url {url} is invalid: expected http://HOST:PORT");
     }
 }

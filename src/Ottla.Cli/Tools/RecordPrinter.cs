@@ -77,27 +77,38 @@ internal sealed class RecordPrinter(IRecordFormatter formatter, int maxRecords, 
 
             var record = Decoding is null ? records[i] : await Decoding.Decode(records[i]);
             var formatError = AppendFormatted(record, buffer);
-            if (formatError is not null && !skipsErrors)
+            if (formatError is not null)
             {
-                FlushBuffer(buffer, pending, outcomes);
-                throw new ToolException($"Error processing message, terminating consumer process: {formatError}");
+                if (!skipsErrors)
+                {
+                    FlushBuffer(buffer, pending, outcomes);
+                    throw new ToolException($"Error processing message, terminating consumer process: {formatError}");
+                }
+
+                context.Error.WriteLine($"Error processing message, skipping this message: {formatError}");
             }
 
-            if (formatError is not null)
-                context.Error.WriteLine($"Error processing message, skipping this message: {formatError}");
             var outcome = formatError is null ? PrintOutcome.Written : PrintOutcome.Skipped;
             pending.Add(new BufferedRecord(i, buffer.Length, outcome));
-            var isRampingUp = CommitsRecords && _recordsPerRampStep < RampRecordsMax;
-            var endsRampStep = isRampingUp && pending.Count == _recordsPerRampStep;
-            if (endsRampStep || buffer.Length >= FlushThresholdBytes)
+            if (IsRampStepComplete(pending.Count))
+            {
                 FlushBuffer(buffer, pending, outcomes);
-            if (!endsRampStep)
-                continue;
-            _recordsPerRampStep *= 2;
-            await Task.Delay(_rampPause, context.Time, context.Cancelled);
+                _recordsPerRampStep *= 2;
+                await Task.Delay(_rampPause, context.Time, context.Cancelled);
+            }
+            else if (buffer.Length >= FlushThresholdBytes)
+            {
+                FlushBuffer(buffer, pending, outcomes);
+            }
         }
 
         FlushBuffer(buffer, pending, outcomes);
+    }
+
+    private bool IsRampStepComplete(int bufferedRecords)
+    {
+        var isRampingUp = CommitsRecords && _recordsPerRampStep < RampRecordsMax;
+        return isRampingUp && bufferedRecords == _recordsPerRampStep;
     }
 
     private bool HasReachedMax(int count) => maxRecords >= 0 && count >= maxRecords;

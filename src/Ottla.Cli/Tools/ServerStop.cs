@@ -83,14 +83,10 @@ internal sealed class ServerStop : IVerb
     {
         if (role is null && id is null)
             return true;
-        // The properties file is the first argument that is not an option, the start command or an override.
-        var file = node
-            .Words.Skip(1)
-            .FirstOrDefault(word =>
-                !word.StartsWith('-') && !_startCommands.Contains(word) && !word.Contains('=', StringComparison.Ordinal)
-            );
+        var file = node.Words.Skip(1).FirstOrDefault(CouldBePropertiesFile);
         var properties = file is null ? [] : PropertyList.ReadFile(Path.Combine(node.Directory, file), context);
-        PropertyList.Add(properties, node.Words.Where(word => word.Split('=')[0] is "node.id" or "process.roles"));
+        var overrides = node.Words.Where(word => word.Split('=')[0] is "node.id" or "process.roles");
+        PropertyList.Add(properties, overrides);
         if (id is not null && properties.GetValueOrDefault("node.id") != id)
             return false;
         if (role is null)
@@ -99,4 +95,8 @@ internal sealed class ServerStop : IVerb
         var nodeRoles = properties.GetValueOrDefault("process.roles", "broker,controller").Split(',');
         return nodeRoles.Any(nodeRole => nodeRole.Trim() == role);
     }
+
+    /// <summary>Whether an argument is not an option, the start command or an override.</summary>
+    private static bool CouldBePropertiesFile(string word) =>
+        !word.StartsWith('-') && !_startCommands.Contains(word) && !word.Contains('=', StringComparison.Ordinal);
 }

@@ -125,19 +125,7 @@ internal sealed class Storage : IVerb, IHasOptions
         var node = LoadBrokerSettings(parsed, context).Node;
         var ensemble = MetaPropertiesEnsemble.Load(context.Files, node.LogDirs, node.MetadataLogDir);
         var directories = node.LogDirs.Append(node.MetadataLogDir).Distinct().Order(StringComparer.Ordinal).ToList();
-        var problems = new List<string>();
-        foreach (var directory in directories)
-        {
-            if (ensemble.Failed.TryGetValue(directory, out var reason))
-                problems.Add($"{Path.Combine(directory, MetaProperties.FileName)}: {reason}");
-            else if (!context.Files.DirectoryExists(directory))
-                problems.Add(
-                    $"{directory} {(context.Files.FileExists(directory) ? "is not a directory" : "does not exist")}"
-                );
-            else if (ensemble.Empty.Contains(directory))
-                problems.Add($"{directory} is not formatted.");
-        }
-
+        var problems = FindDirectoryProblems(directories, ensemble, context);
         var existingDirectories = directories.Where(context.Files.DirectoryExists).ToList();
         // Check that the directories agree with each other. No particular cluster ID or node ID is expected.
         if (ensemble.Formatted.Count > 1 && ensemble.Verify(null, null) is { } disagreement)
@@ -157,6 +145,28 @@ internal sealed class Storage : IVerb, IHasOptions
         if (problems.Count > 0)
             WriteList(context.Out, problems.Count == 1 ? "Found problem:" : "Found problems:", problems);
         return problems.Count > 0 ? 1 : 0;
+    }
+
+    private static List<string> FindDirectoryProblems(
+        List<string> directories,
+        MetaPropertiesEnsemble ensemble,
+        CliContext context
+    )
+    {
+        var problems = new List<string>();
+        foreach (var directory in directories)
+        {
+            if (ensemble.Failed.TryGetValue(directory, out var reason))
+                problems.Add($"{Path.Combine(directory, MetaProperties.FileName)}: {reason}");
+            else if (!context.Files.DirectoryExists(directory))
+                problems.Add(
+                    $"{directory} {(context.Files.FileExists(directory) ? "is not a directory" : "does not exist")}"
+                );
+            else if (ensemble.Empty.Contains(directory))
+                problems.Add($"{directory} is not formatted.");
+        }
+
+        return problems;
     }
 
     private static BrokerSettings LoadBrokerSettings(ParsedCommand parsed, CliContext context) =>

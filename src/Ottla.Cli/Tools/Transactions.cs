@@ -325,6 +325,7 @@ internal sealed class Transactions : CommandTool
         var now = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var oldOpenTransactions = await FindOldOpenTransactions(admin, command, now, context);
 
+        // Ask the coordinators which partitions belong to the current transactions of these producers.
         var knownToCoordinators =
             oldOpenTransactions.Count == 0
                 ? []
@@ -427,12 +428,13 @@ internal sealed class Transactions : CommandTool
         foreach (var described in await admin.DescribeTopics(topics, cancellation: context.Cancelled))
         {
             BrokerException.ThrowIf(described.Error);
-            partitions.AddRange(
-                described
-                    .Partitions.Where(p => !command.Has(_broker) || p.Leader == command.Int(_broker))
-                    .Where(p => !command.Has(_partition) || p.Index == command.Int(_partition))
-                    .Select(p => new TopicPartition(described.Name, p.Index))
-            );
+            foreach (var partition in described.Partitions)
+            {
+                var matchesBroker = !command.Has(_broker) || partition.Leader == command.Int(_broker);
+                var matchesIndex = !command.Has(_partition) || partition.Index == command.Int(_partition);
+                if (matchesBroker && matchesIndex)
+                    partitions.Add(new TopicPartition(described.Name, partition.Index));
+            }
         }
 
         return partitions;

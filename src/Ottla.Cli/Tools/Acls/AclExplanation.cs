@@ -36,9 +36,7 @@ internal static class AclExplanation
             throw new UsageException(
                 "With --explain you must specify a resource, such as --topic, --group or --cluster"
             );
-        IPAddress? address = null;
-        if (host is not null && !IPAddress.TryParse(host, out address))
-            throw new UsageException($"--host {host} is not an IP address");
+        var ruleHost = host is null ? AclRule.Wildcard : NormalizeAddress(host);
 
         var rules = new HashSet<AclRule>();
         foreach (var resource in resources)
@@ -47,13 +45,10 @@ internal static class AclExplanation
             var acls = await admin.Acls.List(filter, context.Cancelled);
             rules.UnionWith(acls.Select(RuleOf));
         }
-        var settings = await ReadAuthorizerSettings(admin, context);
-        var allowsEveryone =
-            bool.TryParse(settings?.GetValueOrDefault(AuthorizerCheck.AllowEveryone), out var allows) && allows;
-        var authorizer = new Authorizer(settings?.GetValueOrDefault(AuthorizerCheck.SuperUsers), allowsEveryone);
-        authorizer.Update([], rules);
 
-        var requester = authorizer.RequesterOf(principal, address?.ToString() ?? AclRule.Wildcard);
+        var settings = await ReadAuthorizerSettings(admin, context);
+        var authorizer = CreateAuthorizer(settings, rules);
+        var requester = authorizer.RequesterOf(principal, ruleHost);
         foreach (var resource in resources)
         {
             foreach (var operation in selection.ExpandedOperations(resource.Type))
@@ -70,6 +65,21 @@ internal static class AclExplanation
 
         string[] matchingPrincipals = [requester.Principal, "User:*", .. requester.Groups];
         WarnOfMissingInput(principal, matchingPrincipals, host, rules, settings, context);
+    }
+
+    private static string NormalizeAddress(string host) =>
+        IPAddress.TryParse(host, out var address)
+            ? address.ToString()
+            : throw new UsageException($"--host {host} is not an IP address");
+
+    /// <param name="settings">The broker's authorizer settings. Those that are unknown count as unset.</param>
+    private static Authorizer CreateAuthorizer(Dictionary<string, string?>? settings, HashSet<AclRule> rules)
+    {
+        var allowsEveryone =
+            bool.TryParse(settings?.GetValueOrDefault(AuthorizerCheck.AllowEveryone), out var allows) && allows;
+        var authorizer = new Authorizer(settings?.GetValueOrDefault(AuthorizerCheck.SuperUsers), allowsEveryone);
+        authorizer.Update([], rules);
+        return authorizer;
     }
 
     /// <summary>

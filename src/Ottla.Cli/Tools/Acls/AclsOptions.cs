@@ -121,26 +121,40 @@ internal sealed class AclsOptions(OptionParser parser)
             throw new UsageException("Only one of --bootstrap-server or --bootstrap-controller must be specified");
         if (!options.Has(BootstrapServer) && !options.Has(BootstrapController))
             throw new UsageException("One of --bootstrap-server or --bootstrap-controller must be specified");
+
         if (options.Has(Explain))
         {
-            options.RejectCombination(
-                Explain,
-                List,
-                Add,
-                Remove,
-                Producer,
-                Consumer,
-                AllowHost,
-                AllowPrincipal,
-                DenyHost,
-                DenyPrincipal,
-                PatternType
-            );
-            if (options.All(Principal) is not [var principal] || !principal.Contains(':', StringComparison.Ordinal))
-                throw new UsageException("With --explain you must specify one --principal, such as User:alice");
+            ValidateExplain(options);
             return;
         }
 
+        ValidateKafkaAction(options);
+        ValidateRoles(options);
+    }
+
+    private void ValidateExplain(ParsedOptions options)
+    {
+        options.RejectCombination(
+            Explain,
+            List,
+            Add,
+            Remove,
+            Producer,
+            Consumer,
+            AllowHost,
+            AllowPrincipal,
+            DenyHost,
+            DenyPrincipal,
+            PatternType
+        );
+        var principals = options.All(Principal);
+        if (principals.Count != 1 || !principals[0].Contains(':', StringComparison.Ordinal))
+            throw new UsageException("With --explain you must specify one --principal, such as User:alice");
+    }
+
+    /// <summary>Checks the options of --list, --add and --remove, which Apache Kafka's tool has too.</summary>
+    private void ValidateKafkaAction(ParsedOptions options)
+    {
         if (options.Has(MemberOf))
             throw new UsageException("The --member-of option is only available if --explain is set");
         if (options.Has(Host))
@@ -152,6 +166,11 @@ internal sealed class AclsOptions(OptionParser parser)
         options.RejectCombination(Consumer, Operation, DenyPrincipal, DenyHost);
         if (options.Has(Principal) && !options.Has(List))
             throw new UsageException("The --principal option is only available if --list is set");
+    }
+
+    /// <summary>Checks that --producer and --consumer come with the resources that they need.</summary>
+    private void ValidateRoles(ParsedOptions options)
+    {
         if (options.Has(Producer) && !options.Has(Topic))
             throw new UsageException("With --producer you must specify a --topic");
         if (options.Has(Idempotent) && !options.Has(Producer))

@@ -58,13 +58,13 @@ internal sealed class AclsTool : OptionTool
     private async Task List(AdminClient admin, AclSelection selection, ParsedOptions options, CliContext context)
     {
         var resources = selection.Resources();
+        if (resources.Count == 0)
+            resources = [new AclResource(AclResourceType.Any, null, AclPatternType.Any)];
+
         var found = new List<Acl>();
-        foreach (
-            var resource in resources.Count > 0
-                ? resources
-                : [new AclResource(AclResourceType.Any, null, AclPatternType.Any)]
-        )
+        foreach (var resource in resources)
             found.AddRange(await admin.Acls.List(new Acl(resource, AclEntry.Any), context.Cancelled));
+
         var principals = options.All(_aclOptions.Principal);
         if (principals.Count == 0)
             Print("Current ACLs for resource", found, context.Out);

@@ -116,6 +116,7 @@ internal sealed class BackupListing(BackupStore store, CliContext context)
             if (hasSelection && selection != (backup.TopicPattern, backup.ExcludedPattern))
                 continue;
 
+            // A newer complete backup of this series, or of all topics, takes precedence over this one.
             var allTopicsSeries = new Series(backup.ClusterId, TopicPattern: null, ExcludedPattern: null);
             var covering = newest.GetValueOrDefault(backup.Series) ?? newest.GetValueOrDefault(allTopicsSeries);
             if (covering is null && !backup.IsPartial)

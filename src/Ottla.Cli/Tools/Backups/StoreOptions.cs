@@ -73,9 +73,8 @@ internal sealed class StoreOptions(OptionParser parser)
     /// </summary>
     private static void CreateFolders(string root, CliContext context)
     {
-        foreach (
-            var folder in (string[])[StoredFile.Folder, BackupStore.ManifestsFolder, BackupStore.CheckpointsFolder]
-        )
+        string[] folders = [StoredFile.Folder, BackupStore.ManifestsFolder, BackupStore.CheckpointsFolder];
+        foreach (var folder in folders)
         {
             var path = Path.Combine(root, folder.TrimEnd('/'));
             if (!context.Files.DirectoryExists(path))
@@ -89,14 +88,7 @@ internal sealed class StoreOptions(OptionParser parser)
         if (parts.Any(part => part is "" or "." or ".."))
             throw new OptionException($"'{Scheme}{path}' is not s3://BUCKET/PREFIX.");
         var url = options.Text(_endpoint) ?? Variable("AWS_ENDPOINT_URL_S3") ?? Variable("AWS_ENDPOINT_URL");
-        Uri? endpoint = null;
-        if (url is not null)
-        {
-            var isHttpUrl =
-                Uri.TryCreate(url, UriKind.Absolute, out endpoint) && endpoint.Scheme is ("http" or "https");
-            if (!isHttpUrl)
-                throw new OptionException("The S3 endpoint must be a URL that starts with http:// or https://.");
-        }
+        var endpoint = url is null ? null : ParseEndpoint(url);
         var settings = new S3Settings
         {
             Bucket = parts[0],
@@ -110,5 +102,13 @@ internal sealed class StoreOptions(OptionParser parser)
 
         string? Variable(string name) =>
             context.Variables.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
+    }
+
+    private static Uri ParseEndpoint(string url)
+    {
+        if (Uri.TryCreate(url, UriKind.Absolute, out var endpoint) && endpoint.Scheme is ("http" or "https"))
+            return endpoint;
+
+        throw new OptionException("The S3 endpoint must be a URL that starts with http:// or https://.");
     }
 }

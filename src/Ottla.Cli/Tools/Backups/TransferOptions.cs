@@ -42,8 +42,12 @@ internal sealed class TransferOptions(OptionParser parser)
     public static TopicPattern? Pattern(string? text) =>
         text is not null ? new(text, TopicFilter.WithQuantifiers(text).Accepts) : null;
 
-    public long? BytesPerSecond(ParsedOptions options) =>
-        options.Long(Throttle) is <= 0
-            ? throw new OptionException("--throttle must be at least 1 byte per second.")
-            : options.Long(Throttle);
+    /// <summary>The value of --throttle, or null for no limit.</summary>
+    public long? BytesPerSecond(ParsedOptions options)
+    {
+        var rate = options.Long(Throttle);
+        if (rate <= 0)
+            throw new OptionException("--throttle must be at least 1 byte per second.");
+        return rate;
+    }
 }

@@ -15,6 +15,12 @@ namespace Ottla.Cli.Tools.Bench;
 /// sent. So a stall of the cluster counts for every record that it held up (no coordinated omission). The first bytes
 /// of the value hold the due time.
 /// With a rate of 0, the loop is closed: each producer keeps a fixed number of records in flight.
+/// <para>A run has these steps:</para>
+/// <list type="number">
+/// <item>The producers connect, and every consumer is assigned all partitions.</item>
+/// <item>One thread, the generator, sends through all producers during the warm-up and the measured time.</item>
+/// <item>The run waits for the last records. Those that are still missing after a timeout count as failed.</item>
+/// </list>
 /// </remarks>
 internal sealed class BenchRun(
     Workload workload,
@@ -46,6 +52,8 @@ internal sealed class BenchRun(
     /// <summary>The timestamp at which the warm-up ends. Nothing is measured until it is set.</summary>
     private long _measuredFrom = long.MaxValue;
     private long _measuredUntil;
+
+    // Counters of records. The generator and the producers' callbacks update them from different threads.
     private long _sent;
     private long _failedSends;
     private long _acknowledgedWhileMeasuring;
@@ -62,10 +70,8 @@ internal sealed class BenchRun(
         context.Random.NextBytes(_payload);
         await Connect(producers, consumers);
         var start = _time.GetTimestamp();
-        (_measuredFrom, _measuredUntil) = (
-            TimestampAfter(start, warmupSeconds),
-            TimestampAfter(start, warmupSeconds + measuredSeconds)
-        );
+        _measuredFrom = TimestampAfter(start, warmupSeconds);
+        _measuredUntil = TimestampAfter(start, warmupSeconds + measuredSeconds);
         Sender[] senders = [.. producers.Select((producer, index) => new Sender(this, producer, index))];
         var generator = RunOnDedicatedThread(() => Generate(senders, start));
         Task[] work = [generator, .. consumers.Select(Consume)];

@@ -17,23 +17,23 @@ internal sealed class BenchTool : OptionTool
     private const int DefaultReplicationFactorMax = 3;
     private const int SecondsMax = 86_400;
 
-    private readonly Option _server,
-        _config,
-        _property,
-        _topicConfig,
-        _workload,
-        _rate,
-        _recordSize,
-        _partitions,
-        _replicationFactor;
-    private readonly Option _producers,
-        _subscriptions,
-        _duration,
-        _warmup,
-        _label,
-        _json,
-        _html,
-        _compare;
+    private readonly Option _server;
+    private readonly Option _config;
+    private readonly Option _property;
+    private readonly Option _topicConfig;
+    private readonly Option _workload;
+    private readonly Option _rate;
+    private readonly Option _recordSize;
+    private readonly Option _partitions;
+    private readonly Option _replicationFactor;
+    private readonly Option _producers;
+    private readonly Option _subscriptions;
+    private readonly Option _duration;
+    private readonly Option _warmup;
+    private readonly Option _label;
+    private readonly Option _json;
+    private readonly Option _html;
+    private readonly Option _compare;
 
     public BenchTool()
     {
@@ -145,12 +145,7 @@ internal sealed class BenchTool : OptionTool
         var replicas = IntInRange(options, _replicationFactor, 1, short.MaxValue)
             ?? await DefaultReplicationFactor(admin, context);
 
-        var topic = new NewTopic($"ottla-bench-{context.Random.Next():x8}")
-        {
-            Partitions = workload.Partitions,
-            ReplicationFactor = (short)replicas,
-            Configs = configs.ToDictionary(config => config.Key, string? (config) => config.Value),
-        };
+        var topic = DefineTopic(workload, replicas, configs, context);
         var createResults = await admin.CreateTopics([topic], cancellation: context.Cancelled);
         createResults[0].ThrowIfFailed();
         var (producers, consumers) = (new List<Producer>(), new List<Consumer>());
@@ -164,17 +159,36 @@ internal sealed class BenchTool : OptionTool
             var result = await run.Run(options.Text(_label) ?? servers, producers, consumers);
             if (run.FirstSendFailure is { } failure)
                 context.Warn($"records were refused: {Clients.FormatError(failure)}");
-            var topicConfigs = string.Concat(configs.Select(static config => $", {config.Key}={config.Value}"));
-            return result with
-            {
-                Workload =
-                    $"{result.Workload}, replicas {replicas}, acks={clientProperties.GetValueOrDefault("acks", "all")}{topicConfigs}",
-            };
+            return result with { Workload = result.Workload + DescribeSettings(replicas, clientProperties, configs) };
         }
         finally
         {
             await CleanUp(admin, topic.Name, [.. producers, .. consumers], context);
         }
+    }
+
+    private static NewTopic DefineTopic(
+        Workload workload,
+        int replicas,
+        Dictionary<string, string> configs,
+        CliContext context
+    ) =>
+        new($"ottla-bench-{context.Random.Next():x8}")
+        {
+            Partitions = workload.Partitions,
+            ReplicationFactor = (short)replicas,
+            Configs = configs.ToDictionary(config => config.Key, string? (config) => config.Value),
+        };
+
+    /// <summary>The settings that affect the result, as text to append to the description of the workload.</summary>
+    private static string DescribeSettings(
+        int replicas,
+        Dictionary<string, string> clientProperties,
+        Dictionary<string, string> configs
+    )
+    {
+        var topicConfigs = string.Concat(configs.Select(static config => $", {config.Key}={config.Value}"));
+        return $", replicas {replicas}, acks={clientProperties.GetValueOrDefault("acks", "all")}{topicConfigs}";
     }
 
     private Dictionary<string, string> BuildClientProperties(string servers, ParsedOptions options, CliContext context)

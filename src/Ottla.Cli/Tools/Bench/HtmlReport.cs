@@ -139,66 +139,99 @@ internal static class HtmlReport
         List<List<(double X, double Ms)>> lines
     )
     {
-        var values = lines
-            .SelectMany(static line => line)
-            .Select(static point => point.Ms)
-            .Where(static ms => ms > 0)
-            .DefaultIfEmpty(1)
-            .ToList();
-        var lowestPower = (int)Math.Floor(Math.Log10(values.Min()));
-        var highestPower = Math.Max(lowestPower + 1, (int)Math.Ceiling(Math.Log10(values.Max())));
+        var scale = PlotScale.Fit(lines, xMax: ticks[^1].X);
         html.Append(
             CultureInfo.InvariantCulture,
             $"<h3>{title}</h3>\n<svg viewBox=\"0 0 {Width} {Height}\" role=\"img\" aria-label=\"{title}\">\n"
         );
-        // One horizontal grid line for each power of ten.
-        for (var power = lowestPower; power <= highestPower; power++)
+        AddLatencyAxis(html, scale);
+        AddHorizontalAxis(html, ticks, scale);
+        AddLines(html, lines, scale);
+        html.Append(
+            CultureInfo.InvariantCulture,
+            $"<text x=\"{(MarginLeft + Width - MarginRight) / 2}\" y=\"{Height - 6}\" text-anchor=\"middle\">{unit}</text>\n</svg>\n"
+        );
+    }
+
+    /// <summary>Draws a horizontal grid line and its label for each power of ten.</summary>
+    private static void AddLatencyAxis(StringBuilder html, PlotScale scale)
+    {
+        for (var power = scale.LowestPower; power <= scale.HighestPower; power++)
         {
             var ms = Math.Pow(10, power);
+            var pixelY = scale.ToPixelY(ms);
             html.Append(
-                    CultureInfo.InvariantCulture,
-                    $"<path class=\"grid\" d=\"M{MarginLeft} {ToPixelY(ms):F1}H{Width - MarginRight}\"/>"
-                )
-                .Append(
-                    CultureInfo.InvariantCulture,
-                    $"<text x=\"{MarginLeft - 6}\" y=\"{ToPixelY(ms) + 4:F1}\" text-anchor=\"end\">{FormatNumber(ms)} ms</text>\n"
-                );
+                CultureInfo.InvariantCulture,
+                $"<path class=\"grid\" d=\"M{MarginLeft} {pixelY:F1}H{Width - MarginRight}\"/>"
+            );
+            html.Append(
+                CultureInfo.InvariantCulture,
+                $"<text x=\"{MarginLeft - 6}\" y=\"{pixelY + 4:F1}\" text-anchor=\"end\">{FormatNumber(ms)} ms</text>\n"
+            );
         }
+    }
 
+    /// <summary>Draws a vertical grid line and its label for each tick.</summary>
+    private static void AddHorizontalAxis(StringBuilder html, List<(double X, string Text)> ticks, PlotScale scale)
+    {
         foreach (var (x, text) in ticks)
         {
+            var pixelX = scale.ToPixelX(x);
             html.Append(
-                    CultureInfo.InvariantCulture,
-                    $"<path class=\"grid\" d=\"M{ToPixelX(x):F1} {MarginTop}V{Height - MarginBottom}\"/>"
-                )
-                .Append(
-                    CultureInfo.InvariantCulture,
-                    $"<text x=\"{ToPixelX(x):F1}\" y=\"{Height - MarginBottom + 18}\" text-anchor=\"middle\">{text}</text>\n"
-                );
+                CultureInfo.InvariantCulture,
+                $"<path class=\"grid\" d=\"M{pixelX:F1} {MarginTop}V{Height - MarginBottom}\"/>"
+            );
+            html.Append(
+                CultureInfo.InvariantCulture,
+                $"<text x=\"{pixelX:F1}\" y=\"{Height - MarginBottom + 18}\" text-anchor=\"middle\">{text}</text>\n"
+            );
         }
+    }
 
+    /// <summary>Draws one line for each run.</summary>
+    private static void AddLines(StringBuilder html, List<List<(double X, double Ms)>> lines, PlotScale scale)
+    {
         foreach (var (index, line) in lines.Index())
         {
             var points = line.Where(static point => point.Ms > 0)
-                .Select(point => FormattableString.Invariant($"{ToPixelX(point.X):F1},{ToPixelY(point.Ms):F1}"));
+                .Select(point =>
+                    FormattableString.Invariant($"{scale.ToPixelX(point.X):F1},{scale.ToPixelY(point.Ms):F1}")
+                );
             html.Append(
                 CultureInfo.InvariantCulture,
                 $"<polyline points=\"{string.Join(' ', points)}\" {StrokeAttributes(index)}/>\n"
             );
         }
-
-        html.Append(
-            CultureInfo.InvariantCulture,
-            $"<text x=\"{(MarginLeft + Width - MarginRight) / 2}\" y=\"{Height - 6}\" text-anchor=\"middle\">{unit}</text>\n</svg>\n"
-        );
-
-        double ToPixelX(double x) => MarginLeft + x / ticks[^1].X * (Width - MarginLeft - MarginRight);
-
-        double ToPixelY(double ms) =>
-            Height
-            - MarginBottom
-            - (Math.Log10(ms) - lowestPower) / (highestPower - lowestPower) * (Height - MarginTop - MarginBottom);
     }
 
     private static string FormatNumber(double number) => number.ToString("0.###", CultureInfo.InvariantCulture);
+
+    /// <summary>
+    /// Converts the points of a plot to pixels. The horizontal axis runs from 0 to XMax, and the vertical axis from
+    /// 10^LowestPower to 10^HighestPower milliseconds.
+    /// </summary>
+    private sealed record PlotScale(double XMax, int LowestPower, int HighestPower)
+    {
+        /// <summary>Chooses the powers of ten that enclose all latencies.</summary>
+        public static PlotScale Fit(List<List<(double X, double Ms)>> lines, double xMax)
+        {
+            var values = lines
+                .SelectMany(static line => line)
+                .Select(static point => point.Ms)
+                .Where(static ms => ms > 0)
+                .DefaultIfEmpty(1)
+                .ToList();
+            var lowestPower = (int)Math.Floor(Math.Log10(values.Min()));
+            var highestPower = Math.Max(lowestPower + 1, (int)Math.Ceiling(Math.Log10(values.Max())));
+            return new PlotScale(xMax, lowestPower, highestPower);
+        }
+
+        public double ToPixelX(double x) => MarginLeft + x / XMax * (Width - MarginLeft - MarginRight);
+
+        public double ToPixelY(double ms)
+        {
+            var fractionOfHeight = (Math.Log10(ms) - LowestPower) / (HighestPower - LowestPower);
+            return Height - MarginBottom - fractionOfHeight * (Height - MarginTop - MarginBottom);
+        }
+    }
 }

@@ -68,6 +68,8 @@ internal sealed class LatencyHistogram
     private static long HighestOf(int index)
     {
         var shift = Math.Max(0, (index >> PrecisionBits) - 1);
-        return ((long)(index - (shift << PrecisionBits) + 1) << shift) - 1;
+        var highestBits = index - (shift << PrecisionBits);
+        var lowestOfNextBucket = (long)(highestBits + 1) << shift;
+        return lowestOfNextBucket - 1;
     }
 }

@@ -86,16 +86,20 @@ internal sealed class CompareReplicas : OptionTool
             Print(follower, outcome, details, context);
         }
 
-        int Count(Outcome outcome) => outcomes.Count(found => found == outcome);
         if (context.Format != OutputFormat.Json)
-        {
-            context.Out.WriteLine(
-                $"Followers of compacted partitions: {Count(Outcome.Equal)} equal to the leader, "
-                    + $"{Count(Outcome.Different)} different, {Count(Outcome.Unchecked)} not checked."
-            );
-        }
+            PrintSummary(outcomes, context);
 
-        return Count(Outcome.Equal) == outcomes.Count ? 0 : 1;
+        return outcomes.TrueForAll(outcome => outcome == Outcome.Equal) ? 0 : 1;
+    }
+
+    private static void PrintSummary(List<Outcome> outcomes, CliContext context)
+    {
+        context.Out.WriteLine(
+            $"Followers of compacted partitions: {Count(Outcome.Equal)} equal to the leader, "
+                + $"{Count(Outcome.Different)} different, {Count(Outcome.Unchecked)} not checked."
+        );
+
+        int Count(Outcome outcome) => outcomes.Count(found => found == outcome);
     }
 
     private static async Task<List<CompactedTopic>> ListCompactedTopics(
@@ -122,7 +126,7 @@ internal sealed class CompareReplicas : OptionTool
         return topics;
     }
 
-    private static async Task<(Outcome, string?)> Compare(
+    private static async Task<(Outcome Outcome, string? Details)> Compare(
         AdminClient admin,
         Follower follower,
         int keysMax,

@@ -53,13 +53,17 @@ internal sealed class LatestValueComparer(KeyHash hash, Offset endOffset, int ke
         if (!IsInCurrentRange(keyHash))
             return;
         ref var entry = ref CollectionsMarshal.GetValueRefOrAddDefault(_keys, keyHash, out _);
-        var value = record.Value is { } present ? (ulong)hash.Of(present.Span) | 1 : Absent;
+        var valueHash = HashOfValue(record.Value);
         if (isLeader)
-            entry.LeaderValueHash = value;
+            entry.LeaderValueHash = valueHash;
         else
-            entry.FollowerValueHash = value;
-        if (value != Absent || record.Offset >= endOffset)
+            entry.FollowerValueHash = valueHash;
+
+        var isTombstoneBeforeEnd = valueHash == Absent && record.Offset < endOffset;
+        if (!isTombstoneBeforeEnd)
             entry.LatestOffset = Offset.Max(entry.LatestOffset, record.Offset);
+
+        // The keys that no longer fit are dropped, and a later pass compares them.
         while (_keys.Count > keysMax)
             HalveRange();
     }
@@ -85,6 +89,10 @@ internal sealed class LatestValueComparer(KeyHash hash, Offset endOffset, int ke
         Invariant.That(_rangeFirst <= _rangeLast);
         return false;
     }
+
+    /// <summary>Sets the lowest bit, so that no value has the hash <see cref="Absent"/>.</summary>
+    private ulong HashOfValue(ReadOnlyMemory<byte>? value) =>
+        value is { } present ? (ulong)hash.Of(present.Span) | 1 : Absent;
 
     private void CountDifference(in Entry entry)
     {

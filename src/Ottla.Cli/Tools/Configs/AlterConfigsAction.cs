@@ -3,7 +3,10 @@ using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools.Configs;
 
-/// <summary>`configs --alter`.</summary>
+/// <summary>
+/// `configs --alter` sets and deletes the configs of a resource such as a topic, or the quotas or SCRAM credentials of
+/// a user, client or IP address.
+/// </summary>
 internal sealed class AlterConfigsAction(AdminClient admin, CliContext context)
 {
     private const string ConnectionRate = "connection_creation_rate";
@@ -50,36 +53,44 @@ internal sealed class AlterConfigsAction(AdminClient admin, CliContext context)
     private async Task AlterQuotasOrCredentials(IReadOnlyList<Entity> entities, ConfigEdits edits)
     {
         var names = edits.Added.Keys.Concat(edits.Deleted).ToList();
-        var isIp = entities[0].Type == EntityTypes.Ips;
-        string[] quotaNames = isIp ? [ConnectionRate] : _clientQuotaNames;
         var isUser = entities is [{ Type: EntityTypes.Users }];
-        var hasPasswords = isUser && names.Any(ScramConfigs.IsMechanismName);
-        bool IsAllowed(string name) => quotaNames.Contains(name) || (isUser && ScramConfigs.IsMechanismName(name));
-        var unknown = names.Where(name => !IsAllowed(name)).ToList();
-        if (unknown.Count > 0)
+        RejectUnknownNames(names, entities[0].Type, allowsCredentials: isUser);
+
+        var hasCredentials = isUser && names.Any(ScramConfigs.IsMechanismName);
+        if (!hasCredentials)
         {
-            var clientConfigKinds = isUser ? "quota and SCRAM credential" : "quota";
-            var allowedKinds = isIp ? "connection quota" : clientConfigKinds;
-            throw new ToolException(
-                $"Only {allowedKinds} configs can be added for "
-                    + $"'{entities[0].Type}' using --bootstrap-server. Unexpected config names: {string.Join(", ", unknown)}"
-            );
-        }
-        if (hasPasswords)
-        {
-            if (names.Any(quotaNames.Contains))
-                throw new ToolException(
-                    "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server."
-                );
-            if (entities[0].Name is not { } user)
-                throw new ToolException(
-                    "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server."
-                );
-            await ScramConfigs.Alter(admin.Scram, user, edits, context.Cancelled);
+            await AlterQuotas(entities, edits);
             return;
         }
 
-        await AlterQuotas(entities, edits);
+        if (names.Any(_clientQuotaNames.Contains))
+            throw new ToolException(
+                "Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using --bootstrap-server."
+            );
+        if (entities[0].Name is not { } user)
+            throw new ToolException(
+                "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using --bootstrap-server."
+            );
+        await ScramConfigs.Alter(admin.Scram, user, edits, context.Cancelled);
+    }
+
+    private static void RejectUnknownNames(List<string> names, string entityType, bool allowsCredentials)
+    {
+        var isIp = entityType == EntityTypes.Ips;
+        string[] quotaNames = isIp ? [ConnectionRate] : _clientQuotaNames;
+        var unknown = names.Where(name => !IsAllowed(name)).ToList();
+        if (unknown.Count == 0)
+            return;
+
+        var clientConfigKinds = allowsCredentials ? "quota and SCRAM credential" : "quota";
+        var allowedKinds = isIp ? "connection quota" : clientConfigKinds;
+        throw new ToolException(
+            $"Only {allowedKinds} configs can be added for "
+                + $"'{entityType}' using --bootstrap-server. Unexpected config names: {string.Join(", ", unknown)}"
+        );
+
+        bool IsAllowed(string name) =>
+            quotaNames.Contains(name) || (allowsCredentials && ScramConfigs.IsMechanismName(name));
     }
 
     private async Task AlterQuotas(IReadOnlyList<Entity> entities, ConfigEdits edits)

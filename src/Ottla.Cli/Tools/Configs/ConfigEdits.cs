@@ -30,6 +30,7 @@ internal sealed record ConfigEdits(IReadOnlyDictionary<string, string> Added, IR
         );
     }
 
+    /// <summary>Adds configs to set. They replace those with the same name.</summary>
     public ConfigEdits With(IReadOnlyDictionary<string, string> more) =>
         this with
         {

@@ -95,6 +95,26 @@ internal sealed class ConfigsOptions
         options.RejectCombination(Alter, Describe);
         options.RejectCombination(Describe, Alter, AddConfig, AddConfigFile, DeleteConfig);
         var entities = ParseEntities(options);
+        CheckTypes(entities);
+
+        // Exactly one of the two is required.
+        if (options.Has(BootstrapServer) == options.Has(BootstrapController))
+            throw new ToolException(
+                options.Has(BootstrapServer)
+                    ? "Only one of --bootstrap-server or --bootstrap-controller can be specified."
+                    : "Either --bootstrap-server or --bootstrap-controller must be specified."
+            );
+        CheckNames(entities, options);
+        if (options.Has(Alter) && !options.Has(AddConfig) && !options.Has(AddConfigFile) && !options.Has(DeleteConfig))
+            throw new ToolException(
+                "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter"
+            );
+        options.RejectCombination(AddConfig, AddConfigFile);
+        return entities;
+    }
+
+    private static void CheckTypes(List<Entity> entities)
+    {
         if (entities.Count == 0)
             throw new ToolException("At least one entity type must be specified");
         foreach (var entity in entities)
@@ -111,20 +131,6 @@ internal sealed class ConfigsOptions
             throw new ToolException($"Duplicate entity type(s) specified: {string.Join(",", duplicates)}");
         if (entities.Count > 1 && entities.Any(e => e.Type is not (EntityTypes.Users or EntityTypes.Clients)))
             throw new ToolException("Only 'users' and 'clients' entity types may be specified together");
-        // Exactly one of the two is required.
-        if (options.Has(BootstrapServer) == options.Has(BootstrapController))
-            throw new ToolException(
-                options.Has(BootstrapServer)
-                    ? "Only one of --bootstrap-server or --bootstrap-controller can be specified."
-                    : "Either --bootstrap-server or --bootstrap-controller must be specified."
-            );
-        CheckNames(entities, options);
-        if (options.Has(Alter) && !options.Has(AddConfig) && !options.Has(AddConfigFile) && !options.Has(DeleteConfig))
-            throw new ToolException(
-                "At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter"
-            );
-        options.RejectCombination(AddConfig, AddConfigFile);
-        return entities;
     }
 
     private static (Option, Option?, string) AddShorthand(
@@ -177,29 +183,32 @@ internal sealed class ConfigsOptions
 
     private void CheckNames(IReadOnlyList<Entity> entities, ParsedOptions options)
     {
+        var action = options.Has(Describe) ? "describe" : "alter";
         foreach (var entity in entities)
         {
-            var action = options.Has(Describe) ? "describe" : "alter";
-            var isNamedByBrokerId = entity.Type is EntityTypes.Brokers or EntityTypes.BrokerLoggers;
-            if (isNamedByBrokerId && entity.Name is { } id && !int.TryParse(id, out _))
-                throw new ToolException(
-                    $"The entity name for {entity.Type} must be a valid integer broker id, but it is: {id}"
-                );
-            if (
-                entity.Type == EntityTypes.Ips
-                && entity.Name is { } host
-                && Uri.CheckHostName(host) == UriHostNameType.Unknown
-            )
-                throw new ToolException(
-                    $"The entity name for ips must be a valid IP or resolvable host, but it is: {host}"
-                );
+            if (entity.Name is { } name)
+                CheckNameSyntax(entity.Type, name);
+
             var isDefaultEntity = entity is { HasNameOrDefault: true, Name: null };
             if (isDefaultEntity && !EntityTypes.HaveDefaults(entity.Type))
                 throw new ToolException($"--entity-default must not be specified with --{action} of {entity.Type}");
-            if (!entity.HasNameOrDefault && (options.Has(Alter) || entity.Type == EntityTypes.BrokerLoggers))
+
+            var needsNameOrDefault = options.Has(Alter) || entity.Type == EntityTypes.BrokerLoggers;
+            if (needsNameOrDefault && !entity.HasNameOrDefault)
                 throw new ToolException(
                     $"An entity name must be specified with --{action} of {string.Join(",", entities.Select(e => e.Type))}"
                 );
         }
+    }
+
+    private static void CheckNameSyntax(string type, string name)
+    {
+        var isNamedByBrokerId = type is EntityTypes.Brokers or EntityTypes.BrokerLoggers;
+        if (isNamedByBrokerId && !int.TryParse(name, out _))
+            throw new ToolException($"The entity name for {type} must be a valid integer broker id, but it is: {name}");
+        if (type == EntityTypes.Ips && Uri.CheckHostName(name) == UriHostNameType.Unknown)
+            throw new ToolException(
+                $"The entity name for ips must be a valid IP or resolvable host, but it is: {name}"
+            );
     }
 }

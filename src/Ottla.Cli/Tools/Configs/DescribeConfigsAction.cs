@@ -95,19 +95,26 @@ internal sealed class DescribeConfigsAction(AdminClient admin, bool includesAllC
             .Entries.Where(e => includesAllConfigs || e.Source == DynamicSourceOf(entity))
             .OrderBy(e => e.Name, StringComparer.Ordinal)
             .ToList();
-        if (context.Format != OutputFormat.Kafka)
-        {
-            foreach (var config in shown)
-                _table.Add(
-                    entity.Type,
-                    entity.Name ?? "<default>",
-                    config.Name,
-                    config.Value ?? "-",
-                    SourceName(config.Source)
-                );
-            return;
-        }
+        if (context.Format == OutputFormat.Kafka)
+            PrintInKafkaFormat(entity, shown);
+        else
+            AddToTable(entity, shown);
+    }
 
+    private void AddToTable(Entity entity, List<ConfigEntry> shown)
+    {
+        foreach (var config in shown)
+            _table.Add(
+                entity.Type,
+                entity.Name ?? "<default>",
+                config.Name,
+                config.Value ?? "-",
+                SourceName(config.Source)
+            );
+    }
+
+    private void PrintInKafkaFormat(Entity entity, List<ConfigEntry> shown)
+    {
         var heading = entity.Name is null
             ? $"Default configs for {entity.Type} in the cluster"
             : $"{(includesAllConfigs ? "All" : "Dynamic")} configs for {entity.SingularTypeName} {entity.Name}";

@@ -230,8 +230,9 @@ internal sealed class ConsumerGroups : OptionTool
             var error = groupError != ErrorCode.None ? groupError : partitionErrors.GetValueOrDefault(partition);
             rows.Add((partition.Topic, $"{partition.Partition}", error));
         }
+
         if (groupError != ErrorCode.None)
-            context.ReportFailure(Failures.Message(groupError, null));
+            context.ReportFailure(Failures.Message(groupError, message: null));
         else if (partitionErrors.Values.All(e => e == ErrorCode.None))
             context.Out.WriteLine($"Request succeeded for deleting offsets from group {group}.");
         else

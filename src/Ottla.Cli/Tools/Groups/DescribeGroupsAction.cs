@@ -38,13 +38,9 @@ internal sealed class DescribeGroupsAction(
     private async Task PrintOffsets(GroupDescription group)
     {
         var committed = await admin.Groups.Offsets(group.Id, context.Cancelled);
-        var ownerByPartition = new Dictionary<TopicPartition, GroupMemberDescription>();
-        foreach (var owner in group.Members)
-        {
-            foreach (var partition in owner.Assignment)
-                ownerByPartition.TryAdd(partition, owner);
-        }
+        var ownerByPartition = FindOwners(group);
 
+        // Assigned partitions are listed first, and then those that only have a committed offset.
         var unassigned = committed
             .Keys.Where(p => !ownerByPartition.ContainsKey(p))
             .OrderBy(p => p.Topic, StringComparer.Ordinal)
@@ -71,6 +67,18 @@ internal sealed class DescribeGroupsAction(
 
         context.Out.WriteLine();
         table.Write(context);
+    }
+
+    private static Dictionary<TopicPartition, GroupMemberDescription> FindOwners(GroupDescription group)
+    {
+        var ownerByPartition = new Dictionary<TopicPartition, GroupMemberDescription>();
+        foreach (var owner in group.Members)
+        {
+            foreach (var partition in owner.Assignment)
+                ownerByPartition.TryAdd(partition, owner);
+        }
+
+        return ownerByPartition;
     }
 
     private Table CreateOffsetTable()
@@ -148,23 +156,20 @@ internal sealed class DescribeGroupsAction(
                 row.Add(member.InstanceId ?? MissingValue);
             row.AddRange([member.Host, member.ClientId, $"{member.Assignment.Count}"]);
             if (_verbose)
-            {
-                var currentEpoch = member.Epoch is { } epoch ? $"{epoch}" : MissingValue;
-                var targetEpoch =
-                    member.Target is not null && group.TargetEpoch is { } target ? $"{target}" : MissingValue;
-                row.AddRange([
-                    currentEpoch,
-                    FormatAssignment(member.Assignment),
-                    targetEpoch,
-                    FormatAssignment(member.Target),
-                ]);
-            }
+                row.AddRange(VerboseMemberCells(member, group));
 
             table.Add([.. row]);
         }
 
         context.Out.WriteLine();
         table.Write(context);
+    }
+
+    private static string[] VerboseMemberCells(GroupMemberDescription member, GroupDescription group)
+    {
+        var currentEpoch = member.Epoch is { } epoch ? $"{epoch}" : MissingValue;
+        var targetEpoch = member.Target is not null && group.TargetEpoch is { } target ? $"{target}" : MissingValue;
+        return [currentEpoch, FormatAssignment(member.Assignment), targetEpoch, FormatAssignment(member.Target)];
     }
 
     private void PrintState(GroupDescription group)

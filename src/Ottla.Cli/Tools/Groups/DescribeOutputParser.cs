@@ -96,12 +96,11 @@ internal static partial class DescribeOutputParser
                 $"the row has {words.Length} values for {header.Length} columns. Align each value with its heading"
             );
 
+        // In a row that is not aligned, each word is a cell, so the group ID is the first word.
         var afterGroup = words[(isAligned ? groupWordCount : 1)..];
-        string[] cells =
-        [
-            line[..afterGroup[0].Index].Trim(),
-            .. afterGroup.Take(offsetColumn).Select(word => word.Value),
-        ];
+        var groupId = line[..afterGroup[0].Index].Trim();
+        var cellsUpToOffset = afterGroup.Take(offsetColumn).Select(word => word.Value);
+        string[] cells = [groupId, .. cellsUpToOffset];
         if (Array.Find(cells, cell => cell.EndsWith('…')) is { } shortened)
             throw new TextFormatException(number, $"'{shortened}' was shortened to fit a terminal. Write it in full");
         return new CsvRow(number, cells);

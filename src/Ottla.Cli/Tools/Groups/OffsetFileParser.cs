@@ -141,12 +141,14 @@ internal static partial class OffsetFileParser
         var names = row.Cells.Select(DescribeOutputParser.ColumnName).ToList();
         var isDescribeOutput = DescribeOutputParser.IsHeader(names);
         var columns = new Columns(
-            FindColumn("group", "groupid", "groupname", "consumergroup"),
-            FindColumn("topic", "topicname"),
-            FindColumn("partition", "partitionid", "partitionnumber"),
-            isDescribeOutput ? FindColumn(DescribeOutputParser.OffsetColumn) : FindColumn("offset", "newoffset"),
-            names.Count,
-            isDescribeOutput
+            Group: FindColumn("group", "groupid", "groupname", "consumergroup"),
+            Topic: FindColumn("topic", "topicname"),
+            Partition: FindColumn("partition", "partitionid", "partitionnumber"),
+            Offset: isDescribeOutput
+                ? FindColumn(DescribeOutputParser.OffsetColumn)
+                : FindColumn("offset", "newoffset"),
+            Count: names.Count,
+            IsDescribeOutput: isDescribeOutput
         );
         // If the offset column is not recognized by name, a file with up to four columns can still be read in the
         // default order. With more columns, it is unclear which one has the wanted offsets.
@@ -158,12 +160,14 @@ internal static partial class OffsetFileParser
             );
         return columns is { Topic: >= 0, Partition: >= 0, Offset: >= 0 } ? columns : null;
 
+        // Returns -1 if the header has none of these names.
         int FindColumn(params string[] synonyms)
         {
             var first = names.FindIndex(synonyms.Contains);
-            return first == names.FindLastIndex(synonyms.Contains)
-                ? first
-                : throw new TextFormatException(row.Line, $"the header has more than one {synonyms[0]} column");
+            var last = names.FindLastIndex(synonyms.Contains);
+            if (first != last)
+                throw new TextFormatException(row.Line, $"the header has more than one {synonyms[0]} column");
+            return first;
         }
     }
 
@@ -195,41 +199,37 @@ internal static partial class OffsetFileParser
                 row.Line,
                 $"'{string.Join(',', row.Cells)}' has {row.Cells.Count} columns, but the rows above have {columns.Count}"
             );
-        var group = columns.Group < 0 ? null : RequiredCell(columns.Group, "group");
-        var topic = RequiredCell(columns.Topic, "topic");
-        var partition = RequiredInteger(columns.Partition, "partition");
+        var group = columns.Group < 0 ? null : RequiredCell(row, columns.Group, "group");
+        var topic = RequiredCell(row, columns.Topic, "topic");
+        var partition = RequiredInteger(row, columns.Partition, "partition");
         if (partition is < 0 or > int.MaxValue)
             throw new TextFormatException(row.Line, $"{partition} is not a valid partition number");
 
-        return new OffsetRow(
-            row.Line,
-            group,
-            new TopicPartition(topic, (int)partition),
-            RequiredInteger(columns.Offset, "offset")
-        );
+        var offset = RequiredInteger(row, columns.Offset, "offset");
+        return new OffsetRow(row.Line, group, new TopicPartition(topic, (int)partition), offset);
+    }
 
-        string RequiredCell(int column, string name) =>
-            column < row.Cells.Count && row.Cells[column].Length > 0
-                ? row.Cells[column]
-                : throw new TextFormatException(row.Line, $"'{string.Join(',', row.Cells)}' has no {name}");
+    private static string RequiredCell(CsvRow row, int column, string name)
+    {
+        if (column >= row.Cells.Count || row.Cells[column].Length == 0)
+            throw new TextFormatException(row.Line, $"'{string.Join(',', row.Cells)}' has no {name}");
+        return row.Cells[column];
+    }
 
-        long RequiredInteger(int column, string name)
+    private static long RequiredInteger(CsvRow row, int column, string name)
+    {
+        var cell = RequiredCell(row, column, name);
+        if (AmbiguousNumber().IsMatch(cell))
         {
-            var cell = RequiredCell(column, name);
-            if (AmbiguousNumber().IsMatch(cell))
-            {
-                var leadingDigits = cell[..^",000".Length];
-                throw new TextFormatException(
-                    row.Line,
-                    $"the {name} '{cell}' can mean {leadingDigits} or {leadingDigits}000. Write it without a separator"
-                );
-            }
-            return ParseInteger(cell)
-                ?? throw new TextFormatException(
-                    row.Line,
-                    $"the {name} '{cell}' is not a whole number written in full"
-                );
+            var leadingDigits = cell[..^",000".Length];
+            throw new TextFormatException(
+                row.Line,
+                $"the {name} '{cell}' can mean {leadingDigits} or {leadingDigits}000. Write it without a separator"
+            );
         }
+
+        return ParseInteger(cell)
+            ?? throw new TextFormatException(row.Line, $"the {name} '{cell}' is not a whole number written in full");
     }
 
     /// <summary>

@@ -5,7 +5,10 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Groups;
 
-/// <summary>Computes a group's new offsets for a `--reset-offsets` scenario.</summary>
+/// <summary>
+/// Computes a group's new offsets for `--reset-offsets`. A scenario is the option that says where to reset to, such as
+/// --to-earliest or --shift-by.
+/// </summary>
 /// <remarks>Explicit and shifted offsets are clamped to the partition's log.</remarks>
 /// <param name="defaultsToEarliest">
 /// Whether the default scenario is the earliest offset instead of the committed offset.
@@ -61,24 +64,14 @@ internal sealed class ResetOffsetCalculator(
         if (parsed.Text(options.ToDatetime) is { } dateTime)
             return await OffsetsForTimestamp(partitions, JavaTime.ParseDateTime(dateTime).ToUnixTimeMilliseconds());
         if (parsed.Text(options.ByDuration) is { } duration)
-            return await OffsetsForTimestamp(
-                partitions,
-                (context.Time.GetUtcNow() - JavaTime.ParseDuration(duration)).ToUnixTimeMilliseconds()
-            );
+        {
+            var time = context.Time.GetUtcNow() - JavaTime.ParseDuration(duration);
+            return await OffsetsForTimestamp(partitions, time.ToUnixTimeMilliseconds());
+        }
+
         var committed = await admin.Groups.Offsets(group, context.Cancelled);
         if (parsed.Long(options.ShiftBy) is { } shift)
-        {
-            return await ClampToLog(partitions.ToDictionary(p => p, ShiftCommittedOffset));
-
-            long ShiftCommittedOffset(TopicPartition p)
-            {
-                if (!committed.TryGetValue(p, out var current))
-                    throw new ToolException(
-                        $"Cannot shift offset for partition {p} since there is no current committed offset"
-                    );
-                return AddSaturating(current.Offset.Value, shift);
-            }
-        }
+            return await ClampToLog(partitions.ToDictionary(p => p, p => ShiftCommittedOffset(p, committed, shift)));
 
         // The remaining scenario is --to-current: the committed offset, or the latest offset if there is none.
         var latest = await ListOffsets([.. partitions.Where(p => !committed.ContainsKey(p))], LatestTimestamp);
@@ -86,6 +79,19 @@ internal sealed class ResetOffsetCalculator(
             p => p,
             p => committed.TryGetValue(p, out var committedOffset) ? committedOffset.Offset : latest[p]
         );
+    }
+
+    private static long ShiftCommittedOffset(
+        TopicPartition partition,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> committed,
+        long shift
+    )
+    {
+        if (!committed.TryGetValue(partition, out var current))
+            throw new ToolException(
+                $"Cannot shift offset for partition {partition} since there is no current committed offset"
+            );
+        return AddSaturating(current.Offset.Value, shift);
     }
 
     /// <summary>Adds the shift, saturating instead of overflowing.</summary>
@@ -103,18 +109,23 @@ internal sealed class ResetOffsetCalculator(
             if (described is not [var topic, ..])
                 throw new BrokerException(ErrorCode.UnknownTopicOrPartition);
             BrokerException.ThrowIf(topic.Error);
-            var absent = scope
-                .Partitions?.Where(p => p >= topic.Partitions.Count)
-                .Select(p => $"{topic.Name}-{p}")
-                .ToList()
-                ?? [];
-            if (absent.Count > 0)
-                throw new ToolException($"The partitions \"{string.Join(",", absent)}\" do not exist");
+            if (scope.Partitions is { } chosen)
+                RequirePartitionsExist(chosen, topic);
             var indexes = scope.Partitions ?? topic.Partitions.Select(p => p.Index);
             partitions.AddRange(indexes.Select(p => new TopicPartition(topic.Name, p)));
         }
 
         return [.. partitions.Distinct()];
+    }
+
+    private static void RequirePartitionsExist(IReadOnlyList<int> indexes, TopicDescription topic)
+    {
+        var absent = indexes
+            .Where(index => index >= topic.Partitions.Count)
+            .Select(index => $"{topic.Name}-{index}")
+            .ToList();
+        if (absent.Count > 0)
+            throw new ToolException($"The partitions \"{string.Join(",", absent)}\" do not exist");
     }
 
     private Task<IReadOnlyDictionary<TopicPartition, Offset>> ListOffsets(

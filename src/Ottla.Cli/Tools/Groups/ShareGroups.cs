@@ -139,11 +139,6 @@ internal sealed class ShareGroups : OptionTool
         ]);
         foreach (var member in group.Members.OrderByDescending(m => m.Partitions.Count))
         {
-            var partitions = member
-                .Partitions.GroupBy(p => p.Topic)
-                .OrderBy(t => t.Key, StringComparer.Ordinal)
-                .Select(t => $"{t.Key}:{string.Join(',', t.Select(p => p.Partition).Order())}")
-                .ToList();
             string[] memberEpoch = isVerbose ? [$"{member.Epoch}"] : [];
             table.Add([
                 group.Id,
@@ -152,11 +147,22 @@ internal sealed class ShareGroups : OptionTool
                 member.ClientId,
                 $"{member.Partitions.Count}",
                 .. memberEpoch,
-                partitions.Count > 0 ? string.Join(';', partitions) : MissingValue,
+                FormatAssignment(member.Partitions),
             ]);
         }
 
         table.Write(context);
+    }
+
+    /// <summary>Formats partitions as `orders:0,1;other:2`.</summary>
+    private static string FormatAssignment(IEnumerable<TopicPartition> partitions)
+    {
+        var topics = partitions
+            .GroupBy(p => p.Topic)
+            .OrderBy(t => t.Key, StringComparer.Ordinal)
+            .Select(t => $"{t.Key}:{string.Join(',', t.Select(p => p.Partition).Order())}")
+            .ToList();
+        return topics.Count > 0 ? string.Join(';', topics) : MissingValue;
     }
 
     private static void PrintState(ShareGroupDescription group, bool isVerbose, CliContext context)
@@ -207,6 +213,15 @@ internal sealed class ShareGroups : OptionTool
             }
         }
 
+        PrintDeletions(deleted, failures, context);
+    }
+
+    private static void PrintDeletions(
+        List<string> deleted,
+        List<(string Group, string Fault)> failures,
+        CliContext context
+    )
+    {
         if (failures.Count == 0)
         {
             context.Out.WriteLine($"Deletion of requested share groups ({string.Join(", ", deleted)}) was successful.");

@@ -133,17 +133,11 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
     {
         var applicationId = options.Text(_applicationId)!;
         await EnsureGroupIsInactive(admin, applicationId, options, context);
-        var (inputs, intermediates) = (TopicNames(options, _inputTopics), TopicNames(options, _intermediateTopics));
+        var inputs = TopicNames(options, _inputTopics);
+        var intermediates = TopicNames(options, _intermediateTopics);
         var topics = (await admin.ListTopics(includeInternal: true, context.Cancelled)).Select(t => t.Name).ToHashSet();
-        var userTopics = PartitionSelection
-            .Parse([.. inputs, .. intermediates])
-            .Select(scope => scope.Topic)
-            .ToHashSet();
-        var missing = userTopics.Where(t => !topics.Contains(t)).ToList();
-        if (missing.Count > 0)
-            throw new ToolException(
-                $"ERROR: these topics do not exist: {string.Join(", ", missing)}. Nothing was done."
-            );
+        var userTopics = RequireTopicsExist([.. inputs, .. intermediates], existingTopics: topics);
+
         // Choose them before any offset is reset, because an invalid --internal-topics throws.
         var internalTopics = ChooseInternalTopics(applicationId, topics.Except(userTopics), options);
         if (inputs.Count > 0)
@@ -157,6 +151,19 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
             await new FollowUpWarnings(admin, context).WarnOfHiddenTopics(topic =>
                 StreamsInternalTopics.HasInternalName(topic, applicationId)
             );
+    }
+
+    /// <param name="selections">Topics with optional partitions, such as `orders:0,1`.</param>
+    /// <returns>The names of the selected topics.</returns>
+    private static HashSet<string> RequireTopicsExist(IReadOnlyList<string> selections, HashSet<string> existingTopics)
+    {
+        var names = PartitionSelection.Parse(selections).Select(selection => selection.Topic).ToHashSet();
+        var missing = names.Where(name => !existingTopics.Contains(name)).ToList();
+        if (missing.Count > 0)
+            throw new ToolException(
+                $"ERROR: these topics do not exist: {string.Join(", ", missing)}. Nothing was done."
+            );
+        return names;
     }
 
     private async Task ResetInputTopics(
@@ -295,13 +302,11 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
         context.Out.WriteLine("Done.");
     }
 
-    private static List<string> TopicNames(ParsedOptions options, Option option) =>
-        [
-            .. options
-                .All(option)
-                .SelectMany(list =>
-                    list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-                )
-                .Distinct(),
-        ];
+    /// <summary>Returns the names in an option that takes a comma-separated list and can be repeated.</summary>
+    private static List<string> TopicNames(ParsedOptions options, Option option)
+    {
+        const StringSplitOptions SplitOptions = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
+        var names = options.All(option).SelectMany(list => list.Split(',', SplitOptions));
+        return [.. names.Distinct()];
+    }
 }

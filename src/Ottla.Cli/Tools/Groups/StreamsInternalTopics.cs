@@ -19,15 +19,19 @@ internal static partial class StreamsInternalTopics
     /// </summary>
     public static IReadOnlyList<string> Deletable(StreamsGroupDescription group, CliContext context)
     {
-        var byName = group
-            .InternalTopics.Except(group.SourceTopics)
-            .ToLookup(topic => HasInternalName(topic, group.Id));
-        foreach (var kept in byName[false])
-            context.ReportFailure(
-                $"The internal topic '{kept}' is not inferred as internal "
-                    + $"and thus will not be deleted with the group '{group.Id}'."
-            );
-        return [.. byName[true]];
+        var deletable = new List<string>();
+        foreach (var topic in group.InternalTopics.Except(group.SourceTopics))
+        {
+            if (HasInternalName(topic, group.Id))
+                deletable.Add(topic);
+            else
+                context.ReportFailure(
+                    $"The internal topic '{topic}' is not inferred as internal "
+                        + $"and thus will not be deleted with the group '{group.Id}'."
+                );
+        }
+
+        return deletable;
     }
 
     [GeneratedRegex(

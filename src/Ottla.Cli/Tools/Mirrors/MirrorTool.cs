@@ -119,6 +119,10 @@ internal sealed class MirrorTool : OptionTool
 
     protected override bool IsOttlaOnly => true;
 
+    /// <summary>The options that --create sets and --alter can change.</summary>
+    private Option[] SettingOptions =>
+        [_source, .. _topics.AllOptions, _groups, _throttle, _replicationFactor, _syncInterval, _holdBytes];
+
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
     {
         var request = BuildRequest(options, context);
@@ -211,28 +215,7 @@ internal sealed class MirrorTool : OptionTool
         var actionFlag = actionFlags[0];
         var action = _actions[actionFlag];
 
-        Option[] settings =
-        [
-            _source,
-            .. _topics.AllOptions,
-            _groups,
-            _throttle,
-            _replicationFactor,
-            _syncInterval,
-            _holdBytes,
-        ];
-        Option[] allowed = action switch
-        {
-            MirrorAction.Create => [.. settings, _acls, _schemas],
-            MirrorAction.Alter => settings,
-            MirrorAction.Promote => [.. _topics.AllOptions, _force, _timeout, _dryRun],
-            MirrorAction.Resume => [.. _topics.AllOptions, _force],
-            MirrorAction.Describe => [],
-            _ => _topics.AllOptions,
-        };
-        // Reject the options that belong only to other actions.
-        var actionSpecific = settings.Concat([_acls, _schemas, _force, _timeout, _dryRun]);
-        options.RejectCombination(actionFlag, [.. actionSpecific.Except(allowed)]);
+        RejectOptionsOfOtherActions(action, actionFlag, options);
         if (action != MirrorAction.Describe)
             options.Require(_name);
         if (action != MirrorAction.Describe && context.Format != OutputFormat.Kafka)
@@ -243,9 +226,24 @@ internal sealed class MirrorTool : OptionTool
         // Creating needs either --topic or --topics.
         if (action == MirrorAction.Create && !options.Has(_topics.Topic))
             options.Require(_topics.Topics);
-        if (action == MirrorAction.Alter && !settings.Any(options.Has))
+        if (action == MirrorAction.Alter && !SettingOptions.Any(options.Has))
             throw new OptionException("--alter needs a setting to change.");
         return action;
+    }
+
+    private void RejectOptionsOfOtherActions(MirrorAction action, Option actionFlag, ParsedOptions options)
+    {
+        Option[] allowed = action switch
+        {
+            MirrorAction.Create => [.. SettingOptions, _acls, _schemas],
+            MirrorAction.Alter => SettingOptions,
+            MirrorAction.Promote => [.. _topics.AllOptions, _force, _timeout, _dryRun],
+            MirrorAction.Resume => [.. _topics.AllOptions, _force],
+            MirrorAction.Describe => [],
+            _ => _topics.AllOptions,
+        };
+        var actionSpecific = SettingOptions.Concat([_acls, _schemas, _force, _timeout, _dryRun]);
+        options.RejectCombination(actionFlag, [.. actionSpecific.Except(allowed)]);
     }
 
     private MirrorRequest BuildRequest(ParsedOptions options, CliContext context)

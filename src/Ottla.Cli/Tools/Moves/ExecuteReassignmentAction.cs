@@ -107,33 +107,11 @@ internal sealed class ExecuteReassignmentAction(AdminClient admin, ReplicationTh
         context.Out.WriteLine(
             "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed."
         );
-        // The existing replicas (From) are throttled as leaders, and the new ones (To) as followers. Reassignments in
-        // progress are included, so that they stay throttled.
-        var moves = new SortedDictionary<TopicPartition, (IReadOnlyList<int> From, IReadOnlyList<int> To)>(
-            ReassignmentPlan.PartitionOrder
-        );
-        foreach (var (partition, move) in inProgress)
-            moves[partition] = ([.. move.Replicas.Except(move.Adding)], move.Adding);
-        foreach (var (partition, target) in plan.TargetReplicas)
-        {
-            IReadOnlyList<int> from = moves.TryGetValue(partition, out var before)
-                ? before.From
-                : current.Replicas[partition];
-            moves[partition] = (from, [.. target.Except(from)]);
-        }
-
-        var brokers = moves.Values.SelectMany(m => m.From.Concat(m.To)).Distinct().Order().ToList();
+        var moves = MergeMoves(plan, current, inProgress);
         if (interBrokerRate >= 0)
         {
-            var throttledReplicas = new Dictionary<string, (string Leaders, string Followers)>();
-            foreach (var topicMoves in moves.GroupBy(move => move.Key.Topic))
-            {
-                var leaders = FormatThrottledReplicas(topicMoves.Select(move => (move.Key, move.Value.From)));
-                var followers = FormatThrottledReplicas(topicMoves.Select(move => (move.Key, move.Value.To)));
-                throttledReplicas.Add(topicMoves.Key, (leaders, followers));
-            }
-
-            await throttles.Set(brokers, throttledReplicas, interBrokerRate);
+            var brokers = moves.Values.SelectMany(move => move.From.Concat(move.To)).Distinct().Order().ToList();
+            await throttles.Set(brokers, ThrottledReplicasByTopic(moves), interBrokerRate);
         }
 
         if (directoryRate >= 0)
@@ -143,8 +121,47 @@ internal sealed class ExecuteReassignmentAction(AdminClient admin, ReplicationTh
             );
     }
 
+    /// <summary>Returns the plan's moves and the reassignments in progress, so that those stay throttled too.</summary>
+    private static SortedDictionary<TopicPartition, ReplicaMove> MergeMoves(
+        ReassignmentPlan plan,
+        CurrentReplicas current,
+        IReadOnlyDictionary<TopicPartition, Reassignment> inProgress
+    )
+    {
+        var moves = new SortedDictionary<TopicPartition, ReplicaMove>(ReassignmentPlan.PartitionOrder);
+        foreach (var (partition, running) in inProgress)
+            moves[partition] = new ReplicaMove(From: [.. running.Replicas.Except(running.Adding)], To: running.Adding);
+        foreach (var (partition, target) in plan.TargetReplicas)
+        {
+            var from = moves.TryGetValue(partition, out var running) ? running.From : current.Replicas[partition];
+            moves[partition] = new ReplicaMove(from, To: [.. target.Except(from)]);
+        }
+
+        return moves;
+    }
+
+    /// <summary>The existing replicas are throttled as leaders, and the new ones as followers.</summary>
+    private static Dictionary<string, (string Leaders, string Followers)> ThrottledReplicasByTopic(
+        SortedDictionary<TopicPartition, ReplicaMove> moves
+    )
+    {
+        var throttledReplicas = new Dictionary<string, (string Leaders, string Followers)>();
+        foreach (var topicMoves in moves.GroupBy(move => move.Key.Topic))
+        {
+            var leaders = FormatThrottledReplicas(topicMoves.Select(move => (move.Key, move.Value.From)));
+            var followers = FormatThrottledReplicas(topicMoves.Select(move => (move.Key, move.Value.To)));
+            throttledReplicas.Add(topicMoves.Key, (leaders, followers));
+        }
+
+        return throttledReplicas;
+    }
+
     /// <summary>Formats replicas as `partition:broker,...`.</summary>
     private static string FormatThrottledReplicas(
         IEnumerable<(TopicPartition Partition, IReadOnlyList<int> Brokers)> replicas
     ) => string.Join(',', replicas.SelectMany(r => r.Brokers.Order().Select(b => $"{r.Partition.Partition}:{b}")));
+
+    /// <param name="From">The brokers that already have the partition.</param>
+    /// <param name="To">The brokers that get a new replica.</param>
+    private sealed record ReplicaMove(IReadOnlyList<int> From, IReadOnlyList<int> To);
 }

@@ -136,35 +136,14 @@ internal sealed class ReassignPartitions : OptionTool
 
     private async Task Generate(AdminClient admin, ParsedOptions options, CliContext context)
     {
-        var root = JsonInput.Read(options.Text(_reassignOptions.TopicsFile)!, context);
-        JsonInput.CheckVersion(root);
-        var names = JsonInput.List(root, "topics").Select(t => JsonInput.Text(t, "topic")).ToList();
-        if (names.Distinct().Count() != names.Count)
-            throw root.Error("Topic list to move contains duplicate entries");
-        var brokerIds = JavaSyntax
-            .Split(options.Text(_reassignOptions.BrokerList)!, ',')
-            .Select(ParseBrokerId)
-            .ToList();
-        if (brokerIds.Distinct().Count() != brokerIds.Count)
-            throw new ToolException("Broker list contains duplicate entries");
+        var names = ReadTopicsToMove(options.Text(_reassignOptions.TopicsFile)!, context);
+        var brokerIds = ParseBrokerList(options.Text(_reassignOptions.BrokerList)!);
         var current = await CurrentReplicas.Of(admin, names, context.Cancelled);
         var nodes = (await admin.Nodes.Describe(cancellation: context.Cancelled))
             .Nodes.Where(n => brokerIds.Contains(n.Id))
             .ToList();
         var brokers = PlacementBrokers(nodes, ignoreRacks: options.Has(_reassignOptions.DisableRackAware));
-        var proposed = new Dictionary<TopicPartition, IReadOnlyList<int>>();
-        foreach (var topic in current.Replicas.GroupBy(r => r.Key.Topic))
-        {
-            var replicationFactor = topic.First().Value.Count;
-            if (replicationFactor > nodes.Count)
-                throw new ToolException(
-                    $"The target replication factor of {replicationFactor} cannot be reached because only {nodes.Count} broker(s) of the list are registered."
-                );
-            var partitions = topic.Select(t => t.Key).Order(ReassignmentPlan.PartitionOrder).ToList();
-            var assignments = ReplicaAssignor.Assign(brokers, partitions.Count, replicationFactor, context.Random);
-            foreach (var (partition, replicas) in partitions.Zip(assignments))
-                proposed[partition] = replicas;
-        }
+        var proposed = ProposeAssignment(current, brokers, context.Random);
 
         context.Out.WriteLine("Current partition replica assignment");
         context.Out.WriteLine(ReassignmentPlan.ToJson(current.Replicas, current.Directory));
@@ -172,6 +151,48 @@ internal sealed class ReassignPartitions : OptionTool
         context.Out.WriteLine("Proposed partition reassignment configuration");
         // The proposal allows any log directory.
         context.Out.WriteLine(ReassignmentPlan.ToJson(proposed, static (_, _) => null));
+    }
+
+    private static List<string> ReadTopicsToMove(string path, CliContext context)
+    {
+        var root = JsonInput.Read(path, context);
+        JsonInput.CheckVersion(root);
+        var names = JsonInput.List(root, "topics").Select(entry => JsonInput.Text(entry, "topic")).ToList();
+        if (names.Distinct().Count() != names.Count)
+            throw root.Error("Topic list to move contains duplicate entries");
+        return names;
+    }
+
+    private static List<int> ParseBrokerList(string text)
+    {
+        var brokerIds = JavaSyntax.Split(text, ',').Select(ParseBrokerId).ToList();
+        if (brokerIds.Distinct().Count() != brokerIds.Count)
+            throw new ToolException("Broker list contains duplicate entries");
+        return brokerIds;
+    }
+
+    /// <summary>Places each topic on the brokers anew, with its current replication factor.</summary>
+    private static Dictionary<TopicPartition, IReadOnlyList<int>> ProposeAssignment(
+        CurrentReplicas current,
+        List<PlacementBroker> brokers,
+        Random random
+    )
+    {
+        var proposed = new Dictionary<TopicPartition, IReadOnlyList<int>>();
+        foreach (var topic in current.Replicas.GroupBy(entry => entry.Key.Topic))
+        {
+            var replicationFactor = topic.First().Value.Count;
+            if (replicationFactor > brokers.Count)
+                throw new ToolException(
+                    $"The target replication factor of {replicationFactor} cannot be reached because only {brokers.Count} broker(s) of the list are registered."
+                );
+            var partitions = topic.Select(entry => entry.Key).Order(ReassignmentPlan.PartitionOrder).ToList();
+            var assignments = ReplicaAssignor.Assign(brokers, partitions.Count, replicationFactor, random);
+            foreach (var (partition, replicas) in partitions.Zip(assignments))
+                proposed[partition] = replicas;
+        }
+
+        return proposed;
     }
 
     /// <exception cref="ToolException">Some of the brokers have a rack and some have none.</exception>

@@ -106,25 +106,11 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
             options.Require(TopicsFile, BrokerList);
         else if (action != List)
             options.Require(PlanFile);
-        Option[] allowed = [];
-        if (action == Generate)
-            allowed = [TopicsFile, BrokerList, DisableRackAware];
-        else if (action == Execute)
-            allowed =
-            [
-                PlanFile,
-                Throttle,
-                DirectoryThrottle,
-                Timeout,
-                Additional,
-                DisallowReplicationFactorChange,
-                Wait,
-            ];
-        else if (action == Verify)
-            allowed = [PlanFile, PreserveThrottles, Wait];
-        else if (action == Cancel)
-            allowed = [PlanFile, PreserveThrottles, Timeout];
+        RejectOptionsOfOtherActions(action, options);
+    }
 
+    private void RejectOptionsOfOtherActions(Option action, ParsedOptions options)
+    {
         Option[] all =
         [
             TopicsFile,
@@ -139,7 +125,20 @@ internal sealed class ReassignPartitionsOptions(OptionParser parser)
             PreserveThrottles,
             Wait,
         ];
-        if (all.Except(allowed).FirstOrDefault(options.Has) is { } option)
+        if (all.Except(OptionsOf(action)).FirstOrDefault(options.Has) is { } option)
             throw new UsageException($"Option \"{option}\" can't be used with action \"{action}\"");
+    }
+
+    private Option[] OptionsOf(Option action)
+    {
+        if (action == Generate)
+            return [TopicsFile, BrokerList, DisableRackAware];
+        if (action == Execute)
+            return [PlanFile, Throttle, DirectoryThrottle, Timeout, Additional, DisallowReplicationFactorChange, Wait];
+        if (action == Verify)
+            return [PlanFile, PreserveThrottles, Wait];
+        if (action == Cancel)
+            return [PlanFile, PreserveThrottles, Timeout];
+        return [];
     }
 }

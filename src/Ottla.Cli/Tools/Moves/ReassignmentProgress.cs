@@ -75,15 +75,7 @@ internal sealed class ReassignmentProgress(AdminClient admin, ReplicationThrottl
             // A null replica list cancels a reassignment (KIP-455).
             var cancellations = partitionsToCancel.ToDictionary(p => p, _ => (IReadOnlyList<int>?)null);
             var results = await admin.Replicas.Reassign(cancellations, mayChangeFactor: true, context.Cancelled);
-            var failed = results.Where(r => r.Value.Error != ErrorCode.None).ToList();
-            if (failed.Count > 0)
-                throw new ToolException(
-                    "Error cancelling partition reassignment(s) for:\n"
-                        + string.Join(
-                            '\n',
-                            failed.Select(r => $"{r.Key}: {Failures.Message(r.Value.Error, r.Value.Message)}")
-                        )
-                );
+            ThrowIfCancellationFailed(results);
             context.Out.WriteLine(
                 $"Successfully cancelled partition reassignment{(partitionsToCancel.Count == 1 ? "" : "s")} for: {string.Join(',', partitionsToCancel)}"
             );
@@ -101,6 +93,16 @@ internal sealed class ReassignmentProgress(AdminClient admin, ReplicationThrottl
         if (preserveThrottles)
             return;
         await ClearThrottles(plan);
+    }
+
+    private static void ThrowIfCancellationFailed(IReadOnlyDictionary<TopicPartition, Result> results)
+    {
+        var failures = results
+            .Where(r => r.Value.Error != ErrorCode.None)
+            .Select(r => $"{r.Key}: {Failures.Message(r.Value.Error, r.Value.Message)}")
+            .ToList();
+        if (failures.Count > 0)
+            throw new ToolException("Error cancelling partition reassignment(s) for:\n" + string.Join('\n', failures));
     }
 
     /// <summary>Describes the plan's topics. A degraded partition has no leader or is under-replicated.</summary>

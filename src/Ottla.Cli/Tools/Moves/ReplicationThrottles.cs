@@ -71,12 +71,9 @@ internal sealed class ReplicationThrottles(AdminClient admin, CliContext context
 
     private async Task AlterConfigs(ConfigResource resource, params ConfigChange[] changes)
     {
-        foreach (
-            var result in await admin.AlterConfigs(
-                new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [resource] = changes },
-                cancellation: context.Cancelled
-            )
-        )
+        var changesByResource = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>> { [resource] = changes };
+        var results = await admin.AlterConfigs(changesByResource, cancellation: context.Cancelled);
+        foreach (var result in results)
             result.ThrowIfFailed();
     }
 }

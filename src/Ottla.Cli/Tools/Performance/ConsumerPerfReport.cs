@@ -25,10 +25,10 @@ internal sealed class ConsumerPerfReport(string dateFormat, long intervalMs, boo
 
     /// <summary>The time of the last progress line, and the running totals at that time.</summary>
     private (DateTimeOffset At, long Records, long Bytes, double RebalanceMs) _lastReport = (
-        context.Time.GetUtcNow(),
-        0,
-        0,
-        0
+        At: context.Time.GetUtcNow(),
+        Records: 0,
+        Bytes: 0,
+        RebalanceMs: 0
     );
 
     public long Records { get; private set; }
@@ -71,12 +71,12 @@ internal sealed class ConsumerPerfReport(string dateFormat, long intervalMs, boo
             return;
         // The whole run is reported as one interval.
         var text = FormatColumns(
-            _bytes,
-            Records,
-            (_endTime - _startTime).TotalMilliseconds,
-            _rebalanceMs,
-            _bytes,
-            Records
+            totalBytes: _bytes,
+            totalRecords: Records,
+            elapsedMs: (_endTime - _startTime).TotalMilliseconds,
+            rebalanceMs: _rebalanceMs,
+            intervalBytes: _bytes,
+            intervalRecords: Records
         );
         context.Out.WriteLine($"{FormatTime(_startTime, dateFormat)}, {FormatTime(_endTime, dateFormat)}, {text}");
     }
@@ -85,12 +85,12 @@ internal sealed class ConsumerPerfReport(string dateFormat, long intervalMs, boo
     {
         var now = context.Time.GetUtcNow();
         var text = FormatColumns(
-            _bytes,
-            Records,
-            (now - _lastReport.At).TotalMilliseconds,
-            _rebalanceMs - _lastReport.RebalanceMs,
-            _bytes - _lastReport.Bytes,
-            Records - _lastReport.Records
+            totalBytes: _bytes,
+            totalRecords: Records,
+            elapsedMs: (now - _lastReport.At).TotalMilliseconds,
+            rebalanceMs: _rebalanceMs - _lastReport.RebalanceMs,
+            intervalBytes: _bytes - _lastReport.Bytes,
+            intervalRecords: Records - _lastReport.Records
         );
         // The threadId column is always 0.
         context.Out.WriteLine($"{FormatTime(now, dateFormat)}, 0, {text}");

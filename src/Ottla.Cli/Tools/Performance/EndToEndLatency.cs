@@ -94,11 +94,14 @@ internal sealed class EndToEndLatency : OptionTool
             "WARNING: Positional argument usage is deprecated and will be removed in Apache Kafka 5.0. Please use named arguments instead: "
                 + string.Join(", ", optionsByPosition.Select(o => $"--{o.Name}"))
         );
-        return
-        [
-            .. args.Zip(optionsByPosition, (value, option) => new[] { $"--{option.Name}", value })
-                .SelectMany(words => words),
-        ];
+        var translated = new List<string>();
+        foreach (var (value, option) in args.Zip(optionsByPosition))
+        {
+            translated.Add($"--{option.Name}");
+            translated.Add(value);
+        }
+
+        return [.. translated];
     }
 
     protected override async Task<int> Run(ParsedOptions options, CliContext context)
@@ -145,9 +148,8 @@ internal sealed class EndToEndLatency : OptionTool
     )
     {
         using var admin = Clients.CreateAdmin(settings["bootstrap.servers"], settings, context);
-        var found = (await admin.DescribeTopics([topic], cancellation: context.Cancelled)).FirstOrDefault(t =>
-            t.Error == ErrorCode.None
-        );
+        var described = await admin.DescribeTopics([topic], cancellation: context.Cancelled);
+        var found = described.FirstOrDefault(t => t.Error == ErrorCode.None);
         if (found is not null)
             return [.. found.Partitions.Select(p => new TopicPartition(topic, p.Index))];
         context.Out.WriteLine(
@@ -228,8 +230,12 @@ internal sealed class EndToEndLatency : OptionTool
             );
     }
 
-    private static bool BytesEqual(ReadOnlyMemory<byte>? a, ReadOnlyMemory<byte>? b) =>
-        a.HasValue == b.HasValue && (a is null || a.Value.Span.SequenceEqual(b!.Value.Span));
+    private static bool BytesEqual(ReadOnlyMemory<byte>? a, ReadOnlyMemory<byte>? b)
+    {
+        if (a is null || b is null)
+            return a is null && b is null;
+        return a.Value.Span.SequenceEqual(b.Value.Span);
+    }
 
     private static byte[] RandomLetters(int count, Random random)
     {

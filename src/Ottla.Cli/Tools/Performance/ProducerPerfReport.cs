@@ -24,8 +24,7 @@ internal sealed class ProducerPerfReport(int intervalMs, long warmupRecords, Cli
     private long _bytes;
     private long _steadyBytes;
 
-    /// <summary>The records delivered since the last progress line. SumMs and MaxMs are their latencies.</summary>
-    private (long Count, long Bytes, long SumMs, long MaxMs, long BegunMs) _window = (0, 0, 0, 0, NowMs(context));
+    private ReportingWindow _window = new() { BegunMs = NowMs(context) };
 
     public long FailedCount => _failures.Count;
 
@@ -83,7 +82,7 @@ internal sealed class ProducerPerfReport(int intervalMs, long warmupRecords, Cli
             )
         );
         context.Flush();
-        _window = (0, 0, 0, 0, now);
+        _window = new ReportingWindow { BegunMs = now };
     }
 
     private void PrintTotal(Latencies latencies, string label, long bytes, long startTimestamp)
@@ -97,5 +96,15 @@ internal sealed class ProducerPerfReport(int intervalMs, long warmupRecords, Cli
                     + $"{latencies.Quantile(0.99)} ms 99th, {latencies.Quantile(0.999)} ms 99.9th."
             )
         );
+    }
+
+    /// <summary>The records delivered since the last progress line. SumMs and MaxMs are their latencies.</summary>
+    private struct ReportingWindow
+    {
+        public long BegunMs;
+        public long Count;
+        public long Bytes;
+        public long SumMs;
+        public long MaxMs;
     }
 }

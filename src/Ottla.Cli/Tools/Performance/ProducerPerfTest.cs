@@ -185,14 +185,7 @@ internal sealed class ProducerPerfTest : CommandTool
     {
         ValidateOptions(command, context);
         var settings = BuildProducerProperties(command, context);
-        PayloadGenerator payloads;
-        if (command.Has(_recordSize))
-            payloads = PayloadGenerator.OfSize(command.Int(_recordSize), context.Random);
-        else if (command.Has(_payloadFile))
-            payloads = PayloadGenerator.OfFile(command.Text(_payloadFile)!, command.Text(_delimiter)!, context);
-        else
-            payloads = PayloadGenerator.Numbers();
-
+        var payloads = CreatePayloadGenerator(command, context);
         var warmup = command.Long(_warmup);
         if (warmup > 0)
             context.Out.WriteLine(
@@ -221,6 +214,15 @@ internal sealed class ProducerPerfTest : CommandTool
         if (command.Has(_metrics))
             MetricsTable.Print(producer.Metrics, settings["client.id"], context.Out);
         return command.Has(_strict) && report.FailedCount > 0 ? 1 : 0;
+    }
+
+    private static PayloadGenerator CreatePayloadGenerator(ParsedCommand command, CliContext context)
+    {
+        if (command.Has(_recordSize))
+            return PayloadGenerator.OfSize(command.Int(_recordSize), context.Random);
+        if (command.Has(_payloadFile))
+            return PayloadGenerator.OfFile(command.Text(_payloadFile)!, command.Text(_delimiter)!, context);
+        return PayloadGenerator.Numbers();
     }
 
     private static async Task Send(
@@ -256,32 +258,28 @@ internal sealed class ProducerPerfTest : CommandTool
 
     private void ValidateOptions(ParsedCommand command, CliContext context)
     {
+        if (FindUsageError(command) is { } message)
+            throw Parser.UsageError(_command, message, context.Error);
+    }
+
+    /// <summary>Returns the first problem with the options, or null if they are valid.</summary>
+    private static string? FindUsageError(ParsedCommand command)
+    {
         if (command.Long(_recordCount) <= 0)
-            throw Parser.UsageError(_command, "--num-records should be greater than zero.", context.Error);
+            return "--num-records should be greater than zero.";
         if (command.Has(_recordSize) && command.Int(_recordSize) <= 0)
-            throw Parser.UsageError(_command, "--record-size should be greater than zero.", context.Error);
+            return "--record-size should be greater than zero.";
         if (command.Has(_transactionMs) && command.Long(_transactionMs) <= 0)
-            throw Parser.UsageError(_command, "--transaction-duration-ms should be greater than zero.", context.Error);
+            return "--transaction-duration-ms should be greater than zero.";
         if (command.Long(_warmup) >= command.Long(_recordCount))
-            throw Parser.UsageError(
-                _command,
-                "The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.",
-                context.Error
-            );
+            return "The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.";
         if (command.Int(_interval) <= 0)
-            throw Parser.UsageError(_command, "--reporting-interval should be greater than zero.", context.Error);
+            return "--reporting-interval should be greater than zero.";
         if (command.Has(_properties) && command.Has(_deprecatedProperties))
-            throw Parser.UsageError(
-                _command,
-                "--command-property and --producer-props cannot be specified together.",
-                context.Error
-            );
+            return "--command-property and --producer-props cannot be specified together.";
         if (command.Has(_config) && command.Has(_deprecatedConfig))
-            throw Parser.UsageError(
-                _command,
-                "--command-config and --producer.config cannot be specified together.",
-                context.Error
-            );
+            return "--command-config and --producer.config cannot be specified together.";
+
         CommandOption[] connectionOptions =
         [
             _bootstrapServer,
@@ -291,13 +289,9 @@ internal sealed class ProducerPerfTest : CommandTool
             _deprecatedConfig,
         ];
         if (!connectionOptions.Any(command.Has))
-        {
-            throw Parser.UsageError(
-                _command,
-                "At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.",
-                context.Error
-            );
-        }
+            return "At least one of --bootstrap-server, --command-property, --producer-props, --producer.config or --command-config must be specified.";
+
+        return null;
     }
 
     private static Dictionary<string, string> BuildProducerProperties(ParsedCommand command, CliContext context)

@@ -20,13 +20,8 @@ internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings 
     public void Write(bool areThrottlesRemoved)
     {
         CheckReplicasOnlineAndInSync();
-        var scope = "";
-        if (snapshot.HiddenTopics.Names.Any(settings.Topics.Contains))
-            scope = " of the topics that this user may describe";
-        else if (!settings.Topics.SelectsAllTopics)
-            scope = " of the selected topics";
         context.Out.WriteLine(
-            $"The rebalance{scope} is complete{(areThrottlesRemoved ? " and its throttles are removed" : "")}."
+            $"The rebalance{DescribeScope()} is complete{(areThrottlesRemoved ? " and its throttles are removed" : "")}."
         );
         var failures = new List<string>();
         foreach (var broker in settings.BrokersToDrain)
@@ -44,6 +39,14 @@ internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings 
             throw new ToolException(string.Join('\n', failures));
     }
 
+    /// <summary>Names the topics that the rebalance covered. Empty if it covered all.</summary>
+    private string DescribeScope()
+    {
+        if (snapshot.HiddenTopics.Names.Any(settings.Topics.Contains))
+            return " of the topics that this user may describe";
+        return settings.Topics.SelectsAllTopics ? "" : " of the selected topics";
+    }
+
     /// <summary>
     /// Whether the broker has reported all of its replicas, or the cluster has listed all hidden topics.
     /// </summary>
@@ -52,8 +55,8 @@ internal sealed class OutcomeReport(ClusterSnapshot snapshot, RebalanceSettings 
     private void CheckReplicasOnlineAndInSync()
     {
         var failed = snapshot.FailedReplicas.Select(replica => replica.Partition).ToHashSet();
-        List<TopicPartition> offline = [],
-            lagging = [];
+        List<TopicPartition> offline = [];
+        List<TopicPartition> lagging = [];
         var selectedPartitions = _partitions.Where(layout => settings.Topics.Contains(layout.Partition.Topic));
         foreach (var (partition, replicas, _) in selectedPartitions)
         {

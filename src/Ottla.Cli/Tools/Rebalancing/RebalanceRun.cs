@@ -10,7 +10,8 @@ using InternalTopicTarget = Ottla.Configuration.Effective.InternalTopicTarget;
 namespace Ottla.Cli.Tools.Rebalancing;
 
 /// <summary>
-/// One run of `ottla rebalance`. Every method throws <see cref="ToolException"/> with a message for the operator.
+/// One run of `ottla rebalance`, which shows a plan, executes it, or cancels an interrupted run. Every method throws
+/// <see cref="ToolException"/> with a message for the operator.
 /// </summary>
 /// <remarks>
 /// <para>A move is the reassignment of one partition. Hidden topics are those that the user may not describe.</para>
@@ -18,6 +19,13 @@ namespace Ottla.Cli.Tools.Rebalancing;
 /// The controller has its own automatic balancer. This tool marks the brokers that `--drain` empties as drained in the
 /// cluster, so that the balancer does not fill them again.
 /// </para>
+/// <para><see cref="Execute"/> has these steps:</para>
+/// <list type="number">
+/// <item>Read a snapshot of the cluster, plan the moves, and update the marks of drained brokers.</item>
+/// <item>Cancel the running moves that are stuck, and wait for the other running moves.</item>
+/// <item>Execute the plan, and plan again if the cluster has changed meanwhile.</item>
+/// <item>Raise min.insync.replicas of internal topics, elect the preferred leaders, and report the outcome.</item>
+/// </list>
 /// </remarks>
 internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings, CliContext context)
 {
@@ -74,6 +82,11 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
             isDrained: false,
             context.Cancelled
         );
+        ReportCancellation(snapshot, executor, cancelledCount);
+    }
+
+    private void ReportCancellation(ClusterSnapshot snapshot, PlanExecutor executor, int cancelledCount)
+    {
         var deniedTopics = snapshot.HiddenTopics.Names.Concat(executor.DeniedTopics).ToList();
         // A broker that is offline keeps its throttle rate.
         var hasRemainingThrottles = executor.HasLeftRates || deniedTopics.Count > 0;

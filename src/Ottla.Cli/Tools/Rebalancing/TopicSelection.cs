@@ -50,7 +50,9 @@ internal sealed class TopicSelection(
 
         if (_included.Count > 0 && snapshot.HiddenTopics.Names.Any(Contains))
             return $"--topics selects topics that this user may not describe: {NameList.Of(snapshot.HiddenTopics.Names.Where(Contains))}.";
-        return SelectsAllTopics || visible.Exists(Contains) ? null : "--exclude-topics leaves no topic to rebalance.";
+        if (!SelectsAllTopics && !visible.Exists(Contains))
+            return "--exclude-topics leaves no topic to rebalance.";
+        return null;
     }
 
     private static List<Entry> Parse(string option, IReadOnlyList<string> lists)

@@ -39,12 +39,8 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
     /// </summary>
     public List<PartitionMove> FindStuckMoves(ClusterSnapshot snapshot)
     {
-        return
-        [
-            .. snapshot
-                .Active.Select(active => active.Move)
-                .Where(move => settings.Topics.Contains(move.Partition.Topic) && IsStuck(move)),
-        ];
+        var runningMoves = snapshot.Active.Select(active => active.Move);
+        return [.. runningMoves.Where(move => settings.Topics.Contains(move.Partition.Topic) && IsStuck(move))];
 
         bool IsStuck(PartitionMove move) =>
             OfflineBrokersBlocking(move, snapshot).Any(settings.BrokersToDrain.Contains);
@@ -56,6 +52,7 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
         var layout = BuildLayout(snapshot);
         CheckHiddenTopics(snapshot);
         CheckReplicasOnline(snapshot, layout);
+        CheckRunningMovesCanFinish(snapshot);
         var onlineDrainedEarlier = drainedEarlier
             .Except(settings.BrokersToDrain)
             .Where(snapshot.Metadata.Brokers.ContainsKey);
@@ -195,6 +192,7 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
                     $"Broker {id} has replicas and is offline. Start it, or replace its replicas with --drain {id}."
                 );
         }
+
         var failed = snapshot.FailedReplicas.Where(replica => settings.Topics.Contains(replica.Partition.Topic));
         var failedByBroker = failed.GroupBy(replica => replica.Broker, replica => replica.Partition);
         foreach (var failedOnBroker in failedByBroker)
@@ -205,7 +203,14 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
                         + $"Replace the disk and restart the broker, or replace its replicas with --drain {failedOnBroker.Key}."
                 );
         }
+    }
 
+    /// <summary>
+    /// Rejects the plan if a running move waits for an offline replica. Stuck moves are exempt, because the run cancels
+    /// them.
+    /// </summary>
+    private void CheckRunningMovesCanFinish(ClusterSnapshot snapshot)
+    {
         foreach (var move in snapshot.Active.Select(active => active.Move).Except(FindStuckMoves(snapshot)))
         {
             var blockingBrokers = OfflineBrokersBlocking(move, snapshot).ToList();

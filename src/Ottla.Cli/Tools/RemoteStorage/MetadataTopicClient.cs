@@ -122,13 +122,13 @@ internal sealed class MetadataTopicClient(
                 new(segment.BrokerId),
                 segment.StartedMs
             );
-            foreach (var value in (byte[][])[SegmentRecords.EncodeSegment(segment), finished])
-                deliveries.Add(
-                    await producer.Enqueue(
-                        new ProducerRecord(TopicName) { Partition = partition, Value = value },
-                        context.Cancelled
-                    )
-                );
+            byte[][] values = [SegmentRecords.EncodeSegment(segment), finished];
+            foreach (var value in values)
+            {
+                var record = new ProducerRecord(TopicName) { Partition = partition, Value = value };
+                var delivery = await producer.Enqueue(record, context.Cancelled);
+                deliveries.Add(delivery);
+            }
         }
 
         await producer.Flush(context.Cancelled);

@@ -38,17 +38,17 @@ internal sealed class RemoteMetadataRebuilder(
             await metadata.Write(recoverable);
         foreach (var (name, result) in results)
             Report(name, result, writesMetadata);
-        bool IsComplete(ScanResult scan) => scan.Gaps.Count == 0 && (writesMetadata || scan.Recoverable.Count == 0);
-        var completeScans = results.Where(entry => IsComplete(entry.Value)).ToList();
+        var completePartitions = results.Where(entry => IsComplete(entry.Value)).Select(entry => entry.Key).ToList();
 
         // Let each leader confirm the result. A leader serves a ListOffsets lookup by timestamp only if its segment
         // metadata covers all remote offsets with the right leader epochs. So only the lookup's success matters, not
         // the timestamp or the returned offset.
-        var confirmed = await ListOffsets(completeScans.Select(static entry => entry.Key), long.MaxValue);
-        foreach (var (name, _) in completeScans.Where(entry => !confirmed.ContainsKey(entry.Key)))
+        var confirmed = await ListOffsets(completePartitions, long.MaxValue);
+        foreach (var name in completePartitions.Where(name => !confirmed.ContainsKey(name)))
             context.Out.WriteLine(
                 $"{name}: its leader did not confirm that it finds all remote offsets. See that broker's log."
             );
+
         context.Out.WriteLine(
             $"The remote metadata are complete for {confirmed.Count} of {partitions.Count} checked partition(s)."
         );
@@ -57,6 +57,8 @@ internal sealed class RemoteMetadataRebuilder(
         if (results.Values.Any(static result => result.Gaps.Count > 0))
             PrintGapAdvice();
         return confirmed.Count == partitions.Count;
+
+        bool IsComplete(ScanResult scan) => scan.Gaps.Count == 0 && (writesMetadata || scan.Recoverable.Count == 0);
     }
 
     private void PrintGapAdvice()
@@ -91,7 +93,7 @@ internal sealed class RemoteMetadataRebuilder(
                 context.Cancelled
             );
             _hasFoundObjects |= listing.Count > 0;
-            scans.Add(new(objects, settings.KeyPrefix, name.Topic, key, listing));
+            scans.Add(new PartitionScan(objects, settings.KeyPrefix, name.Topic, key, listing));
         }
 
         var catalog = await metadata.Read();
@@ -99,16 +101,16 @@ internal sealed class RemoteMetadataRebuilder(
         var results = new OrderedDictionary<TopicPartition, ScanResult>();
         foreach (var ((name, key), scan) in partitions.Zip(scans))
         {
+            if (!logStartOffsets.TryGetValue(name, out var start))
+            {
+                context.Out.WriteLine($"{name}: not checked, because its leader did not return its offsets.");
+                continue;
+            }
+
             // The offsets from the log start to the local log start exist only in the store, so segments must cover
             // them.
-            if (logStartOffsets.TryGetValue(name, out var start))
-                results[name] = await scan.Run(
-                    catalog.Of(key),
-                    new(start, localLogStartOffsets[name]),
-                    context.Cancelled
-                );
-            else
-                context.Out.WriteLine($"{name}: not checked, because its leader did not return its offsets.");
+            var remoteOnlyOffsets = new OffsetRange(start, localLogStartOffsets[name]);
+            results[name] = await scan.Run(catalog.Of(key), remoteOnlyOffsets, context.Cancelled);
         }
 
         return results;

@@ -49,12 +49,11 @@ internal static class TieredTopics
         foreach (var topic in await admin.DescribeTopics(tiered, cancellation: context.Cancelled))
         {
             ThrowIfError(topic.Name, topic.Error);
-            partitions.AddRange(
-                topic.Partitions.Select(part => new NamedPartition(
-                    new(topic.Name, part.Index),
-                    new(topic.Id, part.Index)
-                ))
-            );
+            foreach (var partition in topic.Partitions)
+            {
+                var name = new TopicPartition(topic.Name, partition.Index);
+                partitions.Add(new NamedPartition(name, new PartitionKey(topic.Id, partition.Index)));
+            }
         }
 
         return partitions;

@@ -131,13 +131,13 @@ internal sealed class Scrub : OptionTool
         var damage = scrubs
             .SelectMany(scrub => (scrub.Status?.Damage ?? []).Select(line => $"Broker {scrub.Broker}: {line}"))
             .ToList();
-        List<string> skipped =
-        [
-            .. offline.Select(broker => $"Broker {broker} was not checked: it is offline."),
-            .. from scrub in scrubs
-            where scrub.IncompleteReason is not null
-            select $"Broker {scrub.Broker} was not fully checked: {scrub.IncompleteReason!.TrimEnd('.')}.",
-        ];
+        var skipped = offline.Select(broker => $"Broker {broker} was not checked: it is offline.").ToList();
+        foreach (var scrub in scrubs)
+        {
+            if (scrub.IncompleteReason is { } reason)
+                skipped.Add($"Broker {scrub.Broker} was not fully checked: {reason.TrimEnd('.')}.");
+        }
+
         foreach (var line in damage.Concat(skipped))
             context.Out.WriteLine(line);
         var summary = "No damage remains.";

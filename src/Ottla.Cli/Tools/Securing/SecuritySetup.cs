@@ -139,11 +139,7 @@ public sealed class SecuritySetup(string directory, CliContext context)
             throw new IOException(OpenSsl.Advice);
         try
         {
-            using var authority = CertificateAuthority.Load(
-                ReadText(AuthorityFile),
-                ReadText(AuthorityKeyFile),
-                context.Security
-            );
+            using var authority = LoadAuthority();
             WriteSecret(
                 path,
                 authority.Issue(name, hosts.Count == 0 ? [] : SubjectAlternativeNames(hosts), TimeSpan.FromDays(days))
@@ -169,11 +165,7 @@ public sealed class SecuritySetup(string directory, CliContext context)
             ?? throw new IOException("another revocation is running.");
         try
         {
-            using var authority = CertificateAuthority.Load(
-                ReadText(AuthorityFile),
-                ReadText(AuthorityKeyFile),
-                context.Security
-            );
+            using var authority = LoadAuthority();
             using var certificate = X509Certificate2.CreateFromPem(ReadText(path));
             var id = CertificateId.Of(certificate);
             var isAuthorityItself = certificate.Subject == certificate.Issuer;
@@ -294,6 +286,9 @@ public sealed class SecuritySetup(string directory, CliContext context)
             < ' ' or > '~' => $@"\u{(int)character:X4}",
             _ => $"{character}",
         };
+
+    private CertificateAuthority LoadAuthority() =>
+        CertificateAuthority.Load(ReadText(AuthorityFile), ReadText(AuthorityKeyFile), context.Security);
 
     private List<CertificateId> ReadRevoked()
     {

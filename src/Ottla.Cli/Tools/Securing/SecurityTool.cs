@@ -223,20 +223,19 @@ internal sealed class SecurityTool : CommandTool
 
     private static string[] ParseHosts(CommandOption option, ParsedCommand command)
     {
-        string[] hosts =
-        [
-            .. command
-                .Text(option)!
-                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-                .Select(host => host.Trim('[', ']')),
-        ];
+        const StringSplitOptions SplitOptions = StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries;
+        var entries = command.Text(option)!.Split(',', SplitOptions);
+
+        // An IPv6 address may be written in brackets.
+        var hosts = Array.ConvertAll(entries, host => host.Trim('[', ']'));
         if (hosts.Length is 0 or > NodesMax)
             throw new ToolException($"--{option.Name} needs from 1 to {NodesMax} hosts.");
 
         var allowsWildcards = option == _hosts;
         foreach (var entry in hosts)
         {
-            var name = allowsWildcards && entry is ['*', '.', .. var domain] ? domain : entry;
+            var isWildcard = allowsWildcards && entry.StartsWith("*.", StringComparison.Ordinal);
+            var name = isWildcard ? entry["*.".Length..] : entry;
             if (!IsHost(name))
                 throw new ToolException(
                     $"--{option.Name}: {entry} is not a host name or an IP address. For three nodes on this machine, write localhost,localhost,localhost."

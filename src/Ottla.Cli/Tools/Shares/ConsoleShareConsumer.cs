@@ -137,17 +137,7 @@ internal sealed class ConsoleShareConsumer : OptionTool
                     // The outcomes are valid even after an exception. Records that were not written are released for
                     // redelivery.
                     foreach (var (record, outcome) in records.Zip(outcomes))
-                    {
-                        consumer.Acknowledge(
-                            record,
-                            outcome switch
-                            {
-                                PrintOutcome.Written => ackForPrinted,
-                                PrintOutcome.Skipped => AcknowledgeType.Reject,
-                                _ => AcknowledgeType.Release,
-                            }
-                        );
-                    }
+                        consumer.Acknowledge(record, AcknowledgementFor(outcome, ackForPrinted));
                 }
 
                 context.Cancelled.ThrowIfCancellationRequested();
@@ -158,6 +148,14 @@ internal sealed class ConsoleShareConsumer : OptionTool
             // Ctrl-C ends the tool normally. The printed records were acknowledged above.
         }
     }
+
+    private static AcknowledgeType AcknowledgementFor(PrintOutcome outcome, AcknowledgeType ackForPrinted) =>
+        outcome switch
+        {
+            PrintOutcome.Written => ackForPrinted,
+            PrintOutcome.Skipped => AcknowledgeType.Reject,
+            _ => AcknowledgeType.Release,
+        };
 
     private Dictionary<string, string> BuildConsumerProperties(ParsedOptions options, CliContext context)
     {

@@ -96,21 +96,27 @@ internal sealed class DeadLettersTool : OptionTool
                 context.Warn($"the dead-letter topic {topic.Name} gets no new letters: {topic.Problem}");
             // For --describe, this is a dry run that only counts.
             var result = await admin.DeadLetters.Redrive(group, redriveOptions, context.Cancelled);
-            context.Out.WriteLine(
-                redriveOptions.IsDryRun
-                    ? $"{topic.Name} has {result.Sent} dead letter(s) of group {group} that can be sent back."
-                    : $"Sent {result.Sent} record(s) of group {group} from {topic.Name} back to the queue."
-            );
-            if (result.Skipped == 0)
-                return 0;
-            context.Error.WriteLine($"{result.Skipped} dead letter(s) cannot be sent back and stay in {topic.Name}:");
-            foreach (var reason in result.SkipReasons)
-                context.Error.WriteLine($"  {reason}");
-            return 1;
+            PrintResult(result, topic.Name, group, redriveOptions.IsDryRun, context);
+            return result.Skipped == 0 ? 0 : 1;
         }
         catch (BrokerException failed)
         {
             throw new ToolException(Failures.Message(failed));
         }
+    }
+
+    private static void PrintResult(RedriveResult result, string topic, string group, bool isDryRun, CliContext context)
+    {
+        context.Out.WriteLine(
+            isDryRun
+                ? $"{topic} has {result.Sent} dead letter(s) of group {group} that can be sent back."
+                : $"Sent {result.Sent} record(s) of group {group} from {topic} back to the queue."
+        );
+        if (result.Skipped == 0)
+            return;
+
+        context.Error.WriteLine($"{result.Skipped} dead letter(s) cannot be sent back and stay in {topic}:");
+        foreach (var reason in result.SkipReasons)
+            context.Error.WriteLine($"  {reason}");
     }
 }

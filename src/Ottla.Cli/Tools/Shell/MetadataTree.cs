@@ -19,11 +19,7 @@ internal static class MetadataTree
     private static ShellFolder ImageFolder(MetadataImage image)
     {
         var aclsById = FolderOf(image.Security.Acls, acl => $"{acl.Key}", acl => ToFile(acl.Value));
-        var quotas = FolderOf(
-            image.Quotas.ByEntity,
-            quota => FolderName(quota.Key),
-            quota => FolderOf(quota.Value, q => q.Key, q => new ShellFile(JavaNumber.Text(q.Value)))
-        );
+        var quotas = FolderOf(image.Quotas.ByEntity, quota => FolderName(quota.Key), quota => QuotaFolder(quota.Value));
         var brokers = FolderOf(image.Cluster.Brokers.Values, b => $"{b.Id}", ToFile);
         var controllers = FolderOf(image.Cluster.Controllers.Values, c => $"{c.Id}", ToFile);
         var configs = FolderOf(
@@ -45,6 +41,10 @@ internal static class MetadataTree
         );
         var topicsById = FolderOf(image.Topics.ById, t => $"{t.Key}", t => TopicFolder(t.Value));
         var topicsByName = FolderOf(image.Topics.ByName, t => t.Key, t => TopicFolder(t.Value));
+        var scram = new ShellFolder(
+            ("SCRAM-SHA-256", ScramFolder(image, ScramSha256)),
+            ("SCRAM-SHA-512", ScramFolder(image, ScramSha512))
+        );
 
         return new(
             ("acls", new ShellFolder(("byId", aclsById))),
@@ -55,13 +55,7 @@ internal static class MetadataTree
             ("features", FeaturesFolder(image.Features)),
             ("producerIds", new ShellFolder(("nextProducerId", new ShellFile($"{image.ProducerIds.NextProducerId}")))),
             ("provenance", provenance),
-            (
-                "scram",
-                new ShellFolder(
-                    ("SCRAM-SHA-256", ScramFolder(image, ScramSha256)),
-                    ("SCRAM-SHA-512", ScramFolder(image, ScramSha512))
-                )
-            ),
+            ("scram", scram),
             ("topics", new ShellFolder(("byId", topicsById), ("byName", topicsByName)))
         );
     }
@@ -69,6 +63,9 @@ internal static class MetadataTree
     /// <summary>A folder with one child per item. The children are created lazily.</summary>
     private static ShellFolder FolderOf<T>(IEnumerable<T> items, Func<T, string> name, Func<T, ShellNode> node) =>
         new(() => items.Select(item => (name(item), node(item))));
+
+    private static ShellFolder QuotaFolder(IEnumerable<KeyValuePair<string, double>> limits) =>
+        FolderOf(limits, limit => limit.Key, limit => new ShellFile(JavaNumber.Text(limit.Value)));
 
     private static ShellFolder FeaturesFolder(FeaturesImage features) => new(() => FeatureFiles(features));
 

@@ -1,6 +1,7 @@
 using Ottla.Balancing.Admin;
 using Ottla.Cli.Options;
 using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
 using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.Stopping;
@@ -23,13 +24,7 @@ internal static class SafeToRemove
         }
 
         var topics = (await admin.DescribeAll(context.Cancelled)).Topics;
-        var topicsByRemovedBroker = (
-            from topic in topics.Values
-            from broker in topic.Partitions.SelectMany(partition => partition.Replicas).Distinct()
-            where broker >= firstId
-            orderby broker
-            group topic.Name by broker
-        ).ToList();
+        var topicsByRemovedBroker = FindTopicsByRemovedBroker(topics.Values, firstId);
         foreach (var broker in topicsByRemovedBroker)
             context.Out.WriteLine($"Broker {broker.Key} has replicas of {NameList.Of(broker)}.");
         if (topicsByRemovedBroker.Count > 0)
@@ -41,7 +36,7 @@ internal static class SafeToRemove
 
         // Topics that the user may not describe are missing from the metadata, and could have replicas on these
         // brokers.
-        var hidden = await HiddenTopics.Find(admin, topics.Keys, [], context.Cancelled);
+        var hidden = await HiddenTopics.Find(admin, topics.Keys, stored: [], context.Cancelled);
         var areAllTopicsVisible = hidden is { IsComplete: true, Names: [] };
         if (!areAllTopicsVisible)
             throw new ToolException(
@@ -53,6 +48,21 @@ internal static class SafeToRemove
         return 0;
     }
 
+    /// <summary>Returns the topics on each broker with an ID from <paramref name="firstId"/> on, in ID order.</summary>
+    private static List<IGrouping<int, string>> FindTopicsByRemovedBroker(
+        IEnumerable<TopicMetadata> topics,
+        int firstId
+    )
+    {
+        var topicsByBroker =
+            from topic in topics
+            from broker in topic.Partitions.SelectMany(partition => partition.Replicas).Distinct()
+            where broker >= firstId
+            orderby broker
+            group topic.Name by broker;
+        return [.. topicsByBroker];
+    }
+
     /// <summary>
     /// The voters that are also brokers with an ID from <paramref name="firstId"/> on. A scale-down of the brokers
     /// leaves dedicated controllers running, whatever their IDs.
@@ -60,9 +70,8 @@ internal static class SafeToRemove
     private static async Task<List<int>> RemovedVoters(AdminClient admin, int firstId, CliContext context)
     {
         var voters = (await admin.Quorum.Describe(context.Cancelled)).Voters.Select(voter => voter.Id);
-        var brokers = (await admin.Nodes.Describe(includeFenced: true, context.Cancelled)).Nodes.Select(broker =>
-            broker.Id
-        );
+        var cluster = await admin.Nodes.Describe(includeFenced: true, context.Cancelled);
+        var brokers = cluster.Nodes.Select(broker => broker.Id);
         return [.. voters.Intersect(brokers).Where(id => id >= firstId).Order()];
     }
 }

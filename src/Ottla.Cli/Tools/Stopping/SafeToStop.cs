@@ -61,16 +61,19 @@ internal sealed class SafeToStop(AdminClient admin, int node, bool allowsUnavoid
             var limit = maxWait == TimeSpan.Zero ? Timeout.InfiniteTimeSpan : CheckTimeout(remaining);
             var risks = Queue is null ? await FindRisks(limit, countedAsDown: []) : await FindRisksInQueue(Queue);
             var blocking = risks.Find(risk => risk.Kind == RiskKind.Blocking);
-            var isClusterDown =
-                Queue is not null && context.Time.GetElapsedTime(_lastCompletedCheckAt) >= _outageTimeout;
-            if (blocking is null || isClusterDown || context.Time.GetElapsedTime(started) >= maxWait)
+            if (blocking is null || IsClusterDown() || context.Time.GetElapsedTime(started) >= maxWait)
                 return Report(risks);
+
             if (blocking != lastPrintedRisk)
                 context.WriteNotice($"ottla: waiting. {blocking.Text}");
             lastPrintedRisk = blocking;
             await Task.Delay(_pollInterval, context.Time, context.Cancelled);
         }
     }
+
+    /// <summary>Whether a queued node has had no completed check for <see cref="_outageTimeout"/>.</summary>
+    private bool IsClusterDown() =>
+        Queue is not null && context.Time.GetElapsedTime(_lastCompletedCheckAt) >= _outageTimeout;
 
     /// <summary>The timeout of one check: the remaining wait, capped at one day, plus the grace period.</summary>
     private static TimeSpan CheckTimeout(TimeSpan remaining) =>

@@ -11,7 +11,9 @@ namespace Ottla.Cli.Tools.Stopping;
 
 /// <summary>Determines, through Kafka's standard APIs, what would be at risk if one node stopped now.</summary>
 /// <remarks>
-/// Each partial check returns null if it finds no risk. Hidden topics are those that the user may not describe.
+/// There are three partial checks: the quorum must keep a majority, each partition must keep min.insync.replicas, and
+/// the node must have no hidden topics, which are those that the user may not describe. A check returns null if it
+/// finds no risk.
 /// </remarks>
 /// <param name="countedAsDown">The nodes that must not be relied on, even if they are in sync.</param>
 internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAsDown, CliContext context)
@@ -55,7 +57,8 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
     {
         var started = context.Time.GetTimestamp();
         var latestFetchAtStartMs = initialQuorum.Voters.Max(voter => voter.LastFetchMs);
-        for (var current = initialQuorum; ; current = await admin.Quorum.Describe(context.Cancelled))
+        var current = initialQuorum;
+        while (true)
         {
             // The leader does not fetch, and always counts as caught up.
             var caughtUp = current
@@ -67,6 +70,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
             if (risk?.Kind != RiskKind.Blocking || context.Time.GetElapsedTime(started) > _timeout)
                 return risk;
             await Task.Delay(_pollInterval, context.Time, context.Cancelled);
+            current = await admin.Quorum.Describe(context.Cancelled);
         }
 
         bool HasCaughtUpDuringCheck(QuorumReplica voter) =>
@@ -88,7 +92,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
                 .Select(replica => replica.Partition.Topic);
             var resource = new ConfigResource(ConfigResourceType.Broker, $"{broker}");
             var health = (await admin.DescribeConfigs([resource], ReplicaHealth.ConfigNames, linked.Token))[0];
-            return new(broker, [.. topics], health);
+            return new BrokerReport(broker, [.. topics], health);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -135,12 +139,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
         var described = await admin.DescribeConfigs(resources, ["min.insync.replicas"], context.Cancelled);
         var configs = described.ToDictionary(topic => topic.Resource.Name);
         var respondingBrokers = reports.Select(report => report.Broker).Except(countedAsDown).ToList();
-        var health = new ReplicaHealth();
-        foreach (var report in reports)
-        {
-            foreach (var entry in report.Health.Entries)
-                health.Add(report.Broker, entry.Name, entry.Value);
-        }
+        var health = CollectHealth(reports);
 
         List<StopRisk?> risks = [FindUnknownHealthRisk(reports)];
         foreach (var topic in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
@@ -148,12 +147,8 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
             var config = configs[topic.Name];
             if (ParseMinIsr(config) is not { } minIsr)
             {
-                risks.Add(
-                    new(
-                        RiskKind.Blocking,
-                        $"Cannot read min.insync.replicas of {topic.Name}: {config.Error.ProtocolName()}."
-                    )
-                );
+                var text = $"Cannot read min.insync.replicas of {topic.Name}: {config.Error.ProtocolName()}.";
+                risks.Add(new StopRisk(RiskKind.Blocking, text));
                 continue;
             }
 
@@ -162,6 +157,18 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
         }
 
         return risks;
+    }
+
+    private static ReplicaHealth CollectHealth(List<BrokerReport> reports)
+    {
+        var health = new ReplicaHealth();
+        foreach (var report in reports)
+        {
+            foreach (var entry in report.Health.Entries)
+                health.Add(report.Broker, entry.Name, entry.Value);
+        }
+
+        return health;
     }
 
     private static int? ParseMinIsr(ConfigDescription config)

@@ -6,6 +6,7 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Stopping;
 
+/// <summary>A node's place in the queue of nodes that want to stop.</summary>
 /// <param name="NodesAhead">The nodes that stop before this one.</param>
 /// <param name="UnreachableNodes">The nodes to which others cannot connect.</param>
 /// <param name="IsFullShutdown">All nodes of this node's role want to stop, so waiting would not help.</param>
@@ -15,9 +16,10 @@ internal sealed record QueuePosition(List<int> NodesAhead, List<int> Unreachable
 /// Orders concurrent runs of `ottla cluster safe-to-stop --queue`, so that two nodes never rely on each other to stay.
 /// </summary>
 /// <remarks>
-/// This is Lamport's bakery algorithm. A node first announces number 0, which is ahead of all others, and then takes a
-/// number above all that it has seen. Every broker stores the tickets, so one broker that both runs reach is enough.
-/// Apache Kafka and older releases store none.
+/// This is Lamport's bakery algorithm. Each node has a ticket, which is its ID with a number, and lower numbers stop
+/// first. A node first announces number 0, which is ahead of all others, and then takes a number above all that it has
+/// seen. Every broker stores the tickets, so one broker that both runs reach is enough. Apache Kafka and older releases
+/// store none.
 /// </remarks>
 internal sealed class StopQueueClient(AdminClient admin, int node, CliContext context)
 {
@@ -74,9 +76,9 @@ internal sealed class StopQueueClient(AdminClient admin, int node, CliContext co
         // overlapping rolling restarts also queue two nodes, and must not be mistaken for a shutdown.
         var isFullShutdown =
             sameRole.Count > 2 && sameRole.Contains(node) && sameRole.IsSubsetOf(tickets.Select(ticket => ticket.Node));
-        return new(
-            [.. ahead.Select(ticket => ticket.Node).Order()],
-            [.. brokerQueues.SelectMany(state => state.Unreachable)],
+        return new QueuePosition(
+            NodesAhead: [.. ahead.Select(ticket => ticket.Node).Order()],
+            UnreachableNodes: [.. brokerQueues.SelectMany(state => state.Unreachable)],
             isFullShutdown
         );
     }

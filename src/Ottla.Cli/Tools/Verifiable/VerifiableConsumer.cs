@@ -260,9 +260,8 @@ internal sealed class VerifiableConsumer : CommandTool
 
     private static Dictionary<string, string> BuildConsumerProperties(ParsedCommand command, CliContext context)
     {
-        var settings = (command.Text(_config) ?? command.Text(_oldConfig)) is { } file
-            ? PropertyList.ReadFile(file, context)
-            : [];
+        var file = command.Text(_config) ?? command.Text(_oldConfig);
+        var settings = file is null ? [] : PropertyList.ReadFile(file, context);
         settings["bootstrap.servers"] = command.Text(_bootstrapServer)!;
         settings["group.id"] = command.Text(_group)!;
         settings["group.protocol"] = command.Text(_protocol)!;

@@ -13,11 +13,16 @@ namespace Ottla.Cli.Tools.Verifiable;
 /// </summary>
 internal sealed class VerifiableProducer : CommandTool
 {
-    // A short name of '\0' means that the option has no short form.
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to produce to.", Required: true);
+    private const char NoShortName = '\0';
+    private static readonly CommandOption _topic = new(
+        "topic",
+        NoShortName,
+        "The topic to produce to.",
+        Required: true
+    );
     private static readonly CommandOption _max = new(
         "max-messages",
-        '\0',
+        NoShortName,
         "Number of records to produce; -1 means no limit."
     )
     {
@@ -26,26 +31,30 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _throughput = new(
         "throughput",
-        '\0',
+        NoShortName,
         "Maximum records per second; -1 disables throttling."
     )
     {
         IsInteger = true,
         Default = "-1",
     };
-    private static readonly CommandOption _acks = new("acks", '\0', "The producer's acks setting: 0, 1 or all (-1).")
+    private static readonly CommandOption _acks = new(
+        "acks",
+        NoShortName,
+        "The producer's acks setting: 0, 1 or all (-1)."
+    )
     {
         Choices = ["0", "1", "-1"],
         Default = "-1",
     };
     private static readonly CommandOption _oldConfig = new(
         "producer.config",
-        '\0',
+        NoShortName,
         "Deprecated: use --command-config."
     );
     private static readonly CommandOption _createTime = new(
         "message-create-time",
-        '\0',
+        NoShortName,
         "The timestamp of the first record, in ms since the Unix epoch. Later records add the elapsed time."
     )
     {
@@ -54,7 +63,7 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _prefix = new(
         "value-prefix",
-        '\0',
+        NoShortName,
         "Prefix each value with this number and a dot."
     )
     {
@@ -62,16 +71,20 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _keys = new(
         "repeating-keys",
-        '\0',
+        NoShortName,
         "Cycle through keys from 0 up to, but excluding, this number."
     )
     {
         IsInteger = true,
     };
-    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the producer.");
+    private static readonly CommandOption _config = new(
+        "command-config",
+        NoShortName,
+        "Properties file for the producer."
+    );
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        '\0',
+        NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );
@@ -101,9 +114,8 @@ internal sealed class VerifiableProducer : CommandTool
 
     protected override async Task<int> Run(ParsedCommand command, CliContext context)
     {
-        var settings = (command.Text(_config) ?? command.Text(_oldConfig)) is { } file
-            ? PropertyList.ReadFile(file, context)
-            : [];
+        var file = command.Text(_config) ?? command.Text(_oldConfig);
+        var settings = file is null ? [] : PropertyList.ReadFile(file, context);
         settings["bootstrap.servers"] = command.Text(_bootstrapServer)!;
         settings["acks"] = command.Text(_acks)!;
         // Each record is sent once. A failure is reported, and the reader of the events decides what to do.
@@ -137,28 +149,13 @@ internal sealed class VerifiableProducer : CommandTool
     )
     {
         var max = command.Int(_max);
-        var firstTimestampMs = command.Long(_createTime);
         var startedAt = context.Time.GetTimestamp();
         var throttler = new ThroughputThrottler(command.Int(_throughput), context.Time);
         try
         {
             for (long i = 0; max < 0 || i < max; i++)
             {
-                var value = command.Text(_prefix) is { } prefix
-                    ? string.Create(CultureInfo.InvariantCulture, $"{prefix}.{i}")
-                    : i.ToString(CultureInfo.InvariantCulture);
-                var key = command.Has(_keys)
-                    ? (i % Math.Max(1, command.Int(_keys))).ToString(CultureInfo.InvariantCulture)
-                    : null;
-                var record = new ProducerRecord(command.Text(_topic)!)
-                {
-                    Key = key is not null ? (ReadOnlyMemory<byte>?)Encoding.UTF8.GetBytes(key) : null,
-                    Value = Encoding.UTF8.GetBytes(value),
-                    TimestampMs =
-                        firstTimestampMs < 0
-                            ? null
-                            : firstTimestampMs + (long)context.Time.GetElapsedTime(startedAt).TotalMilliseconds,
-                };
+                var record = CreateRecord(command, i, startedAt, context.Time);
                 reporter.Sent++;
                 try
                 {
@@ -176,6 +173,34 @@ internal sealed class VerifiableProducer : CommandTool
         {
             // The results of the records that were already sent are still reported.
         }
+    }
+
+    /// <param name="number">The record's position in the run, from 0.</param>
+    /// <param name="startedAt">The monotonic timestamp at which sending began.</param>
+    private static ProducerRecord CreateRecord(ParsedCommand command, long number, long startedAt, TimeProvider time)
+    {
+        var value = command.Text(_prefix) is { } prefix
+            ? string.Create(CultureInfo.InvariantCulture, $"{prefix}.{number}")
+            : number.ToString(CultureInfo.InvariantCulture);
+
+        ReadOnlyMemory<byte>? key = null;
+        if (command.Has(_keys))
+        {
+            var keyNumber = number % Math.Max(1, command.Int(_keys));
+            key = Encoding.UTF8.GetBytes(keyNumber.ToString(CultureInfo.InvariantCulture));
+        }
+
+        long? timestampMs = null;
+        var firstTimestampMs = command.Long(_createTime);
+        if (firstTimestampMs >= 0)
+            timestampMs = firstTimestampMs + (long)time.GetElapsedTime(startedAt).TotalMilliseconds;
+
+        return new ProducerRecord(command.Text(_topic)!)
+        {
+            Key = key,
+            Value = Encoding.UTF8.GetBytes(value),
+            TimestampMs = timestampMs,
+        };
     }
 
     /// <summary>Prints an event for each record. It is called on network threads.</summary>

@@ -16,12 +16,17 @@ internal sealed class VerifiableShareConsumer : CommandTool
 {
     private const int PollMs = 5_000;
 
-    // A short name of '\0' means that the option has no short form.
-    private static readonly CommandOption _topic = new("topic", '\0', "The topic to consume from.", Required: true);
-    private static readonly CommandOption _group = new("group-id", '\0', "The share group id.", Required: true);
+    private const char NoShortName = '\0';
+    private static readonly CommandOption _topic = new(
+        "topic",
+        NoShortName,
+        "The topic to consume from.",
+        Required: true
+    );
+    private static readonly CommandOption _group = new("group-id", NoShortName, "The share group id.", Required: true);
     private static readonly CommandOption _max = new(
         "max-messages",
-        '\0',
+        NoShortName,
         "Number of records to consume; -1 means no limit."
     )
     {
@@ -30,7 +35,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
     };
     private static readonly CommandOption _verbose = new(
         "verbose",
-        '\0',
+        NoShortName,
         "Print an event for each record.",
         TakesValue: false
     );
@@ -38,7 +43,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
     /// <summary>Accepted, but without effect: the records of each poll are always acknowledged synchronously.</summary>
     private static readonly CommandOption _mode = new(
         "acknowledgement-mode",
-        '\0',
+        NoShortName,
         "auto (on the next poll), sync (immediately) or async."
     )
     {
@@ -47,16 +52,20 @@ internal sealed class VerifiableShareConsumer : CommandTool
     };
     private static readonly CommandOption _reset = new(
         "offset-reset-strategy",
-        '\0',
+        NoShortName,
         "Set where the group starts: earliest or latest."
     )
     {
         Choices = ["earliest", "latest"],
     };
-    private static readonly CommandOption _config = new("command-config", '\0', "Properties file for the consumer.");
+    private static readonly CommandOption _config = new(
+        "command-config",
+        NoShortName,
+        "Properties file for the consumer."
+    );
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        '\0',
+        NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );
@@ -123,10 +132,12 @@ internal sealed class VerifiableShareConsumer : CommandTool
     )
     {
         var maxRecords = command.Int(_max);
-        for (var consumedCount = 0; maxRecords < 0 || consumedCount < maxRecords; )
+        var isUnlimited = maxRecords < 0;
+        var consumedCount = 0;
+        while (isUnlimited || consumedCount < maxRecords)
         {
             var polled = await consumer.Poll(PollMs, context.Cancelled);
-            var records = maxRecords < 0 ? polled : [.. polled.Take(maxRecords - consumedCount)];
+            var records = isUnlimited ? polled : [.. polled.Take(maxRecords - consumedCount)];
             if (records.Count == 0)
                 continue;
             consumedCount += records.Count;
