@@ -55,7 +55,6 @@ public sealed class PlantTests
     [InlineData("AbortedOffsetsCount")]
     [InlineData("UnstableOffsetsReturned", 20)]
     [InlineData("OpenTransactionsForgotten", 2)]
-    [InlineData("CleanerPassesOpenTransaction", 197)]
     [InlineData("CleanerKeepsAborted", 25)]
     public Task A_planted_fault_is_found(string plant, int first = 1, string? faults = null) =>
         AssertFound(plant, first, faults is null ? [] : ["--faults", faults]);
@@ -94,6 +93,7 @@ public sealed class PlantTests
     [Theory]
     [InlineData("RemovalIgnoresReplicas", 4)]
     [InlineData("CopyContinuesPastRemovals", 4)]
+    [InlineData("CleanerPassesOpenTransaction", 6)]
     public Task A_planted_fault_of_compaction_is_found(string plant, int first) =>
         AssertFound(plant, first, ["--compaction"]);
 
