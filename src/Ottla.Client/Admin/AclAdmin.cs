@@ -1,6 +1,5 @@
 using Ottla.Client.Connections;
 using Ottla.Protocol.Messages;
-using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Admin;
 
