@@ -83,20 +83,29 @@ internal sealed class JsonPattern(string text)
         }
     }
 
+    /// <summary>Whether this pattern provably matches every string that the other matches.</summary>
+    public bool IsKnownToInclude(JsonPattern other) => Includes(other) == true;
+
+    /// <summary>Whether provably no string matches both patterns.</summary>
+    public bool IsKnownToExclude(JsonPattern other) => Includes(other) == false;
+
     /// <summary>
-    /// Returns true if this pattern matches every string that the other matches, false if it matches none of them, and
-    /// null if that is unknown. For example, `^a` gives true for `^ab`, and false for `^b`.
+    /// Whether the strings that match the other pattern also match this one: true for all of them, false for none of
+    /// them (the patterns are disjoint), and null if neither can be shown. Only the literal prefixes are compared.
     /// </summary>
     public bool? Includes(JsonPattern other)
     {
         if (text == other.Text || text is "" or ".*")
             return true;
+
+        // `^a` matches all strings of `^ab`. But `^a[0-9]` requires more than its prefix, so it may not.
         if (other.LiteralPrefix.StartsWith(LiteralPrefix, StringComparison.Ordinal))
         {
             var requiresOnlyPrefix = text == "^" + LiteralPrefix;
             return requiresOnlyPrefix ? true : null;
         }
 
+        // `^ab` matches no string of `^b`, but some strings of `^a`.
         var prefixesConflict = !LiteralPrefix.StartsWith(other.LiteralPrefix, StringComparison.Ordinal);
         return prefixesConflict ? false : null;
     }
@@ -173,12 +182,15 @@ internal sealed class JsonPattern(string text)
 
     private static bool HasOtherMeaningInDotNet(ReadOnlySpan<char> rest, bool isInCharacterClass)
     {
-        // A surrogate is literal, or an escape from U+D800 to U+DFFF. `&&` is Java's class intersection; `[]` and
-        // `[^]` are complete classes in JavaScript.
+        // In JavaScript, `[]` and `[^]` are complete classes.
+        if (!isInCharacterClass)
+            return rest.StartsWith("[]") || rest.StartsWith("[^]");
+
+        // .NET treats the halves of a surrogate pair as two members of the class. They can be literal, or escapes from
+        // U+D800 to U+DFFF.
         var isSurrogate = char.IsSurrogate(rest[0]) || rest is ['\\', 'u', 'd' or 'D', > '7', ..];
-        if (isInCharacterClass)
-            return isSurrogate || rest.StartsWith("&&");
-        return rest.StartsWith("[]") || rest.StartsWith("[^]");
+        var isJavaClassIntersection = rest.StartsWith("&&");
+        return isSurrogate || isJavaClassIntersection;
     }
 
     /// <summary>Translates what follows a backslash: one character, or a name such as `p{Alpha}`.</summary>

@@ -11,15 +11,6 @@ namespace Ottla.Schemas.Json;
 /// A shape is a parsed JSON Schema or subschema. A plain keyword is any keyword except a combinator such as `anyOf`.
 /// The values that the writer allows are described by constraints, which are shapes that all those values satisfy. A
 /// trial is a comparison that only returns success or failure, and reports nothing.
-/// <para>
-/// An object's property is "listed" if `properties` names it. `patternProperties` applies to the properties whose names
-/// match a pattern, and `additionalProperties` to those that are neither listed nor matched. The content model is
-/// "closed" if `additionalProperties` is false, and otherwise "open".
-/// </para>
-/// <para>
-/// For two patterns, <c>a.Includes(b)</c> is true if every string that matches b also matches a, false if none does,
-/// and null if that is unknown.
-/// </para>
 /// </remarks>
 /// <param name="comparison">Receives the reasons.</param>
 /// <param name="valueSets">Builds the set of values that satisfy a list of shapes.</param>
@@ -30,12 +21,8 @@ internal sealed class KeywordCompatibility(
     Action<JsonShape, WriterValueSet, string> compareSubschema
 )
 {
-    // The comparison's work is limited to a number of steps. These operations are so cheap that several make one step.
-    private const int PropertiesPerStep = 16;
-    private const int ConstraintsPerStep = 8;
-
-    private static readonly RangeEnd _lowerEnd = new("minimum", "exclusiveMinimum", Sign: -1);
-    private static readonly RangeEnd _upperEnd = new("maximum", "exclusiveMaximum", Sign: 1);
+    private static readonly RangeEnd _lowerEnd = new("minimum", "exclusiveMinimum", IsUpper: false);
+    private static readonly RangeEnd _upperEnd = new("maximum", "exclusiveMaximum", IsUpper: true);
 
     public void Compare(JsonShape reader, WriterValueSet writer, string path)
     {
@@ -99,9 +86,14 @@ internal sealed class KeywordCompatibility(
     }
 
     /// <summary>Whether an upper bound excludes every number that a lower bound allows.</summary>
-    private static bool IsNumberRangeEmpty(WriterValueSet values) =>
-        values.Bounds(_lowerEnd.Inclusive).Any(min => _upperEnd.IsImpliedBy(values, min, isExclusive: true))
-        || values.Bounds(_lowerEnd.Exclusive).Any(min => _upperEnd.IsImpliedBy(values, min, isExclusive: false));
+    private static bool IsNumberRangeEmpty(WriterValueSet values)
+    {
+        return values.Bounds("minimum").Any(AreAllBelow) || values.Bounds("exclusiveMinimum").Any(AreAllAtMost);
+
+        bool AreAllBelow(JsonNumber limit) => _upperEnd.IsImpliedBy(values, limit, isExclusive: true);
+
+        bool AreAllAtMost(JsonNumber limit) => _upperEnd.IsImpliedBy(values, limit, isExclusive: false);
+    }
 
     public void Require(bool holds, string code, string path, string restriction)
     {
@@ -112,7 +104,8 @@ internal sealed class KeywordCompatibility(
     public void Fail(string code, string path, string restriction) =>
         comparison.Report(code, path, $"{restriction} in {comparison.ReaderLabel}, unlike in {comparison.WriterLabel}");
 
-    private bool Accepts(JsonShape reader, WriterValueSet writer) =>
+    /// <summary>Whether the reader provably accepts all of the writer's values. Nothing is reported.</summary>
+    public bool Accepts(JsonShape reader, WriterValueSet writer) =>
         comparison.RunTrial(() => compareSubschema(reader, writer, ""));
 
     /// <summary>Whether the reader's `enum` or `const` contains every value that the writer allows.</summary>
@@ -134,7 +127,7 @@ internal sealed class KeywordCompatibility(
     /// loses a proof.
     /// </summary>
     private static bool HaveDisjointPatterns(WriterValueSet values) =>
-        PatternsOf(values) is [.. var others, var last] && others.Exists(other => other.Includes(last) == false);
+        PatternsOf(values) is [.. var others, var last] && others.Exists(other => other.IsKnownToExclude(last));
 
     private void CompareStrings(JsonShape reader, WriterValueSet writer, string path)
     {
@@ -142,7 +135,7 @@ internal sealed class KeywordCompatibility(
         if (reader.Pattern is not { } pattern)
             return;
         var written = PatternsOf(writer);
-        var holds = written.Exists(other => pattern.Includes(other) == true);
+        var holds = written.Exists(other => pattern.IsKnownToInclude(other));
         Require(holds, written.Count == 0 ? "PATTERN_ADDED" : "PATTERN_CHANGED", path, "this pattern applies");
     }
 
@@ -208,43 +201,14 @@ internal sealed class KeywordCompatibility(
         CompareCounts(reader, writer, "Properties", path);
         foreach (var name in reader.Required.Except(writer.Required))
             Fail("REQUIRED_ATTRIBUTE_ADDED", $"{path}.{name}", "the property is required");
-        CompareListedProperties(reader, writer, path);
+        var properties = new PropertyCompatibility(this, comparison, valueSets, compareSubschema);
+        properties.CompareListed(reader, writer, path);
         if (comparison.HasTrialFailed)
             return;
-        CompareUnlistedProperties(reader, writer, path);
+        properties.CompareUnlisted(reader, writer, path);
         CompareDependencies(reader, writer, path);
         ComparePropertyNames(reader, writer, path);
     }
-
-    /// <summary>Checks the reader's `patternProperties` and `additionalProperties`.</summary>
-    private void CompareUnlistedProperties(JsonShape reader, WriterValueSet writer, string path)
-    {
-        // In both checks, the callback returns whether a pattern of the writer matches the properties in question, or
-        // null if that is unknown.
-        foreach (var (pattern, shape) in reader.PatternProperties)
-        {
-            var matchingValues = ValuesOfUnlistedProperties(writer, writerPattern => writerPattern.Includes(pattern));
-            compareSubschema(shape, matchingValues, $"{path}./{pattern.Text}/");
-        }
-
-        if (reader.AdditionalProperties is not { } others)
-            return;
-        var written = ValuesOfUnlistedProperties(writer, writerPattern => MatchesAdditional(reader, writerPattern));
-
-        // A closed content model has its own error code.
-        if (others.IsFalse)
-            Require(
-                Accepts(others, written),
-                "ADDITIONAL_PROPERTIES_REMOVED",
-                path,
-                "additional properties are invalid"
-            );
-        else
-            compareSubschema(others, written, $"{path}.*");
-    }
-
-    private WriterValueSet ValuesOfUnlistedProperties(WriterValueSet writer, Func<JsonPattern, bool?> matches) =>
-        valueSets.OfProperty(writer, name: null, matches);
 
     /// <summary>
     /// Checks the reader's dependencies. A dependency is a schema that an object must satisfy if it has a certain
@@ -280,119 +244,6 @@ internal sealed class KeywordCompatibility(
         compareSubschema(names, valueSets.Satisfying(writtenNames), $"{path}.propertyNames");
     }
 
-    /// <summary>Compares the properties that the reader or the writer names in `properties`.</summary>
-    private void CompareListedProperties(JsonShape reader, WriterValueSet writer, string path)
-    {
-        var onlyWriterShape = FindSimpleWriterShape(reader, writer);
-        var writerOnlyNames = writer
-            .PlainConstraints.SelectMany(constraint => constraint.Properties.Keys)
-            .Where(name => !reader.Properties.ContainsKey(name));
-        // Charge the comparison's work limit. Most properties take the shortcut, so each counts only a fraction of a
-        // step.
-        comparison.CountSteps(
-            writer.PlainConstraints.Append(reader).Sum(shape => shape.Properties.Count) / PropertiesPerStep
-        );
-        foreach (var (name, shape) in reader.Properties)
-        {
-            // Skip the common cases: the property has the same shared shape on both sides, or the writer forbids it.
-            var written = onlyWriterShape?.Properties.GetValueOrDefault(name) ?? onlyWriterShape?.AdditionalProperties;
-            if (written != shape && written != JsonShape.False)
-                CompareProperty(reader, writer, name, path);
-        }
-
-        foreach (var name in writerOnlyNames.Distinct())
-            CompareProperty(reader, writer, name, path);
-    }
-
-    /// <summary>
-    /// The writer's shape, if it has only one and neither side has `patternProperties`; otherwise null. Then exactly
-    /// one subschema on each side applies to a property, so the two can be compared by identity.
-    /// </summary>
-    private static JsonShape? FindSimpleWriterShape(JsonShape reader, WriterValueSet writer)
-    {
-        if (writer.PlainConstraints is not [var only])
-            return null;
-        var hasPatterns = only.PatternProperties.Count > 0 || reader.PatternProperties.Count > 0;
-        return hasPatterns ? null : only;
-    }
-
-    /// <summary>
-    /// Compares one property with each of the reader's subschemas that may apply to it. If a pattern cannot be
-    /// evaluated for the name, the property is compared both as matching the pattern and as an additional property.
-    /// </summary>
-    private void CompareProperty(JsonShape reader, WriterValueSet writer, string name, string parent)
-    {
-        if (comparison.HasTrialFailed)
-            return;
-        comparison.CountSteps(
-            1 + reader.PatternProperties.Count + (writer.PlainConstraints.Count / ConstraintsPerStep)
-        );
-        var path = $"{parent}.{name}";
-        var isAdditional = !reader.Properties.TryGetValue(name, out var listedShape);
-        if (listedShape is not null)
-            ComparePropertyWith(listedShape, writer, name, path, assumeMatch: _ => null);
-
-        foreach (var (pattern, shape) in reader.PatternProperties)
-        {
-            // Null means that the pattern cannot be evaluated.
-            var isMatch = pattern.Matches(name);
-            if (isMatch == true)
-                isAdditional = false;
-            if (isMatch != false)
-                ComparePropertyWith(shape, writer, name, path, writerPattern => writerPattern.Includes(pattern));
-        }
-
-        if (isAdditional && reader.AdditionalProperties is { } others)
-            ComparePropertyWith(others, writer, name, path, writerPattern => MatchesAdditional(reader, writerPattern));
-    }
-
-    /// <summary>Checks that one subschema of the reader accepts the writer's values for a property.</summary>
-    /// <param name="assumeMatch">
-    /// Infers whether a writer's pattern matches the name, if the pattern cannot be evaluated. For example, a name that
-    /// matches a reader's pattern also matches any pattern that includes that one. Null means unknown.
-    /// </param>
-    private void ComparePropertyWith(
-        JsonShape readerShape,
-        WriterValueSet writer,
-        string name,
-        string path,
-        Func<JsonPattern, bool?> assumeMatch
-    )
-    {
-        var written = valueSets.OfProperty(writer, name, pattern => pattern.Matches(name) ?? assumeMatch(pattern));
-        var isListedByWriter = writer.PlainConstraints.Exists(constraint => constraint.Properties.ContainsKey(name));
-        var writerAllowsAnyValue = written.Constraints is [] && !isListedByWriter;
-        if (writerAllowsAnyValue && !Accepts(readerShape, written))
-        {
-            comparison.Report(
-                "PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
-                path,
-                $"{comparison.ReaderLabel} restricts the property, "
-                    + $"but {comparison.WriterLabel} allows any value for it, as it lacks \"additionalProperties\": false"
-            );
-        }
-        else if (readerShape.IsFalse)
-        {
-            Require(
-                Accepts(readerShape, written),
-                "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
-                path,
-                "the property is invalid"
-            );
-        }
-        else
-        {
-            compareSubschema(readerShape, written, path);
-        }
-    }
-
-    /// <summary>
-    /// Whether a writer's pattern matches a property that is additional for the reader: false if one of the reader's
-    /// patterns covers it, and otherwise null (unknown).
-    /// </summary>
-    private static bool? MatchesAdditional(JsonShape reader, JsonPattern pattern) =>
-        reader.PatternProperties.Exists(entry => entry.Pattern.Includes(pattern) == true) ? false : null;
-
     /// <summary>Compares a pair of count keywords, such as `minItems` and `maxItems` for the suffix "Items".</summary>
     private void CompareCounts(JsonShape reader, WriterValueSet writer, string keywordSuffix, string path)
     {
@@ -421,10 +272,8 @@ internal sealed class KeywordCompatibility(
         Fail($"{code}_{change}", path, $"{name} is {SchemaException.Excerpt($"{reader.Bounds[name]}")}");
     }
 
-    /// <summary>
-    /// The keywords for one end of a range of numbers. The sign is -1 for the lower end and 1 for the upper.
-    /// </summary>
-    private sealed record RangeEnd(string Inclusive, string Exclusive, int Sign)
+    /// <summary>The two keywords for one end of a range of numbers.</summary>
+    private sealed record RangeEnd(string Inclusive, string Exclusive, bool IsUpper)
     {
         /// <summary>Whether the values have a bound at this end that is at least as strict as the limit.</summary>
         public bool IsImpliedBy(WriterValueSet values, JsonNumber limit, bool isExclusive)
@@ -433,7 +282,7 @@ internal sealed class KeywordCompatibility(
             return values.Bounds(Exclusive).Any(bound => IsTighter(bound) || bound.CompareTo(limit) == 0)
                 || values.Bounds(Inclusive).Any(bound => IsTighter(bound) || (bound == limit && !isExclusive));
 
-            bool IsTighter(JsonNumber bound) => Sign * bound.CompareTo(limit) < 0;
+            bool IsTighter(JsonNumber bound) => IsUpper ? bound.CompareTo(limit) < 0 : bound.CompareTo(limit) > 0;
         }
     }
 }
