@@ -32,6 +32,17 @@ public enum AppendOrigin
 }
 
 /// <summary>One batch to append, and the result of the append.</summary>
+/// <remarks>
+/// <para>
+/// The caller sets the <c>init</c> properties. The append sets <see cref="Error"/> and the properties after it.
+/// </para>
+/// <para>
+/// Some inputs keep an idempotent producer's batches in order while the log does not know that producer yet, and so
+/// cannot check its sequence numbers. If sequence 0 fails with a retriable error and sequence 1 is then accepted, the
+/// retry of 0 is out of order and its records are lost. So the leader remembers each producer's oldest rejected batch,
+/// and marks the batches that arrive after it. Apache Kafka has no counterpart.
+/// </para>
+/// </remarks>
 /// <param name="bytes">
 /// The batch; base offset and leader epoch are patched in place. The caller owns the memory, which is not used after
 /// the append.
@@ -61,33 +72,33 @@ public struct PendingBatch(Memory<byte> bytes, in BatchHeader header)
     public sbyte TransactionVersion { get; init; }
 
     /// <summary>
-    /// The error with which an earlier batch of this producer was rejected, if any. This batch gets the same error
-    /// unless the log has the earlier one by now.
+    /// The error of an earlier batch of this producer that was rejected, or NONE. The append rejects this batch with
+    /// the same error, unless the log has all of the producer's preceding sequences by now.
     /// </summary>
     public ErrorCode RefusalBefore { get; init; }
 
     /// <summary>
-    /// Whether the batch's client would treat OUT_OF_ORDER_SEQUENCE_NUMBER as fatal, instead of starting a new epoch at
-    /// sequence 0.
+    /// Whether the client treats OUT_OF_ORDER_SEQUENCE_NUMBER as fatal. If an empty log must reject a batch because its
+    /// sequence is not 0, such a client gets a retriable error instead.
     /// </summary>
     internal bool IsSequenceErrorFatal { get; init; }
 
     /// <summary>
-    /// Whether this batch is a retry of the producer's oldest rejected batch. If sequences 5, 6 and 7 were rejected, it
-    /// is true for the retry of 5. Producers retry in order, so no earlier batch can still arrive.
+    /// Whether this is the retry of the producer's oldest rejected batch. Producers retry in order, so no earlier batch
+    /// can still arrive. An empty log therefore accepts it at any sequence if <see cref="IsSequenceErrorFatal"/>.
     /// </summary>
     internal bool IsOldestRetry { get; init; }
-
-    /// <summary>
-    /// The append sets this if it rejected the batch because the log has never held a record and the batch's sequence
-    /// is not 0, so that an earlier batch may still be on its way.
-    /// </summary>
-    internal bool MayLackPredecessor { get; set; }
 
     /// <summary>
     /// NONE if the batch is in the log, either from this append or an earlier one (<see cref="IsDuplicate"/>).
     /// </summary>
     public ErrorCode Error { get; internal set; } = ErrorCode.None;
+
+    /// <summary>
+    /// Whether the batch was rejected because the log has never held a record and the batch's sequence is not 0, so
+    /// that an earlier batch may still be on its way.
+    /// </summary>
+    internal bool MayLackPredecessor { get; set; }
 
     /// <summary>
     /// The offset of the batch's first record, or <see cref="Offset.None"/> if the batch was rejected.

@@ -29,15 +29,20 @@ public readonly record struct RemoteUsage(
 /// be deleted because they have remote copies. The segment metadata come from the catalog, this broker's in-memory view
 /// of `__remote_log_metadata` (the metadata topic). Thread-safe.
 /// </summary>
+/// <remarks>
+/// An outdated catalog could list a remote copy that is about to be deleted, for example because tiering was disabled
+/// and enabled again. So a local segment may be deleted only while the catalog is current, which has two conditions:
+/// <list type="number">
+/// <item>The broker has read the metadata topic to its end since the topic's configs last changed.</item>
+/// <item>The metadata topic has lost no records since that read.</item>
+/// </list>
+/// </remarks>
 public sealed class TieredPartition : IRemoteCopies
 {
     private readonly ReadContext _context;
     private readonly RemoteReader _reader;
 
-    /// <summary>
-    /// The last complete read of the metadata topic, or null before the first. A config change replaces the log's
-    /// settings object, so the settings are compared by reference.
-    /// </summary>
+    /// <summary>The last complete read of the metadata topic, or null before the first.</summary>
     private volatile SyncPoint? _lastSync;
 
     internal TieredPartition(
@@ -120,7 +125,10 @@ public sealed class TieredPartition : IRemoteCopies
         }
     }
 
-    /// <summary>The first offset of the local log that has no remote copy which may replace it.</summary>
+    /// <summary>
+    /// The first local offset without a remote copy, for ListOffsets. Nothing is deleted because of it, so the catalog
+    /// need not be current.
+    /// </summary>
     public Offset CopiedEnd(PartitionLog log) => EndOfCopiesThatCanReplaceLocal(log, log.LocalLogStartOffset);
 
     /// <summary>
@@ -174,26 +182,21 @@ public sealed class TieredPartition : IRemoteCopies
         };
     }
 
-    /// <summary>
-    /// Whether the metadata topic was read to its end under the log's current configs, and has lost no records since.
-    /// </summary>
+    /// <summary>Whether the catalog is current.</summary>
     bool IRemoteCopies.IsLoaded(PartitionLog log) =>
-        _lastSync is { } synced && ReferenceEquals(synced.Settings, log.Settings) && synced.IsSynced(Key);
+        _lastSync is { } sync && sync.IsAfterLastConfigChange(log) && sync.HasLostNoRecords(Key);
 
     /// <summary>
-    /// The offset up to which local segments may be deleted. It returns <paramref name="from"/> if none may.
+    /// The offset up to which local segments may be deleted. It returns <paramref name="from"/> if none may, which is
+    /// always the case while the catalog is not current.
     /// </summary>
-    /// <remarks>
-    /// No copy counts until the metadata was read under the current configs. Tiering may have been disabled in between,
-    /// which marks the earlier copies for deletion.
-    /// </remarks>
     Offset IRemoteCopies.CopiedEnd(PartitionLog log, Offset from)
     {
-        if (_lastSync is not { } synced || !ReferenceEquals(synced.Settings, log.Settings))
+        if (_lastSync is not { } sync || !sync.IsAfterLastConfigChange(log))
             return from;
         var end = EndOfCopiesThatCanReplaceLocal(log, from);
         // This is checked after the catalog is read, because a loss of metadata in the meantime invalidates the result.
-        return synced.IsSynced(Key) ? end : from;
+        return sync.HasLostNoRecords(Key) ? end : from;
     }
 
     /// <summary>
@@ -207,16 +210,22 @@ public sealed class TieredPartition : IRemoteCopies
     }
 
     /// <summary>Records that the metadata topic was read to its end after the log received these settings.</summary>
-    internal void RecordSynced(LogSettings? settings, Func<PartitionKey, bool> isSynced) =>
-        _lastSync = new SyncPoint(settings, isSynced);
+    internal void RecordSynced(LogSettings? settings, Func<PartitionKey, bool> hasLostNoRecords) =>
+        _lastSync = new SyncPoint(settings, hasLostNoRecords);
 
-    /// <summary>The end of the consecutive remote copies from an offset that may replace local segments.</summary>
+    /// <summary>
+    /// Follows the remote copies from an offset, and returns where the first gap is. A copy counts only if it matches
+    /// this log's leader epochs and is not marked for deletion.
+    /// </summary>
     private Offset EndOfCopiesThatCanReplaceLocal(PartitionLog log, Offset from) =>
         new(Segments.CopiedEnd(from.Value, EpochHistory.Of(log), CopyRequirement.CanReplaceLocal));
 
-    /// <summary>
-    /// The log settings at a complete read of the metadata topic, and a check that turns false if the topic later loses
-    /// records.
-    /// </summary>
-    private sealed record SyncPoint(LogSettings? Settings, Func<PartitionKey, bool> IsSynced);
+    /// <summary>One complete read of the metadata topic.</summary>
+    /// <param name="Settings">The log's settings when the read began.</param>
+    /// <param name="HasLostNoRecords">Returns false once the metadata topic has lost records after the read.</param>
+    private sealed record SyncPoint(LogSettings? Settings, Func<PartitionKey, bool> HasLostNoRecords)
+    {
+        /// <summary>Each config change replaces the log's settings object.</summary>
+        public bool IsAfterLastConfigChange(PartitionLog log) => ReferenceEquals(Settings, log.Settings);
+    }
 }

@@ -18,11 +18,19 @@ namespace Ottla.Log.State;
 /// are stateless, so an idle partition costs only this object and two small ones.
 /// </para>
 /// <para>
-/// Unlike Kafka, Ottla checks the stored log start offset against the leader epoch checkpoint, because deleting records
-/// advances both. Suppose that the log start offset is 500. If the epochs begin at 200, then 200 is a "suspected
-/// earlier start", and the records from 200 on are kept for now. If they begin at 700, then 700 is a "suspected later
-/// start". The start offsets of the other replicas decide both cases.
+/// <see cref="LogStartOffset"/> and <see cref="LocalLogStartOffset"/> mean the same as in Kafka. Unlike Kafka, Ottla
+/// also guards against a wrong start offset after a restart, which would delete records or bring deleted ones back. It
+/// compares the stored value with the leader epoch checkpoint, because deleting records advances both. Suppose that the
+/// stored log start offset is 500:
 /// </para>
+/// <list type="bullet">
+/// <item>
+/// The epochs begin at 200, so 500 may be too high. The start is "unconfirmed": consumers see 500, but nothing from 200
+/// on is deleted (<see cref="ConfirmedLogStartOffset"/>).
+/// </item>
+/// <item>The epochs begin at 700, so 500 may be too low (<see cref="SuspectedLaterStart"/>).</item>
+/// </list>
+/// <para>In both cases, a repair then compares the start offsets of the other replicas and decides.</para>
 /// </remarks>
 internal sealed class LogState(LogContext context, string directory, TopicPartition partition, LogSettings settings)
 {
@@ -74,7 +82,10 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
 
     public ProducerStateManager Producers { get; } = new();
 
-    /// <summary>Tracks the log's corrupt and missing records; created on first use by any thread.</summary>
+    /// <summary>
+    /// Tracks the log's corrupt and missing records, and keeps the files that list the expected segments. It is created
+    /// on first use by any thread.
+    /// </summary>
     public LogIntegrity Integrity
     {
         get
@@ -127,9 +138,8 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     public long LogStartOffset => Math.Min(LocalLogStartOffset, Volatile.Read(ref _remoteLogStartOffset));
 
     /// <summary>
-    /// The offset below which records are known to have been deleted on purpose. It equals
-    /// <see cref="LogStartOffset"/>, but is lower while <see cref="IsStartUnconfirmed"/>. Neither this log nor its
-    /// followers may delete records from here on because of the log start offset.
+    /// The offset below which records are known to have been deleted on purpose, so that this log and its followers may
+    /// drop them. It equals <see cref="LogStartOffset"/>, but is lower while <see cref="IsStartUnconfirmed"/>.
     /// </summary>
     public long ConfirmedLogStartOffset => Math.Min(LogStartOffset, Volatile.Read(ref _suspectedEarlierStart));
 
@@ -150,8 +160,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     public long LocalDeletionLimit => IsStartUnconfirmed ? ConfirmedLogStartOffset : LocalLogStartOffset;
 
     /// <summary>
-    /// The offset for the start file, which records where the first segment should begin. It stays low while the start
-    /// is unconfirmed, so that a restart still detects the missing first segments.
+    /// The offset to record in the start file, an empty file whose name says where the first segment should begin.
+    /// Startup uses it to detect missing first segments, so it stays low while the start is unconfirmed. A tiered log
+    /// lacks its first segments on purpose, so it records its first local one.
     /// </summary>
     public long OffsetForStartFile =>
         Settings.IsTiered ? Segments[0].BaseOffset : Math.Min(Segments[0].BaseOffset, ConfirmedLogStartOffset);
@@ -192,6 +203,9 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     /// </summary>
     public long? LastLagRollMs { get; set; }
 
+    /// <summary>
+    /// The leader epoch cache. The first use loads it, and may find a <see cref="SuspectedLaterStart"/>.
+    /// </summary>
     public LeaderEpochCache Epochs => Volatile.Read(ref _epochs) ?? LoadOrRebuildEpochs();
 
     /// <summary>Null until the epochs are first used. Until then, the file is up to date.</summary>
@@ -336,7 +350,10 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         SetSegmentsAndJitter([.. Segments, next]);
     }
 
-    /// <summary>Inserts an empty segment that takes over the last offsets of a closed one.</summary>
+    /// <summary>
+    /// Inserts an empty segment for the missing last offsets of a closed one. A repair needs that to start the local
+    /// log at one of those offsets.
+    /// </summary>
     public void SplitSegment(Segment segment, Segment tail)
     {
         var segments = Segments;
@@ -423,8 +440,8 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
     }
 
     /// <summary>
-    /// Loads the epoch file during recovery, before the log end offset is known. It is the only record of epochs whose
-    /// first batch was compacted away.
+    /// Loads the epoch file as it is, for crash recovery, which cannot trim it yet because the log end offset is
+    /// unknown. The file is the only record of epochs whose first batch was compacted away.
     /// </summary>
     public void LoadEpochFile()
     {
@@ -474,6 +491,7 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         context.DamageMonitor!.RequestRepair();
     }
 
+    /// <summary>Loads the epochs at their first use, and trims them to the log's offsets.</summary>
     private LeaderEpochCache LoadOrRebuildEpochs()
     {
         lock (Folder)
