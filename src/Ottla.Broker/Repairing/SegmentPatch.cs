@@ -13,8 +13,8 @@ namespace Ottla.Broker.Repairing;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The fetched batches are called a patch. <see cref="LogRepair"/> calls <see cref="Run"/> once per repair attempt, and
-/// the progress is kept between attempts:
+/// The fetched batches are called a patch. This class decides what to fetch, and <see cref="SegmentRepair"/> writes
+/// the files. <see cref="Run"/> is called repeatedly. Each call is one attempt, which continues the previous one:
 /// </para>
 /// <list type="number">
 /// <item>Fetch each piece of a damaged range from the first donor that has it.</item>
@@ -80,7 +80,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         _repair ??= await context.DiskLoop.Call(CreateRepair).ConfigureAwait(false);
         var fetching = await FetchRanges(_repair, mayGiveUpRecords).ConfigureAwait(false);
         var result = fetching.EndsAttempt ? fetching.AttemptResult : await InstallPatch(_repair).ConfigureAwait(false);
-        // A repair that has copied nothing has no progress to keep for the next attempt.
+        // The steps above may have released the repair. If not, keep it only if it has made progress.
         if (_repair?.CopiedBytes == 0)
             await Release().ConfigureAwait(false);
         return result;
@@ -115,24 +115,20 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     /// </summary>
     private async Task<StepResult> FetchRanges(SegmentRepair repair, bool mayGiveUpRecords)
     {
-        var brokers = GetDonorsInFetchOrder();
-        // The replies of the donors that have failed to supply the next offset.
-        List<DonorReply> unusableReplies = [];
+        var donors = new DonorRound(GetDonorsInFetchOrder());
         // PendingCopy is the damaged range that is being filled, with the next offset that it needs.
         while (repair.PendingCopy is { } copy)
         {
-            var haveAllDonorsFailed = unusableReplies.Count == brokers.Length;
-            if (haveAllDonorsFailed)
+            if (donors.HaveAllFailed)
             {
-                var givingUp = await TryGiveUpRecords(repair, unusableReplies, mayGiveUpRecords).ConfigureAwait(false);
+                var givingUp = await TryGiveUpRecords(repair, donors.Failures, mayGiveUpRecords).ConfigureAwait(false);
                 if (givingUp.EndsAttempt)
                     return givingUp;
-                unusableReplies.Clear();
+                donors.StartOver();
                 continue;
             }
 
-            // The donors are tried in order, so the number of unusable replies is the index of the next one.
-            var broker = brokers[unusableReplies.Count];
+            var broker = donors.Next;
             var reply = await FetchFromDonor(broker, copy.NextOffset).ConfigureAwait(false);
             if (!reply.Records.IsEmpty)
             {
@@ -144,16 +140,14 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             var isAppended = await AppendToPatch(repair, reply, rangeEnd: copy.Range.To).ConfigureAwait(false);
             if (!isAppended)
             {
-                unusableReplies.Add(reply);
+                donors.Failures.Add(reply);
                 continue;
             }
 
-            // Try this donor first for the next piece.
-            brokers = [broker, .. brokers.Except([broker])];
             _usedDonors.Add(broker);
-            unusableReplies.Clear();
+            donors.StartOverWith(broker);
             if (context.IsTimeSliceOver && repair.PendingCopy is not null)
-                return StepResult.EndAttempt(RepairResult.ContinueAtOnce);
+                return StepResult.NewAttemptAtOnce;
         }
 
         return StepResult.Proceed;
@@ -202,8 +196,9 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
     }
 
     /// <summary>
-    /// Handles an offset that no replica has supplied. If the records may be given up, it moves the log start past them
-    /// or leaves a gap. The attempt proceeds only after a gap.
+    /// Handles an offset that no replica has supplied. It first makes sure that the records are lost: remote storage
+    /// lacks them, all donors confirm the loss, and a second read of corrupt bytes fails too. Then it moves the log
+    /// start past them, or leaves a gap. The attempt proceeds only after a gap.
     /// </summary>
     private async Task<StepResult> TryGiveUpRecords(
         SegmentRepair repair,
@@ -220,7 +215,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
             .DiskLoop.Call(() => _logStartRepair.TryLeaveToRemoteStorage(segment))
             .ConfigureAwait(false);
         if (isInRemoteStorage)
-            return StepResult.EndAttempt(RepairResult.ContinueAtOnce);
+            return StepResult.NewAttemptAtOnce;
 
         var decision = await _lossVerifier.Decide(copy.Range, copy.NextOffset, replies).ConfigureAwait(false);
         if (FindObstacleToGivingUp(decision, isRemoteContentKnown, mayGiveUpRecords) is { } obstacle)
@@ -234,6 +229,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         }
 
         // Committed records that are missing at the start of the log need no gap: the log start offset moves past them.
+        // That would also delete their remote copies, so the contents of remote storage must be known.
         var isCommittedPrefix =
             copy.NextOffset == log.LogStartOffset.Value && decision.MissingUpTo <= context.Hosted.HighWatermark.Value;
         if (isCommittedPrefix && isRemoteContentKnown)
@@ -242,8 +238,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
 
             // Wake the waiting fetches of consumers and followers, because the log start offset has changed.
             context.Partition.WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
-            var result = segment.IsDeleted ? RepairResult.AttemptFinished : RepairResult.ContinueAtOnce;
-            return StepResult.EndAttempt(result);
+            return segment.IsDeleted ? StepResult.Finished : StepResult.NewAttemptAtOnce;
         }
 
         await context
@@ -282,7 +277,7 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
 
         // Less is damaged than was recorded, or the segment has changed, so its repair starts over.
         if (_recheckOutcome == RecheckOutcome.Narrowed)
-            return StepResult.EndAttempt(RepairResult.ContinueAtOnce);
+            return StepResult.NewAttemptAtOnce;
 
         // An unreadable file may still be intact, so its records are given up only with the operator's consent.
         if (_recheckOutcome == RecheckOutcome.Unreadable && !context.IsLossAccepted)
@@ -301,8 +296,33 @@ internal sealed class SegmentPatch(RepairContext context, Segment segment)
         [MemberNotNullWhen(true, nameof(AttemptResult))]
         public bool EndsAttempt => AttemptResult is not null;
 
-        public static StepResult EndAttempt(RepairResult result) => new(result);
+        /// <summary>Nothing is left to repair in this segment.</summary>
+        public static StepResult Finished => new(RepairResult.AttemptFinished);
 
-        public static StepResult Blocked(string obstacle) => EndAttempt(new RepairResult(obstacle));
+        /// <summary>The time slice is over, or the damage has changed and must be looked at again.</summary>
+        public static StepResult NewAttemptAtOnce => new(RepairResult.ContinueAtOnce);
+
+        public static StepResult Blocked(string obstacle) => new(new RepairResult(obstacle));
+    }
+
+    /// <summary>Tries the donors one after another for one piece of a damaged range.</summary>
+    private sealed class DonorRound(int[] brokers)
+    {
+        /// <summary>The replies of the donors that could not supply the piece.</summary>
+        public List<DonorReply> Failures { get; } = [];
+
+        public bool HaveAllFailed => Failures.Count == brokers.Length;
+
+        public int Next => brokers[Failures.Count];
+
+        /// <summary>Begins the round for the next piece.</summary>
+        public void StartOver() => Failures.Clear();
+
+        /// <summary>Begins the round for the next piece with the donor that has supplied this one.</summary>
+        public void StartOverWith(int broker)
+        {
+            brokers = [broker, .. brokers.Except([broker])];
+            StartOver();
+        }
     }
 }

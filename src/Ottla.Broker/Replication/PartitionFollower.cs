@@ -13,14 +13,22 @@ namespace Ottla.Broker.Replication;
 /// <remarks>
 /// Any thread. Each command runs under the log's writer lock, and is rejected if the leader epoch has changed since the
 /// fetch. This struct is stateless, because a follower's state is in its log and its fetcher.
+/// <para>
+/// A <see cref="HostedLog"/> is the local replica: its log, log directory, writer lock and high watermark.
+/// <c>partition.Log</c> is the same log, but null while the directory is offline.
+/// </para>
+/// <para>
+/// Unlike in Kafka, a fetch response can report that the leader's compaction has removed tombstones (a removal notice).
+/// A follower that has not fetched one of them would keep the deleted key, so it empties its log and copies it again.
+/// </para>
 /// </remarks>
 internal readonly struct PartitionFollower(Partition partition, ReplicaContext context)
 {
-    /// <summary>
-    /// Gets the position from which to follow in a leader epoch. It is null if this broker has no log, is the leader,
-    /// or is in another epoch.
-    /// </summary>
-    /// <returns>False if a stalled write holds the writer lock.</returns>
+    /// <summary>Tries to take the writer lock, and then reads the position from which to follow.</summary>
+    /// <param name="position">
+    /// Null if there is nothing to follow: this broker has no log, is the leader, or is in another epoch.
+    /// </param>
+    /// <returns>False only if a stalled write holds the writer lock, so that the caller must try again later.</returns>
     public bool TryGetPosition(LeaderEpoch epoch, out FollowerPosition? position)
     {
         position = null;
@@ -46,9 +54,9 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     /// </summary>
     public bool MayBlock(in FollowerCommand command)
     {
-        // If the leader has removed tombstones that this replica needs, the log is emptied and copied again.
-        var leaderHasRemovedTombstones = command.RemovalNotice.RemovedBelowOffset > Offset.Zero;
-        var mayTruncate = command.Action != FollowerAction.Append || leaderHasRemovedTombstones;
+        // Only ApplyAppend can decide whether a removal notice empties this log, so assume that any notice may.
+        var hasRemovalNotice = command.RemovalNotice.RemovedBelowOffset > Offset.Zero;
+        var mayTruncate = command.Action != FollowerAction.Append || hasRemovalNotice;
         if (mayTruncate || partition.Hosted is not { } hosted)
             return true;
         var deletesRecords = command.LogStart > hosted.Log.LogStartOffset;
@@ -111,10 +119,11 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     {
         if (partition.Hosted is not { } hosted || partition.Log is not { IsFlushDue: true })
             return null;
-        // The leader role tracks the flush. If this replica is elected before the flush completes, it must not commit
-        // the unflushed records.
-        partition.Leader.AddPendingFlush();
-        return partition.Leader.Flush(hosted);
+        // If this replica is elected before the flush completes, it must not commit the unflushed records. So its own
+        // leader role, which is idle until then, tracks the flush.
+        var ownLeaderRole = partition.Leader;
+        ownLeaderRole.AddPendingFlush();
+        return ownLeaderRole.Flush(hosted);
     }
 
     /// <summary>Reports a disk error, and returns the error code for the fetcher.</summary>
@@ -150,7 +159,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         // Check the leader epoch cache against the batches first. If the cache was wrong, the fetch carried a wrong
         // last epoch, and the leader's truncation offset is wrong too. Skip the truncation, and fetch again.
         var isTruncation = command.Action is FollowerAction.TruncateToEpoch or FollowerAction.TruncateTo;
-        if (isTruncation && log.RepairEpochs())
+        var wasEpochCacheWrong = isTruncation && log.RepairEpochs();
+        if (wasEpochCacheWrong)
             return ErrorCode.None;
         switch (command.Action)
         {
@@ -200,9 +210,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         PendingBatch[] batchBuffer
     )
     {
-        // The leader's cleaner may have removed a tombstone that this replica has not fetched. The deleted key would
-        // then survive here, so the log must be copied again from its start. An ISR member must not discard its log, so
-        // it waits until it has left the ISR.
+        // If this replica has missed a tombstone, it restarts its copy. An ISR member must not discard its log, so it
+        // first waits until it has left the ISR.
         var hasRecords = command.Records.Length > 0;
         switch (partition.TombstoneGuard.DecideAsFollower(log, command.Epoch, command.RemovalNotice, hasRecords))
         {
@@ -222,8 +231,9 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         hosted.LowerHighWatermark(to);
         log.TruncateTo(to);
 
-        // Truncating a damaged segment cuts it where the damage begins, which can drop committed records. The log is
-        // then marked with a LostEnd, which makes it fetch those records again before it may lead.
+        // A damaged segment is cut where its damage begins, so a truncation to 100 may end at 80. While the high
+        // watermark is still 100, record that committed offsets are missing. This replica then fetches them again
+        // before it may lead. A flushed offset would only report the known damage a second time.
         if (hosted.LostEnd is null)
             hosted.DetectLostEnd(hosted.HighWatermark, flushedEnd: Offset.Zero);
         if (hosted.HighWatermark > log.LogEndOffset)

@@ -9,15 +9,25 @@ namespace Ottla.Broker.Cluster.Health;
 /// </summary>
 /// <remarks>
 /// <para>
-/// In each tick (every 250 ms), each log directory of each follower is rated Healthy, Suspect (first signs of slowness)
-/// or Sick (enough evidence to act on). The rating uses the time until the follower makes any progress, not its lag, so
-/// a follower that is catching up is not slow. The detector needs no reports from the follower or the controller, so it
-/// also works when they run Apache Kafka.
+/// One disk can be slow while the others are not, so each log directory of a follower is tracked separately, as a
+/// replica disk. The steps are:
 /// </para>
+/// <list type="number">
+/// <item>
+/// Rate. In each tick (every 250 ms), each replica disk is rated Healthy, Suspect (first signs of slowness) or Sick
+/// (enough evidence to act on). The rating uses the time until the follower makes any progress, not its lag, so a
+/// follower that is catching up is not slow. Pings to the follower show how much of that time is the network's.
+/// </item>
+/// <item>
+/// Exclude. If one is Sick and the other brokers are healthy, this broker keeps it out of each ISR in which enough
+/// members remain. The messages call this "demoted as a follower".
+/// </item>
+/// <item>
+/// Restore. The exclusion ends after 10 s without a Sick rating, or after up to 40 s if the fault keeps returning.
+/// </item>
+/// </list>
 /// <para>
-/// A slow follower is excluded: this broker keeps it out of each ISR in which enough members remain. The exclusion ends
-/// once the follower has stayed healthy for a while (the hold-down period). A demotion is the controller's decision to
-/// do the same in the whole cluster. Messages for operators say "demoted" for both.
+/// The detector needs no reports from the follower or the controller, so it also works when they run Apache Kafka.
 /// </para>
 /// </remarks>
 internal sealed class SlowFollowerDetector(BrokerId self)
@@ -25,26 +35,25 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// <summary>A response can take several round trips while TCP's window opens.</summary>
     private const int RoundTripsPerFetch = 4;
 
-    private readonly List<Follower> _followers = [];
+    private readonly List<ReplicaDisk> _disks = [];
 
     /// <summary>The followers that are currently kept out of this broker's ISRs.</summary>
-    public FollowerExclusion[] Exclusions =>
-        [.. _followers.Where(follower => follower.IsExcluded).Select(follower => follower.Exclusion)];
+    public FollowerExclusion[] Exclusions => [.. _disks.Where(disk => disk.IsExcluded).Select(disk => disk.Exclusion)];
 
     /// <summary>
-    /// Updates each follower's rating with the fetch latencies of one tick. <see cref="Decide"/> acts on the ratings.
+    /// Updates each disk's rating with the fetch latencies of one tick. <see cref="Decide"/> acts on the ratings.
     /// </summary>
     public void Observe(IReadOnlyList<FollowerSample> samples, List<PeerLatency> peers, HealthView view, long now)
     {
-        UpdateFollowerList(samples, view);
+        UpdateDiskList(samples, view);
 
         var samplesByBroker = samples.ToLookup(sample => sample.Location.Broker);
-        foreach (var follower in _followers)
-            ObserveFollower(follower, samplesByBroker[follower.Location.Broker], peers, view, now);
+        foreach (var disk in _disks)
+            ObserveDisk(disk, samplesByBroker[disk.Location.Broker], peers, view, now);
     }
 
-    private void ObserveFollower(
-        Follower follower,
+    private void ObserveDisk(
+        ReplicaDisk disk,
         IEnumerable<FollowerSample> brokerSamples,
         List<PeerLatency> peers,
         HealthView view,
@@ -52,30 +61,29 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     )
     {
         // A broker that was never reached has no entry, and gets the default value: no wait and no round-trip time.
-        var peer = peers.Find(peer => peer.Target.Role == ProcessRole.Broker && peer.Target.Id == follower.Id);
+        var peer = peers.Find(peer => peer.Target.Role == ProcessRole.Broker && peer.Target.Id == disk.BrokerId);
 
-        // If fencing before the session timeout (FencesEarly) is disabled, a follower that does not respond to pings is
-        // left to Kafka's usual timeouts.
-        var waitsForSessionTimeout = peer.Level != HealthLevel.Healthy && !view.Settings.FencesEarly;
-        if (waitsForSessionTimeout)
+        // The operator can disable the reaction to silent brokers, which leaves them to Kafka's session timeout.
+        var missesPings = peer.Level != HealthLevel.Healthy;
+        if (missesPings && !view.Settings.FencesEarly)
         {
-            follower.Tracker.Reset();
+            disk.Tracker.Reset();
             return;
         }
 
-        // A decision of the controller supersedes this broker's own exclusion.
-        if (IsDemotedOrInactive(follower.Location, view))
+        // If the controller keeps the follower out of all ISRs, this broker's own exclusion is not needed.
+        if (IsDemotedOrInactive(disk.Location, view))
         {
-            if (follower.IsExcluded)
-                follower.HoldDown.End(now);
-            follower.Tracker.Reset();
+            if (disk.IsExcluded)
+                disk.ExclusionTimer.End(now);
+            disk.Tracker.Reset();
             return;
         }
 
-        var networkDelayMs = AllowedNetworkDelayMs(follower, peer, view);
-        follower.Tracker.Observe(SampleOf(follower, brokerSamples), networkDelayMs);
-        if (follower.Tracker.Level == HealthLevel.Sick)
-            follower.HoldDown.RecordFault(now);
+        var networkDelayMs = AllowedNetworkDelayMs(disk, peer, view);
+        disk.Tracker.Observe(SampleOf(disk, brokerSamples), networkDelayMs);
+        if (disk.Tracker.Level == HealthLevel.Sick)
+            disk.ExclusionTimer.RecordFault(now);
     }
 
     private static bool IsDemotedOrInactive(FollowerDirectory location, HealthView view)
@@ -89,9 +97,9 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// measured is allowed, because a slower network there is a fault. Between racks, the current time is allowed,
     /// because distance explains it.
     /// </summary>
-    private long AllowedNetworkDelayMs(Follower follower, PeerLatency peer, HealthView view)
+    private long AllowedNetworkDelayMs(ReplicaDisk disk, PeerLatency peer, HealthView view)
     {
-        var isSameRack = view.Broker(follower.Id)!.Rack == view.Broker(self)?.Rack;
+        var isSameRack = view.Broker(disk.BrokerId)!.Rack == view.Broker(self)?.Rack;
         return RoundTripsPerFetch * (isSameRack ? peer.BestRoundTripMs : peer.RoundTripMs);
     }
 
@@ -101,36 +109,35 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// <param name="isSelfSlow">Whether one of this broker's own disks is slow. No new exclusion begins then.</param>
     public IEnumerable<HealthEvent> Decide(bool isSelfSlow, long now)
     {
-        var outlier = isSelfSlow ? null : _followers.Find(IsOutlier);
+        var outlier = isSelfSlow ? null : _disks.Find(IsOutlier);
 
-        // If another follower has become slow, an excluded one is needed again, so its shortest hold-down period
-        // applies.
+        // If another follower has become slow, an excluded one is needed again, so 10 healthy seconds always suffice.
         var needsExcludedFollowers = outlier is not null;
-        foreach (var follower in _followers)
+        foreach (var disk in _disks)
         {
-            if (follower.IsExcluded && follower.HoldDown.HasElapsed(now, needsExcludedFollowers))
-                yield return EndExclusion(follower, now);
+            if (disk.IsExcluded && disk.ExclusionTimer.HasElapsed(now, needsExcludedFollowers))
+                yield return EndExclusion(disk, now);
         }
 
         if (outlier is null)
             yield break;
 
         // At most one broker is excluded at a time.
-        var isAnotherBrokerExcluded = _followers.Exists(other => other.Id != outlier.Id && other.IsExcluded);
+        var isAnotherBrokerExcluded = _disks.Exists(other => other.BrokerId != outlier.BrokerId && other.IsExcluded);
         if (!isAnotherBrokerExcluded)
             yield return BeginExclusion(outlier, now);
     }
 
-    private HealthEvent EndExclusion(Follower follower, long now)
+    private HealthEvent EndExclusion(ReplicaDisk disk, long now)
     {
-        follower.HoldDown.End(now);
+        disk.ExclusionTimer.End(now);
         return new HealthEvent(
             HealthEventKind.Restored,
-            $"Broker {follower.Id} is no longer demoted as a follower of broker {self}."
+            $"Broker {disk.BrokerId} is no longer demoted as a follower of broker {self}."
         );
     }
 
-    private HealthEvent BeginExclusion(Follower outlier, long now)
+    private HealthEvent BeginExclusion(ReplicaDisk outlier, long now)
     {
         var latencyMs = outlier.Tracker.LatencyMs;
         var fault = outlier.Tracker.IsHung
@@ -138,8 +145,8 @@ internal sealed class SlowFollowerDetector(BrokerId self)
             : $"its fetches take {latencyMs} ms";
         var othersMs = Math.Max(1, SlowestOtherLatencyMs(outlier)!.Value);
         outlier.Alert =
-            $"Broker {outlier.Id} was demoted as a follower of broker {self}: {fault}; the others take {othersMs} ms.";
-        outlier.HoldDown.Begin(now);
+            $"Broker {outlier.BrokerId} was demoted as a follower of broker {self}: {fault}; the others take {othersMs} ms.";
+        outlier.ExclusionTimer.Begin(now);
         return new HealthEvent(HealthEventKind.SlowFollower, outlier.Alert);
     }
 
@@ -149,25 +156,25 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// </summary>
     public void DiscardEvidence()
     {
-        foreach (var follower in _followers)
-            follower.Tracker.Reset();
+        foreach (var disk in _disks)
+            disk.Tracker.Reset();
     }
 
-    public void Clear() => _followers.Clear();
+    public void Clear() => _disks.Clear();
 
     /// <summary>
-    /// Removes the followers of past broker epochs, and adds the followers that are sampled for the first time.
+    /// Removes the disks of past broker epochs, and adds the disks that are sampled for the first time.
     /// </summary>
-    private void UpdateFollowerList(IReadOnlyList<FollowerSample> samples, HealthView view)
+    private void UpdateDiskList(IReadOnlyList<FollowerSample> samples, HealthView view)
     {
-        _followers.RemoveAll(follower => view.Broker(follower.Id)?.Epoch != follower.Epoch);
+        _disks.RemoveAll(disk => view.Broker(disk.BrokerId)?.Epoch != disk.Epoch);
         foreach (var (location, _, _) in samples)
         {
             if (view.Broker(new BrokerId(location.Broker)) is not { } broker)
                 continue;
 
-            if (!_followers.Exists(follower => follower.Location == location))
-                _followers.Add(new Follower(location, broker.Epoch));
+            if (!_disks.Exists(disk => disk.Location == location))
+                _disks.Add(new ReplicaDisk(location, broker.Epoch));
         }
     }
 
@@ -175,14 +182,14 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     /// Merges the samples of a follower's broker into one sample. The latency comes only from the follower's own log
     /// directory. The size comes from all directories, because all partitions of a broker share its fetch responses.
     /// </summary>
-    private static LatencySample SampleOf(Follower follower, IEnumerable<FollowerSample> brokerSamples)
+    private static LatencySample SampleOf(ReplicaDisk disk, IEnumerable<FollowerSample> brokerSamples)
     {
         var merged = default(LatencySample);
         foreach (var (location, isInSync, fetches) in brokerSamples)
         {
             // A replica outside the ISR delays no producer, so its latency counts only while it is excluded, to show
             // whether it has recovered.
-            var isEvidence = location == follower.Location && (isInSync || follower.IsExcluded);
+            var isEvidence = location == disk.Location && (isInSync || disk.IsExcluded);
             // Other samples contribute only their size, and no latency.
             merged = merged.Merge(
                 isEvidence ? fetches : new LatencySample(CompletedMs: null, PendingMs: 0, fetches.Bytes)
@@ -193,40 +200,38 @@ internal sealed class SlowFollowerDetector(BrokerId self)
     }
 
     /// <summary>
-    /// Whether the follower should be excluded now: it is Sick, the followers on all other brokers are healthy, and it
+    /// Whether the disk should be excluded now: it is Sick, the disks of all other brokers are healthy, and it
     /// is several times slower than the slowest of them. False if there is no latency to compare with.
     /// </summary>
-    private bool IsOutlier(Follower follower)
+    private bool IsOutlier(ReplicaDisk disk)
     {
-        if (follower.IsExcluded || follower.Tracker.Level != HealthLevel.Sick)
+        if (disk.IsExcluded || disk.Tracker.Level != HealthLevel.Sick)
             return false;
 
-        var areOthersHealthy = _followers.TrueForAll(other =>
-            other.Id == follower.Id || other.Tracker.Level == HealthLevel.Healthy
+        var areOthersHealthy = _disks.TrueForAll(other =>
+            other.BrokerId == disk.BrokerId || other.Tracker.Level == HealthLevel.Healthy
         );
         if (!areOthersHealthy)
             return false;
 
-        return follower.Tracker.LatencyMs >= HealthTiming.OutlierFactor * SlowestOtherLatencyMs(follower);
+        return disk.Tracker.LatencyMs >= HealthTiming.OutlierFactor * SlowestOtherLatencyMs(disk);
     }
 
     /// <summary>Null if there is no other follower to compare with.</summary>
-    private long? SlowestOtherLatencyMs(Follower follower) =>
-        _followers.Where(other => other.Id != follower.Id).Max(other => other.Tracker.LatencyMs);
+    private long? SlowestOtherLatencyMs(ReplicaDisk disk) =>
+        _disks.Where(other => other.BrokerId != disk.BrokerId).Max(other => other.Tracker.LatencyMs);
 
     /// <summary>One log directory of a follower, in one broker epoch.</summary>
-    private sealed record Follower(FollowerDirectory Location, BrokerEpoch Epoch)
+    private sealed record ReplicaDisk(FollowerDirectory Location, BrokerEpoch Epoch)
     {
-        public BrokerId Id => new(Location.Broker);
+        public BrokerId BrokerId => new(Location.Broker);
 
         public LatencyTracker Tracker { get; } = new(LatencyLimits.Follower);
 
-        /// <summary>
-        /// Active for as long as the follower is excluded, which covers both the fault and the healthy period after it.
-        /// </summary>
-        public RecoveryHoldDown HoldDown { get; } = new();
+        /// <summary>Knows whether the disk is excluded, and when that may end.</summary>
+        public RecoveryHoldDown ExclusionTimer { get; } = new();
 
-        public bool IsExcluded => HoldDown.IsActive;
+        public bool IsExcluded => ExclusionTimer.IsActive;
 
         public string Alert { get; set; } = "";
 
