@@ -21,6 +21,21 @@ namespace Ottla.Log.Appending;
 /// see the batches, so a batch that gets an error is never in the log.
 /// </para>
 /// <para>
+/// The checks depend on the <see cref="AppendOrigin"/>:
+/// </para>
+/// <list type="bullet">
+/// <item>A client's batch is checked for its size, producer epoch and sequence. A retry of a batch that the log already
+/// has is a duplicate: it is not written, and gets the offset of the original.</item>
+/// <item>A coordinator's batch is checked for its size and epochs. Only a repeated marker is a duplicate.</item>
+/// <item>A follower's batch keeps the leader's offsets and epoch, and must fit onto the end of the log.</item>
+/// <item>An import copies batches from another cluster (a mirror) or a backup (a restore). It is not checked.</item>
+/// </list>
+/// <para>
+/// The disk reserve is a file that sets aside space in each log directory. On a full disk, internal logs borrow space
+/// by shrinking that file, because the node needs them in order to free space. Appends to all other logs fail until the
+/// file has its full size again, so that producers do not take that space.
+/// </para>
+/// <para>
 /// A failed write is rolled back in the file, the indexes, the epochs and the producer state. Batches of the same call
 /// that went into an earlier segment stay, and get no error.
 /// </para>
@@ -35,14 +50,7 @@ internal static class LogAppender
             AppendOnce(log, batches, epoch, origin);
     }
 
-    /// <summary>
-    /// Appends to an internal log that must stay writable on a full disk, because the node needs it in order to free
-    /// space.
-    /// </summary>
-    /// <remarks>
-    /// The disk reserve is a file that sets aside space in each log directory. If the disk is full, this method shrinks
-    /// that file (it borrows space) and retries.
-    /// </remarks>
+    /// <summary>Appends to an internal log. If the disk is full, it borrows from the reserve and retries.</summary>
     private static void AppendWithReserve(
         LogState log,
         Span<PendingBatch> batches,
@@ -122,8 +130,8 @@ internal static class LogAppender
     }
 
     /// <summary>
-    /// If space was borrowed from the disk reserve, this tries to grow the reserve file back. Until that succeeds,
-    /// ordinary appends fail, because producers would otherwise take the space that internal logs and recovery need.
+    /// Tries to give back the space that was borrowed from the disk reserve. If that fails, only an internal log may
+    /// append.
     /// </summary>
     private static void RestoreReserveOrThrow(LogState log)
     {
@@ -149,14 +157,16 @@ internal static class LogAppender
         foreach (ref readonly var lost in CollectionsMarshal.AsSpan(staged.Batches))
             batches[lost.Index].Refuse(ErrorCode.KafkaStorageError);
         RejectFrom(batches, processed, ErrorCode.KafkaStorageError);
+
+        // A duplicate gets the offset of its original. If that is beyond the log's end, the original was staged in this
+        // same append and has just failed, so the duplicate fails too.
         foreach (ref var batch in batches)
         {
-            if (!batch.IsDuplicate || batch.BaseOffset.Value < log.LogEndOffset)
-                continue;
-
-            // It duplicates a batch of this same append, which was not written.
-            batch.IsDuplicate = false;
-            batch.Refuse(ErrorCode.KafkaStorageError);
+            if (batch.IsDuplicate && batch.BaseOffset.Value >= log.LogEndOffset)
+            {
+                batch.IsDuplicate = false;
+                batch.Refuse(ErrorCode.KafkaStorageError);
+            }
         }
     }
 
@@ -238,8 +248,6 @@ internal static class LogAppender
     {
         marker = null;
         var isFollower = origin == AppendOrigin.Replication;
-
-        // An import copies batches from another cluster (a mirror) or from a backup (a restore).
         var isImport = origin is AppendOrigin.Import or AppendOrigin.ImportAbort;
         if (isFollower)
             batch.Error = CheckAsFollowerAndAlignEmptyLog(log, batch, staged, epoch);
@@ -350,8 +358,8 @@ internal static class LogAppender
     {
         ref readonly var header = ref batch.Header;
 
-        // RefusalBefore is the error of an earlier batch of this producer. This batch gets the same error, unless the
-        // log contains the earlier batch by now.
+        // A batch must not overtake an earlier batch of its producer that was rejected. It gets that batch's error
+        // (RefusalBefore), unless a retry of the earlier batch has been appended by now.
         var followsRejectedBatch = batch.RefusalBefore != ErrorCode.None;
         if (followsRejectedBatch && log.Producers.StateOrNull?.HasAllBatchesBefore(header) != true)
         {
@@ -460,10 +468,11 @@ internal static class LogAppender
         return position;
     }
 
-    /// <summary>
-    /// Truncates what a failed write left in the file. That works even on a full disk, so if it fails after a disk-full
-    /// error, the disk is broken, and the new error is thrown instead.
-    /// </summary>
+    /// <summary>Truncates what a failed write left in the file.</summary>
+    /// <remarks>
+    /// Truncating needs no free space, so its failure means that the disk is broken. If the write only reported a full
+    /// disk, the truncation's error is thrown in its place, so that the directory goes offline.
+    /// </remarks>
     private static void RollBackWrite(LogState log, Segment segment, IOException fault)
     {
         try

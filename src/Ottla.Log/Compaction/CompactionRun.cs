@@ -30,6 +30,11 @@ internal enum CompactionStage
 /// </list>
 /// Each group is replaced before the next begins, so older records of a key are always removed before its tombstone.
 /// <para>
+/// A replica that has not fetched a tombstone or marker before its removal would never learn of it. So the log records
+/// below which offset they may be missing (<see cref="TombstoneRemovalHistory"/>), and such a replica refetches the
+/// whole log. While a replica is out of sync, removals are "deferred" to a later compaction.
+/// </para>
+/// <para>
 /// Truncating, moving or closing the log makes the run stale. It is then aborted, and groups that were already replaced
 /// stay replaced.
 /// Exceptions propagate to the cleaner. The log stays intact, and <see cref="Dispose"/> deletes the unfinished segment.
@@ -204,8 +209,7 @@ internal sealed class CompactionRun : IDisposable
 
     private void PrepareReplacement()
     {
-        // Store how far tombstones and markers are removed before they disappear, so that a replica that has missed
-        // them can be detected even after a crash.
+        // Store the removal before it happens, so that the history covers it even after a crash.
         if (RemovesTombstonesOrMarkers)
             _log.TombstoneRemovals.RecordRemoval(_tombstoneRules.RemovedUpTo, _truncationGeneration);
         // Compaction leaves gaps between offsets, which must not be mistaken for lost records.
@@ -218,8 +222,7 @@ internal sealed class CompactionRun : IDisposable
 
     private bool TryReplace(SegmentGroupCleaner group)
     {
-        // The removal history tracks below which offset the log may lack tombstones or markers, which a lagging replica
-        // would miss. It is told about the swap, so that a read that overlaps the swap can be detected.
+        // The history is notified of the swap, so that a read that overlaps the removal can be detected.
         var removalHistory = RemovesTombstonesOrMarkers ? _log.TombstoneRemovals : null;
         removalHistory?.BeginSegmentSwap();
         try
@@ -273,8 +276,7 @@ internal sealed class CompactionRun : IDisposable
 
     private void Finish()
     {
-        // Tombstones and markers that could not be removed yet, for example because a replica is out of sync, are
-        // "deferred". Record their delete horizons, so that the log is compacted again then.
+        // Store the delete horizons of the deferred removals, so that the log is compacted again when they are due.
         var deferred = _log.TombstoneRemovalsOrNull?.Deferred;
         var remaining = _tombstoneRules.MergeDeferredRemovals(deferred);
         if (remaining != deferred)

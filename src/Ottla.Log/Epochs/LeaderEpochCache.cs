@@ -9,10 +9,16 @@ namespace Ottla.Log.Epochs;
 
 /// <summary>Which leader epoch begins at which offset (KIP-101); kept in `leader-epoch-checkpoint`.</summary>
 /// <remarks>
-/// Only the log's writer changes it; readers see an immutable array. The file is created with the log's first batch. A
-/// later epoch is written shortly after its first batch, and before the recovery point passes that batch. If a crash
-/// loses an entry, recovery therefore rebuilds it from the batches. A broker that becomes leader of 10,000 partitions
-/// can thus write records first, not 10,000 small files.
+/// <para>
+/// Only the log's writer changes it. Every change creates a new array, so readers see an immutable snapshot, and a
+/// change is detected by comparing array references.
+/// </para>
+/// <para>
+/// The file is created with the log's first batch, and may then lag behind. A broker that becomes leader of 10,000
+/// partitions can thus write records first, not 10,000 small files. After a write, the writer calls
+/// <see cref="TakeUnsavedChange"/> and schedules a <see cref="Save"/> in the background. An epoch is saved before the
+/// recovery point passes its first batch, so recovery rebuilds any entry that a crash has lost.
+/// </para>
 /// </remarks>
 internal sealed class LeaderEpochCache
 {
@@ -25,11 +31,10 @@ internal sealed class LeaderEpochCache
     /// </summary>
     private EpochStart[] _entriesInFile = [];
 
-    /// <summary>
-    /// The entries at the last call of <see cref="TakeUnsavedChange"/>. Every change creates a new array, so references
-    /// are compared.
-    /// </summary>
+    /// <summary>The entries at the last call of <see cref="TakeUnsavedChange"/>.</summary>
     private EpochStart[] _lastReportedEntries = [];
+
+    /// <summary>Whether the file may be in the page cache only.</summary>
     private bool _needsFlush;
 
     /// <summary>An immutable snapshot of the entries.</summary>

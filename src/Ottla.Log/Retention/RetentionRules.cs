@@ -11,8 +11,8 @@ public readonly record struct RetentionOutcome(int Segments, long Bytes);
 internal static class RetentionRules
 {
     /// <summary>
-    /// Counts the oldest segments that may be deleted. The count can include the active segment, unless that is empty.
-    /// In that case the caller must roll first.
+    /// Counts the oldest segments that may be deleted. The count can include a non-empty active segment, which the
+    /// caller must then roll before it deletes the segments.
     /// </summary>
     /// <remarks>
     /// For a log that is copied to remote storage these are the segments beyond local retention, copied or not.
@@ -144,7 +144,7 @@ internal static class RetentionRules
     {
         try
         {
-            // -1 stands for no timestamp, which never makes a segment look recent.
+            // An empty segment has no timestamp. -1 counts as very old, so it does not prevent the deletion.
             if (segment.Bytes == 0)
                 return -1;
             using var lease = segment.LeaseLogFile();

@@ -192,10 +192,11 @@ internal sealed class VerifyingScanner(
         if (successor.BaseOffset >= header.NextOffset)
             return true;
 
-        // The two overlap, so one base offset is corrupt. If moving this batch down to close the gap resolves the
-        // overlap, this batch is the damaged one. Otherwise the successor is.
+        // The two overlap, so one base offset is corrupt. If the successor would overlap even with the gap closed, the
+        // successor is the corrupt one, and this batch is accepted.
         var lastOffsetWithoutGap = NextOffset + header.LastOffsetDelta;
-        return successor.BaseOffset.Value <= lastOffsetWithoutGap;
+        var isSuccessorCorrupt = successor.BaseOffset.Value <= lastOffsetWithoutGap;
+        return isSuccessorCorrupt;
     }
 
     /// <summary>
@@ -209,11 +210,13 @@ internal sealed class VerifyingScanner(
         var expectedEpoch = checkpointedEpoch ?? _previousEpoch;
         if (epoch == LeaderEpoch.None || epoch == expectedEpoch)
             return true;
+
+        // Without a checkpoint entry, a different epoch normally just means that a new leader has begun.
         var nextEpoch = PeekNextEpoch();
         if (checkpointedEpoch is null)
             return !IsAboveBothNeighbors(epoch, nextEpoch);
 
-        // If a neighbor has the same epoch, the checkpoint is wrong and not the batch.
+        // The batch contradicts the checkpoint. If a neighbor has the same epoch, the checkpoint is the wrong one.
         var neighborHasSameEpoch = epoch == _previousEpoch || epoch == nextEpoch;
         if (neighborHasSameEpoch)
             IsEpochCheckpointWrong = true;

@@ -13,13 +13,16 @@ namespace Ottla.Log.State;
 /// <remarks>
 /// Thread-safe. It keeps two files in the log's folder, which startup compares with the segments on disk:
 /// <para>
-/// The segment list has the offsets and sizes of flushed, closed segments. It may omit segments, but a segment must be
-/// taken off it before a truncation or a compaction changes that segment.
-/// It also stores the segments' known damage, whether the log has legitimate offset gaps, and where its transaction
-/// indexes are incomplete.
+/// The start file shows whether the oldest segments were lost. It is empty, and its name holds the base offset that the
+/// first segment should have, as in `ottla-start-5000`. Retention only renames it, which needs neither free space nor
+/// an fsync, because renames in one directory reach the disk in order.
 /// </para>
-/// <para>The start file is empty, and its name holds the base offset that the first segment should have. Retention only
-/// renames it, which needs neither free space nor an fsync, because renames in one directory reach the disk in order.
+/// <para>
+/// The segment list shows whether a segment was lost or shortened. It has the offsets and sizes of flushed, closed
+/// segments. A segment that is not listed is simply not checked, but an outdated entry would be reported as damage. So
+/// a segment must be taken off the list before a truncation or a compaction changes it. The file also stores the
+/// segments' known damage, whether the log has legitimate offset gaps, and where its transaction indexes are
+/// incomplete.
 /// </para>
 /// </remarks>
 internal sealed class SegmentListStore(LogState log)
