@@ -30,57 +30,6 @@ public sealed class DirectoryControl
         (a, b) => a.High != b.High ? a.High.CompareTo(b.High) : a.Low.CompareTo(b.Low)
     );
 
-    /// <summary>
-    /// Adds the records that remove the replicas in lost directories from leadership and the ISR, and that update the
-    /// broker's registration.
-    /// </summary>
-    /// <param name="broker">The broker that owns the directories.</param>
-    /// <param name="lostDirectories">Directories that are not online any more.</param>
-    /// <param name="online">All online directories, or null if they are unchanged.</param>
-    /// <param name="cordoned">All cordoned directories, or null if they were not reported.</param>
-    /// <param name="records">Receives the records.</param>
-    private void AddDirectoryChange(
-        BrokerRegistration broker,
-        Uuid[] lostDirectories,
-        IReadOnlyList<Uuid>? online,
-        IReadOnlyList<Uuid>? cordoned,
-        List<VersionedRecord> records
-    )
-    {
-        if (lostDirectories.Length > 0)
-            _elections.AddChangesForLeavingBroker(broker.Id.Value, lostDirectories, records);
-        var change = new BrokerRegistrationChangeRecord
-        {
-            BrokerId = broker.Id.Value,
-            BrokerEpoch = broker.Epoch.Value,
-        };
-        // The lowest record version that has the fields that are set; null if nothing has changed.
-        short? version = null;
-
-        // The record cannot express an empty list. A broker without online directories is fenced instead.
-        if (online is { Count: > 0 })
-        {
-            change.LogDirs = [.. online];
-            version = LogDirsRecordVersion;
-        }
-
-        var hasCordonChanged =
-            cordoned is not null
-            && _state.Version.HasCordonedDirectories
-            && !HaveSameIds(cordoned, broker.CordonedDirectories ?? []);
-        if (hasCordonChanged)
-        {
-            change.CordonedLogDirs = [.. cordoned!];
-            version = CordonedDirsRecordVersion;
-        }
-
-        if (version is { } recordVersion)
-            records.Add(new VersionedRecord(change, recordVersion));
-    }
-
-    private static bool HaveSameIds(IReadOnlyList<Uuid> list, IReadOnlyList<Uuid> other) =>
-        list.Order(UuidOrder).SequenceEqual(other.Order(UuidOrder));
-
     /// <summary>Handles AssignReplicasToDirs, in which a broker reports the directory of each replica.</summary>
     /// <remarks>
     /// A replica that is assigned to an offline directory, or to the reserved ID for a lost log, loses leadership. An
@@ -230,7 +179,52 @@ public sealed class DirectoryControl
     {
         if (!_state.Version.HasDirectories)
             return;
+        if (removeReplicas && lostDirectories.Length > 0)
+            _elections.AddChangesForLeavingBroker(broker.Id.Value, lostDirectories, records);
+
         List<Uuid>? online = lostDirectories.Length == 0 ? null : [.. broker.Directories.Except(lostDirectories)];
-        AddDirectoryChange(broker, removeReplicas ? lostDirectories : [], online, cordoned, records);
+        AddRegistrationChange(broker, online, cordoned, records);
     }
+
+    /// <summary>Adds the record that updates the directories in a broker's registration, if they changed.</summary>
+    /// <param name="online">All online directories, or null if they are unchanged.</param>
+    /// <param name="cordoned">All cordoned directories, or null if they were not reported.</param>
+    private void AddRegistrationChange(
+        BrokerRegistration broker,
+        IReadOnlyList<Uuid>? online,
+        IReadOnlyList<Uuid>? cordoned,
+        List<VersionedRecord> records
+    )
+    {
+        var change = new BrokerRegistrationChangeRecord
+        {
+            BrokerId = broker.Id.Value,
+            BrokerEpoch = broker.Epoch.Value,
+        };
+        // The lowest record version that has the fields that are set; null if nothing has changed.
+        short? version = null;
+
+        // The record cannot express an empty list. A broker without online directories is fenced instead.
+        if (online is { Count: > 0 })
+        {
+            change.LogDirs = [.. online];
+            version = LogDirsRecordVersion;
+        }
+
+        var hasCordonChanged =
+            cordoned is not null
+            && _state.Version.HasCordonedDirectories
+            && !HaveSameIds(cordoned, broker.CordonedDirectories ?? []);
+        if (hasCordonChanged)
+        {
+            change.CordonedLogDirs = [.. cordoned!];
+            version = CordonedDirsRecordVersion;
+        }
+
+        if (version is { } recordVersion)
+            records.Add(new VersionedRecord(change, recordVersion));
+    }
+
+    private static bool HaveSameIds(IReadOnlyList<Uuid> list, IReadOnlyList<Uuid> other) =>
+        list.Order(UuidOrder).SequenceEqual(other.Order(UuidOrder));
 }

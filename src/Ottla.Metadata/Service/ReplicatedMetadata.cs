@@ -18,9 +18,18 @@ namespace Ottla.Metadata.Service;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The leader appends and replays each decision (the records and the response of one operation, Kafka's
-/// ControllerResult) immediately, and publishes it on commit without reading it again. Other nodes read the log up to
-/// the high watermark.
+/// A follower or observer reads the log up to the high watermark into <see cref="_committedReplay"/>, and publishes the
+/// resulting image to the subscribers.
+/// </para>
+/// <para>
+/// The leader does not read its own records back. It appends each decision (the records and the response of one
+/// operation, Kafka's ControllerResult), applies it to the controller immediately, and queues the resulting image in
+/// <see cref="_pendingCommits"/>. On commit, that image is published and the response is sent. When the leader resigns,
+/// <see cref="_committedReplay"/> skips ahead to the last published image, and reading continues from there.
+/// </para>
+/// <para>
+/// In either role, the first image after startup is published as a whole, and each later one with a delta from its
+/// predecessor.
 /// </para>
 /// <para>
 /// A decision is computed and encoded before the append, so a failure there returns an error and changes nothing. From
@@ -66,11 +75,13 @@ internal sealed class ReplicatedMetadata
     private LeaderEpoch _leaderEpoch;
 
     /// <summary>
-    /// The records of a transaction that the previous leader left open. They are kept in case this node resigns before
-    /// its abort record, which ends at <see cref="_abortEndOffset"/>, is committed.
+    /// The records of a metadata transaction (KIP-868) that the previous leader left open, or null. A new leader aborts
+    /// that transaction with a record that ends at <see cref="_abortEndOffset"/>. If it resigns before that record is
+    /// committed, the next leader may still end the transaction, so the replay must continue with these records.
     /// </summary>
     private IReadOnlyList<object>? _previousLeadersOpenTransaction;
     private Offset _abortEndOffset;
+
     private bool _hasPublished;
     private bool _isDiskFull;
 
@@ -134,6 +145,27 @@ internal sealed class ReplicatedMetadata
         AbortOpenTransaction(ActiveController, fullReplay.OpenTransactionRecords);
         if (ActiveController.Image.IsEmpty)
             BootstrapCluster(ActiveController);
+    }
+
+    private MetadataReplay ReplayToLogEnd()
+    {
+        // The replay from startup can be reused only until something is published, because each delta must be relative
+        // to the last published image.
+        var canReuseStartupReplay =
+            _startupReplay is not null && !_hasPublished && _startupReplay.End.EndOffset == _log.LogEndOffset;
+        var replay = canReuseStartupReplay ? _startupReplay! : _committedReplay.Fork();
+        _startupReplay = null;
+
+        _log.ReplayUpTo(replay, _log.LogEndOffset);
+        return replay;
+    }
+
+    private void AppendLeaderChange(EpochOpening opening)
+    {
+        var now = UnixNowMs();
+        var end = _log.Append(opening, _leaderEpoch, now);
+        var delta = ActiveController!.ReplayControl(opening.VotersToWrite?.KRaftVersion, end, now);
+        _pendingCommits.Add(new PendingCommits.Entry(end.EndOffset, delta, ActiveController.Image, Waiter: null));
     }
 
     /// <summary>Aborts the metadata transaction (KIP-868) that the previous leader left open, if any.</summary>
@@ -208,22 +240,66 @@ internal sealed class ReplicatedMetadata
     public void PublishCommitted(Offset highWatermark)
     {
         if (ActiveController is null)
-        {
             PublishFromLog(highWatermark);
-            return;
-        }
+        else
+            PublishPendingCommits(ActiveController, highWatermark);
+    }
 
-        ActiveController.Committed = highWatermark;
+    /// <summary>On a follower or observer, reads the newly committed records from the log and publishes them.</summary>
+    private void PublishFromLog(Offset highWatermark)
+    {
+        if (highWatermark <= _committedReplay.End.EndOffset && _hasPublished)
+            return;
+
+        _startupReplay = null;
+        _log.ReplayUpTo(_committedReplay, highWatermark);
+        var image = _committedReplay.BuildImage(out var delta);
+        Publish(delta, image);
+    }
+
+    /// <summary>On the leader, publishes the queued images that are committed, and sends their responses.</summary>
+    private void PublishPendingCommits(Controller controller, Offset highWatermark)
+    {
+        controller.Committed = highWatermark;
         if (!_hasPublished)
             PublishInitialImage(highWatermark);
         while (_pendingCommits.TakeCommitted(highWatermark) is { } next)
         {
-            // A request without records has no delta. Also skip the changes that the first published image already
-            // contains.
+            // The initial image may already contain this change. A request without records has no delta.
             if (next.Delta is { } delta && next.Image.Provenance.EndOffset > Image.Provenance.EndOffset)
                 Publish(delta, next.Image);
             next.Waiter?.Complete();
         }
+    }
+
+    /// <summary>
+    /// Publishes everything committed so far as one image: the existing log, and the records that this node added on
+    /// becoming leader.
+    /// </summary>
+    private void PublishInitialImage(Offset highWatermark)
+    {
+        if (_pendingCommits.LastCommittedChange(highWatermark) is { Delta: { } delta, Image: var image })
+            Publish(delta, image);
+    }
+
+    private void Publish(MetadataDelta delta, MetadataImage image)
+    {
+        Invariant.That(image.Provenance.EndOffset >= Image.Provenance.EndOffset);
+        var old = _hasPublished ? Image : MetadataImage.Empty;
+        if (!_hasPublished)
+        {
+            // The first delta must contain the whole image.
+            if (_subscribers.Count > 0)
+                delta = MetadataDelta.FromNothing(image);
+
+            // The reserved disk space is allocated when the first image is published.
+            _log.Reserve.Fill();
+            _hasPublished = true;
+        }
+
+        Volatile.Write(ref _image, image);
+        foreach (var subscriber in _subscribers)
+            subscriber.Publish(old, image, delta);
     }
 
     /// <summary>Runs the active controller's periodic tasks that are due.</summary>
@@ -244,39 +320,6 @@ internal sealed class ReplicatedMetadata
         }
 
         return controller.Periodic.NextMs;
-    }
-
-    /// <summary>On a follower or observer, reads the newly committed records from the log and publishes them.</summary>
-    private void PublishFromLog(Offset highWatermark)
-    {
-        if (highWatermark <= _committedReplay.End.EndOffset && _hasPublished)
-            return;
-
-        _startupReplay = null;
-        _log.ReplayUpTo(_committedReplay, highWatermark);
-        var image = _committedReplay.BuildImage(out var delta);
-        Publish(delta, image);
-    }
-
-    private MetadataReplay ReplayToLogEnd()
-    {
-        // The replay from startup can be reused only until something is published, because each delta must be relative
-        // to the last published image.
-        var canReuseStartupReplay =
-            _startupReplay is not null && !_hasPublished && _startupReplay.End.EndOffset == _log.LogEndOffset;
-        var replay = canReuseStartupReplay ? _startupReplay! : _committedReplay.Fork();
-        _startupReplay = null;
-
-        _log.ReplayUpTo(replay, _log.LogEndOffset);
-        return replay;
-    }
-
-    private void AppendLeaderChange(EpochOpening opening)
-    {
-        var now = UnixNowMs();
-        var end = _log.Append(opening, _leaderEpoch, now);
-        var delta = ActiveController!.ReplayControl(opening.VotersToWrite?.KRaftVersion, end, now);
-        _pendingCommits.Add(new PendingCommits.Entry(end.EndOffset, delta, ActiveController.Image, Waiter: null));
     }
 
     /// <summary>
@@ -425,33 +468,6 @@ internal sealed class ReplicatedMetadata
         _pendingCommits.Add(
             new PendingCommits.Entry(ActiveController.NextOffset, delta, ActiveController.Image, Waiter: null)
         );
-    }
-
-    /// <summary>
-    /// Publishes everything committed so far as one image: the existing log, and the records that this node added on
-    /// becoming leader.
-    /// </summary>
-    private void PublishInitialImage(Offset highWatermark)
-    {
-        if (_pendingCommits.LastCommittedChange(highWatermark) is { Delta: { } delta, Image: var image })
-            Publish(delta, image);
-    }
-
-    private void Publish(MetadataDelta delta, MetadataImage image)
-    {
-        Invariant.That(image.Provenance.EndOffset >= Image.Provenance.EndOffset);
-        var old = _hasPublished ? Image : MetadataImage.Empty;
-        // The first delta must contain the whole image.
-        if (!_hasPublished && _subscribers.Count > 0)
-            delta = MetadataDelta.FromNothing(image);
-
-        // The reserved disk space is allocated when the first image is published.
-        if (!_hasPublished)
-            _log.Reserve.Fill();
-        _hasPublished = true;
-        Volatile.Write(ref _image, image);
-        foreach (var subscriber in _subscribers)
-            subscriber.Publish(old, image, delta);
     }
 
     private long UnixNowMs() => _options.Context.Time.GetUtcNow().ToUnixTimeMilliseconds();

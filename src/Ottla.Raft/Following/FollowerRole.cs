@@ -11,9 +11,12 @@ namespace Ottla.Raft.Following;
 /// </summary>
 /// <remarks>
 /// <para>
-/// After a failure, fetches alternate between the leader and other nodes, which may know a newer leader. The leader is
-/// "gone" once this node knows that it is dead or has resigned. A voter then campaigns (pre-vote, then election)
-/// without waiting for the fetch timeout.
+/// After a failure, fetches back off and alternate between the leader and other nodes, which may know a newer leader.
+/// </para>
+/// <para>
+/// The leader is "gone" once this node knows that it is dead or has resigned. A voter then campaigns (pre-vote, then
+/// election) without waiting for the fetch timeout. A crash is detected in two fetches: the first breaks with the
+/// connection and is retried immediately, and the retry is refused because nothing listens on the port any more.
 /// </para>
 /// <para>
 /// An invalid response from the leader is logged and ignored, so a faulty leader cannot crash its followers.
@@ -193,8 +196,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
         var isFirstDisconnect = failure == RequestFailure.Disconnected && !core.HasFetchFailed;
         if (hasLostContactWithLeader && isFirstDisconnect)
         {
-            // A process that exits breaks its connections. Retry the leader once, immediately, to see whether it is
-            // still running.
+            // Retry the leader once, without backoff, to see whether its process is still running.
             core.HasFetchFailed = true;
             core.NextFetchSkipsLeader = false;
             core.FetchBackoffEndMs = core.NowMs;
@@ -248,11 +250,15 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
     /// <summary>Handles a response that has an error or is not from the leader.</summary>
     private void HandleUnusableResponse(SentRequest sent, QuorumAnswer response)
     {
+        // A resigned leader responds that it does not lead, and names no other leader for the same epoch.
         var reportsNoLeaderInEpoch = response.Leader.Id.Value < 0 && response.Leader.Epoch == core.Epoch;
         var leaderHasResigned =
             WasSentToLeader(sent) && response.Error == ErrorCode.NotLeaderOrFollower && reportsNoLeaderInEpoch;
         if (leaderHasResigned && core.IsVoter && !core.LeaderIsGone)
-            core.MarkLeaderGone(core.ElectionRank() * core.Settings.RankDelayMs);
+        {
+            var campaignDelayMs = core.ElectionRank() * core.Settings.RankDelayMs;
+            core.MarkLeaderGone(campaignDelayMs);
+        }
 
         if (response.Error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch))
             core.OutageReporter.RecordFailure(sent.To, OutageReporter.Describe(response.Error));

@@ -25,6 +25,10 @@ internal sealed partial class QuorumCore
     /// The position that the log had reached before this node's disk lost its last flushed records. Null if no records
     /// were lost, or once the log has reached that position again.
     /// </summary>
+    /// <remarks>
+    /// This node may have helped to commit the lost records. Until it has fetched them again, it does not campaign, and
+    /// it votes only for a candidate whose log has reached this position.
+    /// </remarks>
     private LogPoint? _logEndBeforeLoss;
 
     /// <summary>The quorum state that was loaded or last queued for saving, to detect a change.</summary>
@@ -131,14 +135,10 @@ internal sealed partial class QuorumCore
     public bool IsSoleVoter => IsVoter && Voters.Count == 1 && !IsMissingLostRecords;
 
     /// <summary>Whether this node lost the tail of its log and has not yet fetched it again.</summary>
-    public bool IsMissingLostRecords => MinCandidateLogEnd != Log.EndOffsetAndEpoch;
+    public bool IsMissingLostRecords => _logEndBeforeLoss is { } endBeforeLoss && endBeforeLoss > Log.EndOffsetAndEpoch;
 
-    /// <summary>
-    /// The log end that a candidate must have reached to get this node's vote. It includes records that this node's
-    /// disk has lost, because this node may have helped to commit them.
-    /// </summary>
-    public LogPoint MinCandidateLogEnd =>
-        _logEndBeforeLoss is { } lost && lost > Log.EndOffsetAndEpoch ? lost : Log.EndOffsetAndEpoch;
+    /// <summary>The log end that a candidate must have reached to get this node's vote.</summary>
+    public LogPoint MinCandidateLogEnd => IsMissingLostRecords ? _logEndBeforeLoss!.Value : Log.EndOffsetAndEpoch;
 
     /// <summary>
     /// Whether this node was a voter before the latest voter set change, and that change is not known to be committed.

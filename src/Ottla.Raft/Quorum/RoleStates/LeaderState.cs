@@ -11,7 +11,8 @@ namespace Ottla.Raft.Quorum.RoleStates;
 /// </para>
 /// <para>
 /// A replica's key is its node ID and directory ID (KIP-853). A static voter, from `controller.quorum.voters`, has a
-/// zero directory ID in the voter set.
+/// zero directory ID in the voter set, so any node with its ID could be that voter. The first such node that fetches
+/// counts as the voter. Another one can take its place only after it has not fetched for the fetch timeout.
 /// </para>
 /// <para>
 /// Owned by the node's event loop. The replicas are sorted by key, so that no behavior depends on hash order.
@@ -93,7 +94,7 @@ internal sealed class LeaderState
         }
 
         // A removed voter that never fetched is not kept as an observer.
-        _replicas.RemoveAll(replica => replica.LastFetchMs < 0 && !IsVoter(replica));
+        _replicas.RemoveAll(replica => !HasFetched(replica) && !IsVoter(replica));
     }
 
     /// <summary>Records a Fetch or FetchSnapshot request from a replica.</summary>
@@ -113,8 +114,7 @@ internal sealed class LeaderState
             return known;
         }
 
-        // A static voter is identified by its ID alone. Of two nodes with the same ID, the first counts until it stops
-        // fetching.
+        // A node with the same ID but another directory already counts as this static voter.
         if (IsStaticVoter(key.Id) && _replicas.Find(replica => replica.Key.Id == key.Id) is { } earlierNode)
         {
             if (now - earlierNode.LastFetchMs < _settings.FetchTimeoutMs)
@@ -216,6 +216,8 @@ internal sealed class LeaderState
 
     /// <summary>Whether the voter is this node. An unknown directory ID matches any.</summary>
     private bool IsLocal(Voter voter) => voter.Key.MayBe(_local);
+
+    private static bool HasFetched(ReplicaProgress replica) => replica.LastFetchMs >= 0;
 
     private bool IsStaticVoter(BrokerId id) => Voters.Find(id) is { DirectoryId.IsZero: true };
 
