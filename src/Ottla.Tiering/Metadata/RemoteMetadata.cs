@@ -12,13 +12,20 @@ namespace Ottla.Tiering.Metadata;
 /// segments. Thread-safe.
 /// </summary>
 /// <remarks>
+/// <para>
+/// A "tiered partition" (<see cref="PartitionKey"/>) belongs to a user's topic. All metadata records about its segments
+/// are in one partition of `__remote_log_metadata`, its "metadata partition".
+/// </para>
+/// <para>
 /// The catalog reflects only committed records, and can lag. Even this broker's own writes reach it only by being read
 /// back. A caller that relies on a segment's absence must call <see cref="Sync(PartitionKey, CancellationToken)"/>
-/// first. If the topic loses records, as in an unclean election, the replay restarts. The catalog then keeps its
-/// segments, because it may be the only remaining record of them.
+/// first. Several calls may replay the same metadata partition at once. They share its replay position.
+/// </para>
 /// <para>
-/// A "tiered partition" (<see cref="PartitionKey"/>) belongs to a user's topic. All its records are in one partition of
-/// `__remote_log_metadata`, its "metadata partition".
+/// The topic can lose records that were already replayed, for example in an unclean election or by being recreated.
+/// The replay then restarts from the log's start. The catalog keeps its segments, because it may be the only remaining
+/// record of them. Each such loss increments <see cref="_lossCount"/>, which works like an epoch: fetched batches and
+/// "synced" results carry the count under which they began, and are ignored once it has changed.
 /// </para>
 /// </remarks>
 internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
@@ -42,10 +49,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     private int _recordsSinceLastSnapshot;
     private int _lossCountAtLastSnapshot;
 
-    /// <summary>
-    /// How many times data loss in the topic has restarted the replay. Results from before the latest restart are
-    /// invalid.
-    /// </summary>
+    /// <summary>How many times data loss in the topic has restarted the replay.</summary>
     private volatile int _lossCount;
 
     public SegmentCatalog Catalog => _state.Catalog;
@@ -82,8 +86,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         CancellationToken cancellation
     )
     {
-        // For each metadata partition, the loss count when it was caught up, or null if it could not be read. A
-        // partition counts as synced only while that value equals the current loss count.
+        // For each metadata partition, the loss count when it was caught up, or null if it could not be read.
         var lossCountAtSync = new int?[topic.PartitionCount];
         var partitionsByLeader = Enumerable
             .Range(0, topic.PartitionCount)
@@ -101,6 +104,7 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
             return lossCountAtSync[metadataPartition] == _lossCount;
         }
 
+        // A failure is reported, and leaves only the partitions of that leader, or that one partition, unsynced.
         async Task SyncFromLeader(IEnumerable<int> partitions)
         {
             var ends = await _topicClient
@@ -197,23 +201,24 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         await LoadSnapshotOnce().ConfigureAwait(false);
         var (position, lossCount) = ResetIfRecreatedAndGetPosition(topic, partition);
 
-        // The position can be past the end because a concurrent call has read further, or because the topic has lost
-        // records. Only a fetch distinguishes the two.
+        // Normally the loop fetches until the position reaches the end. A position past the end needs one fetch too:
+        // either a concurrent call has read further, or the topic has lost records, and only the leader can tell.
         var mustVerifyPosition = position.Offset > end;
         while (position.Offset < end || mustVerifyPosition)
         {
             var batches = await _topicClient.Fetch(topic, partition, position, cancellation).ConfigureAwait(false);
 
-            // Null means that the log no longer has the position: it is out of range, or the log has diverged.
-            if (batches is null)
-                await RestartReplay(topic, partition, position, cancellation).ConfigureAwait(false);
-            else
+            // No result means that the position is out of the log's range, or that the log has diverged before it.
+            if (batches is not null)
                 Replay(partition, batches, lossCount);
+            else
+                await RestartReplay(topic, partition, position, cancellation).ConfigureAwait(false);
 
             var before = (position, lossCount);
             (position, lossCount) = ResetIfRecreatedAndGetPosition(topic, partition);
 
             // A fetch below the end offset must move the position or restart the replay, or this loop would not end.
+            // The one fetch that verifies a position may find nothing new.
             var hasProgressed = (position, lossCount) != before;
             if (!hasProgressed && !mustVerifyPosition)
                 throw RemoteMetadataTopicClient.PartitionError(
@@ -279,7 +284,8 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
         lock (_gate)
         {
             var wasChangedConcurrently = _state.TopicId != topic.Id || PositionOf(partition) != position;
-            if (wasChangedConcurrently || position == ReplayPosition.At(start))
+            var isAlreadyAtStart = position == ReplayPosition.At(start);
+            if (wasChangedConcurrently || isAlreadyAtStart)
                 return;
             _state.Positions[partition] = ReplayPosition.At(start);
             // Nothing had been replayed yet, so a log that starts later is not a loss.
@@ -296,17 +302,16 @@ internal sealed class RemoteMetadata(TieringHost host, BlockingWork disk)
     {
         Invariant.That(_gate.IsHeldByCurrentThread);
         _lossCount++;
-        // The segments stay in the catalog, because it may be the only remaining record of them.
         Catalog.MarkMetadataRecordsLost(isAffected);
         TieringMessages.MetadataLost(host.Log, what);
     }
 
-    private void Replay(int partition, byte[] batches, int lossCount)
+    /// <summary>Applies fetched batches to the catalog, and advances the partition's replay position.</summary>
+    private void Replay(int partition, byte[] batches, int lossCountAtFetch)
     {
         lock (_gate)
         {
-            // The replay has restarted since these batches were requested.
-            if (lossCount != _lossCount)
+            if (lossCountAtFetch != _lossCount)
                 return;
             var nextOffset = PositionOf(partition).Offset;
             var reader = new BatchReader(batches, checkCrc: true);

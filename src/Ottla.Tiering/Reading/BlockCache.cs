@@ -17,17 +17,20 @@ namespace Ottla.Tiering.Reading;
 /// in the order of their requests.
 /// </para>
 /// <para>
-/// A block is first waiting (it has no buffer), then loading (it has no contents yet), and then loaded. These terms
-/// decide its eviction:
+/// A block is first waiting (it has no buffer), then loading (it has no contents yet), and then loaded. It is
+/// "requested" once a reader has tried to fetch it. Until then it is read-ahead, which gets at most half of the memory.
+/// A block is "needed" until it is one of these:
 /// </para>
 /// <list type="bullet">
-/// <item>Requested: a reader has tried to fetch it. Other blocks are read-ahead, and get at most half of the
-/// memory.</item>
 /// <item>Consumed: its reader has read it to the end.</item>
-/// <item>Abandoned: its reader seems to have left. Time alone cannot distinguish that from a slow reader. So the block
-/// must also have stayed unused while a reader that waits for memory has fetched three times.</item>
-/// <item>Needed: neither consumed nor abandoned.</item>
+/// <item>Abandoned: its reader seems to have left. The block has been unused for its grace time
+/// (<see cref="EvictionGraceMs"/>). Time alone cannot distinguish that from a slow reader, so the block must also have
+/// stayed unused while another reader, which waits for memory, has fetched three times.</item>
 /// </list>
+/// <para>
+/// To make room, a load evicts the blocks that are not needed. A requested block may also evict read-ahead. Apart from
+/// that, <see cref="Trim"/> frees the blocks that have been idle for a long time. A pinned block is never evicted.
+/// </para>
 /// <para>
 /// Each topic gets only a share of the memory and of the concurrent loads, so that its slow readers do not block other
 /// topics.
@@ -45,9 +48,8 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     /// </summary>
     private const int BlocksMax = 512;
 
-    /// <summary>The bounds on how long an unused block is protected from eviction while another reader waits.</summary>
+    // The bounds of a block's grace time.
     private const int EvictionGraceMsMin = 2_000;
-
     private const int EvictionGraceMsMax = 20_000;
 
     /// <summary>
@@ -56,6 +58,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     /// </summary>
     private const int ActiveReaderWindowMs = 1_000;
 
+    /// <summary>How long an unused block is kept if it is not needed, or is still waiting for memory.</summary>
     private const int IdleTimeoutMs = 30_000;
 
     /// <summary>
@@ -150,7 +153,7 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
         }
     }
 
-    /// <summary>Whether the blocks in use, together with this one, would take more than half of the memory.</summary>
+    /// <summary>Whether the needed blocks, together with this one, would take more than half of the memory.</summary>
     private bool ExceedsReadAheadLimit(CachedBlock block)
     {
         var now = time.MonotonicMs();
@@ -200,8 +203,8 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     }
 
     /// <summary>
-    /// How long an unused block is protected: twice the longest pause between fetches of its segment, within the
-    /// bounds.
+    /// How long a needed block must be unused before it can count as abandoned: twice the longest pause between fetches
+    /// of its segment, within the bounds.
     /// </summary>
     private static long EvictionGraceMs(CachedBlock block) =>
         Math.Clamp(2 * block.Source.LongestPauseMs, EvictionGraceMsMin, EvictionGraceMsMax);
@@ -244,13 +247,12 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     private void AbandonIdleBlocksFor(CachedBlock waiting)
     {
         var now = time.MonotonicMs();
-        var twoFetchesAgoMs = waiting.RecordFetch(now);
-        if (twoFetchesAgoMs is not { } waitingSinceMs)
+        if (waiting.RecordFetch(now) is not { } thirdLastFetchMs)
             return;
 
         var idle = _blocksWithBuffer.FindAll(block =>
             block is { Contents: not null, IsNeeded: true }
-            && block.LastUsedMs < waitingSinceMs
+            && block.LastUsedMs < thirdLastFetchMs
             && now - block.LastUsedMs >= EvictionGraceMs(block)
         );
         foreach (var block in idle)
@@ -348,20 +350,24 @@ internal sealed class BlockCache(long capacity, Func<int> loadsMax, TimeProvider
     /// </summary>
     private CachedBlock? FindVictim(bool mayEvictReadAhead)
     {
-        CachedBlock? unneeded = null,
-            readAheadBlock = null;
+        CachedBlock? oldestUnneeded = null;
+        CachedBlock? readAheadBlock = null;
         foreach (var block in _blocksWithBuffer)
         {
             if (block.Contents is null || block.PinCount > 0)
                 continue;
-            var isOldestSoFar = unneeded is null || block.LastUsedMs < unneeded.LastUsedMs;
-            if (!block.IsNeeded && isOldestSoFar)
-                unneeded = block;
+            if (!block.IsNeeded)
+            {
+                if (oldestUnneeded is null || block.LastUsedMs < oldestUnneeded.LastUsedMs)
+                    oldestUnneeded = block;
+            }
             else if (!block.IsRequested)
+            {
                 readAheadBlock = block;
+            }
         }
 
-        return unneeded ?? (mayEvictReadAhead ? readAheadBlock : null);
+        return oldestUnneeded ?? (mayEvictReadAhead ? readAheadBlock : null);
     }
 
     private void Remove(CachedBlock block)

@@ -58,8 +58,15 @@ public readonly record struct RemoteSlice(
 /// "pinned" while it is in use, so that the cache does not evict it.
 /// </para>
 /// <para>
-/// A "part" is the offset range of a segment that matches this replica's leader epoch history. A part
-/// normally reaches the segment's end. It ends earlier if an unclean election has discarded the segment's last records.
+/// A "part" is the range of a segment from the requested offset (<c>part.From</c>) to where the segment stops matching
+/// this replica's leader epoch history (<c>part.End</c>). That is normally the segment's end. It is earlier if an
+/// unclean election has discarded the segment's last records.
+/// </para>
+/// <para>
+/// Compaction leaves gaps, and the table initially knows only where each block begins. For example, if blocks begin at
+/// 100 and 200, a read of 190 loads the first one, which may turn out to end at 180. The read records that end in the
+/// table and repeats the lookup, which now finds the second block. If a part has no more records, the read continues at
+/// the part's end.
 /// </para>
 /// </remarks>
 internal sealed class RemoteReader
@@ -129,7 +136,7 @@ internal sealed class RemoteReader
         if (isThrottled)
             return EmptySlice(from);
 
-        // The loop repeats only to skip offsets that have no records, as after compaction.
+        // The loop repeats only to skip a gap.
         while (from < log.LocalLogStartOffset.Value && from < request.UpTo.Value)
         {
             if (segments.Find(from, epochHistory) is not { } part)
@@ -159,17 +166,13 @@ internal sealed class RemoteReader
             if (!request.IsLookup)
                 ReadAhead(log, segments, epochHistory, part, nextBlockIndex: blockIndex + 1);
 
-            // The table learns where a block ends only once that block is loaded.
-            blockTable.RecordEnd(blockIndex, block.Contents!.Batches[^1].NextOffset);
+            blockTable.RecordEnd(blockIndex, nextOffset: block.Contents!.Batches[^1].NextOffset);
+            if (ReadPinnedBlock(log, openSegment, part, block, request) is { } slice)
+                return slice;
 
-            var slice = ReadPinnedBlock(log, openSegment, part, block, request);
-            if (slice is not null)
-                return slice.Value;
-
-            // The block has nothing to return. If it ends before the offset, the next iteration finds the following
-            // block. Otherwise the part has no more records.
-            var endsBeforeOffset = blockTable.Find(from) > blockIndex;
-            if (!endsBeforeOffset)
+            // The offset is in a gap. If the table now points to a later block, the same offset is looked up again.
+            var blockEndsBeforeOffset = blockTable.Find(from) > blockIndex;
+            if (!blockEndsBeforeOffset)
                 from = part.End;
         }
 
@@ -225,10 +228,11 @@ internal sealed class RemoteReader
         return slice;
     }
 
-    /// <summary>
-    /// Selects the batches to return from a block. Returns null if the block has no record of the part, and an empty
-    /// slice if it has some that cannot be returned yet.
-    /// </summary>
+    /// <summary>Selects the batches to return from a block.</summary>
+    /// <returns>
+    /// Null if the block has no batch between the requested offset and the part's end, so the caller must look further.
+    /// A slice without records if there are such batches, but the request's limits or a running load hold them back.
+    /// </returns>
     private RemoteSlice? SelectBatches(
         PartitionLog log,
         OpenSegment openSegment,
@@ -237,7 +241,7 @@ internal sealed class RemoteReader
         in RemoteRequest request
     )
     {
-        // Find the first batch that ends after part.From, which is the requested offset.
+        // Find the first batch that ends after the requested offset.
         var batches = block.Contents!.Batches;
         var firstIndex = Search.FirstAbove(batches, part.From, static batch => batch.NextOffset);
         if (firstIndex == batches.Count || batches[firstIndex].NextOffset > part.End)
