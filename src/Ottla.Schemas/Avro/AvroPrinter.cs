@@ -101,20 +101,16 @@ internal sealed class AvroPrinter(IEnumerable<AvroType>? defined, bool normalize
     private void WriteUnnamed(AvroType type, string enclosingNamespace)
     {
         _output.Append("{\"type\":").AppendQuoted(type.Kind);
-        // A primitive has no such key. "type" is a harmless stand-in, because it is skipped below anyway.
-        var itemsKey = type.Kind switch
-        {
-            "array" => "items",
-            "map" => "values",
-            _ => "type",
-        };
+        string[] writtenAttributes = ["type"];
         if (type.Items is not null)
         {
+            var itemsKey = type.Kind == "array" ? "items" : "values";
             WriteKey(itemsKey);
             Write(type.Items, enclosingNamespace);
+            writtenAttributes = ["type", itemsKey];
         }
 
-        WriteOtherAttributesAndClose(type.Json, aliases: [], IsForLookup ? _reservedAttributes : ["type", itemsKey]);
+        WriteOtherAttributesAndClose(type.Json, aliases: [], IsForLookup ? _reservedAttributes : writtenAttributes);
     }
 
     private void WriteNamed(AvroType type, string enclosingNamespace)

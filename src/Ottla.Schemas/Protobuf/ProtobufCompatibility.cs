@@ -81,7 +81,8 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
     /// </summary>
     private void ReportRemovedFields(ProtoMessage reader, ProtoMessage writer)
     {
-        // A oneof still exists if its name does, or if one of its field numbers is in a oneof.
+        // One of the writer's oneofs still exists if the reader has a oneof with its name. It also does if it was only
+        // renamed, so that one of its fields is still in some oneof of the reader.
         var fieldsStillInOneof = writer.Fields.Where(field =>
             field.Oneof is not null && reader.FieldsByNumber.GetValueOrDefault(field.Number)?.Oneof is not null
         );
@@ -117,11 +118,11 @@ internal sealed class ProtobufCompatibility(Comparison comparison)
             .ToList();
         var existsInWriter = writer.Oneofs.Exists(known => known.Name == oneof.Key.Name);
         var moved = writerFields.FindAll(field => field.Oneof?.Name != oneof.Key.Name);
-        // An existing oneof may gain none of the writer's fields. A new one may take a single field, or the fields of a
-        // single oneof.
-        var isCompatible = existsInWriter
-            ? moved.Count == 0
-            : writerFields.Select(field => field.Oneof ?? (ProtoElement)field).Distinct().Count() < 2;
+        // Fields that already shared a oneof in the writer are never set together, so they count as one choice.
+        var independentChoices = writerFields.Select(field => field.Oneof ?? (ProtoElement)field).Distinct();
+
+        // An existing oneof may gain none of the writer's fields. A new one may take a single choice.
+        var isCompatible = existsInWriter ? moved.Count == 0 : independentChoices.Count() < 2;
         if (isCompatible)
             return;
         comparison.Report(

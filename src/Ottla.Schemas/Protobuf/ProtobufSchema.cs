@@ -83,11 +83,15 @@ public sealed class ProtobufSchema : Schema
             var reference = references.GetValueOrDefault(import.Path);
             import.Target = reference?._file ?? BuiltInImports.Files.GetValueOrDefault(import.Path);
 
-            // An `import option` may be missing. Generated code does not link such files, so serializers cannot
-            // register them.
             if (import.Target is not null)
+            {
                 imported.UnionWith(reference?._fileAndImports ?? [import.Target]);
-            else if (import.Modifier != "option")
+                continue;
+            }
+
+            // A file that is imported only for its custom options (`import option`) may be missing. Generated code does
+            // not link such files, so serializers cannot register them as references.
+            if (import.Modifier != "option")
                 throw tokens.Error(
                     import.Position,
                     $"the import \"{SchemaException.Excerpt(import.Path)}\" is not among the schema's references"
@@ -136,9 +140,10 @@ public sealed class ProtobufSchema : Schema
         );
     }
 
-    /// <summary>
-    /// Decodes a value to JSON. If it is registered (had a schema ID), its payload starts with the message indexes.
-    /// </summary>
+    /// <summary>Decodes a value to JSON.</summary>
+    /// <param name="isRegistered">
+    /// Whether the value had a schema ID. Only then does the payload start with the message indexes.
+    /// </param>
     public override ReadOnlyMemory<byte> ToJson(ReadOnlySpan<byte> payload, bool isRegistered)
     {
         if (!isRegistered && _chosenMessage is not null)
