@@ -16,8 +16,15 @@ namespace Ottla.Client.Producing;
 /// <remarks>
 /// <para>
 /// The loop never waits for a Produce response. Each request runs as its own task, up to
-/// <see cref="ProducerOptions.MaxInFlightPerBroker"/>.
+/// <see cref="ProducerOptions.MaxInFlightPerBroker"/>. A batch is "pipelined" if it is sent while earlier batches of
+/// its partition are still in flight. To keep the records in order, each task waits twice:
 /// </para>
+/// <list type="number">
+/// <item>Before it sends, until the previous request to the same broker was passed to the connection
+/// (<see cref="_lastSendByBroker"/>). Otherwise a request that is compressed faster could overtake it.</item>
+/// <item>Before it handles its response, until the responses for the predecessors of its pipelined batches were handled
+/// (<see cref="_lastResponseHandlingByPartition"/>). So batches complete, or are requeued, in send order.</item>
+/// </list>
 /// <para>
 /// A retriable error requeues the batch. A leader change also refreshes the metadata, unless the response names the new
 /// leader, to which the batch then goes immediately (KIP-951).
@@ -148,6 +155,7 @@ internal sealed class Sender(
             FailQueuedBatches(failed);
         if (_needsProducerId && accumulator.HasIncompleteRecords)
             await InitProducerId(closed).ConfigureAwait(false);
+
         var metadata = cluster.Metadata;
         var bytesByLeader = new Dictionary<int, int>();
         var topicsWithoutLeader = new HashSet<string>();
@@ -160,6 +168,7 @@ internal sealed class Sender(
         );
         foreach (var batch in expired)
             Expire(batch);
+
         if (topicsWithoutLeader.Count > 0)
         {
             if (_metadataRefresh.IsCompleted)
@@ -173,12 +182,13 @@ internal sealed class Sender(
             delay = TimeSpan.Zero;
         if (transactions is { HasPendingPartitions: true } && _addPartitionsTask.IsCompleted)
             _addPartitionsTask = AddPartitionsToTransaction(transactions, closed);
+
         foreach (var group in batches.GroupBy(batch => metadata.Partition(batch.Partition)!.Leader))
             StartRequest(leader: group.Key, batches: [.. group], closed);
         return delay;
 
-        // Returns whether the batch can go into its leader's next request, and if so counts its bytes. It also collects
-        // the topics that need a metadata refresh.
+        // Drain calls this for each ready batch, and leaves the batch queued if the result is false. Otherwise the
+        // batch's bytes are counted for its leader's request. Topics that lack a leader are collected for a refresh.
         bool TryReserveRequestSpace(TopicPartition partition, int size)
         {
             if (_needsProducerId)
@@ -213,7 +223,6 @@ internal sealed class Sender(
     {
         lock (_inFlightByBroker)
             _inFlightByBroker[leader] = _inFlightByBroker.GetValueOrDefault(leader) + 1;
-        // A pipelined batch is one that is sent while earlier batches of its partition are still in flight.
         var pipelinedBatches = batches.Where(static batch => batch.IsPipelined);
         var earlierResponsesHandled = Task.WhenAll(
             pipelinedBatches.Select(batch => _lastResponseHandlingByPartition[batch.Partition])
@@ -225,8 +234,7 @@ internal sealed class Sender(
 
     /// <summary>Sends one Produce request, and then completes, retries or fails each of its batches.</summary>
     /// <param name="earlierResponsesHandled">
-    /// The requests with earlier batches of these partitions. Results are handled in send order, whichever response
-    /// arrives first.
+    /// Completes when the responses for all earlier batches of these partitions have been handled.
     /// </param>
     private async Task SendAndHandleResponse(
         int leader,
@@ -285,7 +293,6 @@ internal sealed class Sender(
         CancellationToken closed
     )
     {
-        // Requests to a broker must reach the connection in order, so each waits until the previous one has been sent.
         // These lines run on the sender loop, before the first await, so _lastSendByBroker needs no lock.
         var previousSend = _lastSendByBroker.GetValueOrDefault(leader, Task.CompletedTask);
         var passedToConnection = new TaskCompletionSource();
@@ -368,9 +375,11 @@ internal sealed class Sender(
             }
 
             // A pipelined batch gets OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch in flight has failed. Only first
-            // attempts are pipelined, so this batch was never written, and can simply be retried.
-            batch.IsKnownUnwritten = batch.IsPipelined && outcome.Error == ErrorCode.OutOfOrderSequenceNumber;
-            if (batch.IsKnownUnwritten)
+            // attempts are pipelined, so this batch was never written. It can therefore be retried even if the failure
+            // leads to a new producer ID, under which the broker could not detect a duplicate.
+            var followsFailedBatch = batch.IsPipelined && outcome.Error == ErrorCode.OutOfOrderSequenceNumber;
+            batch.IsKnownUnwritten = followsFailedBatch;
+            if (followsFailedBatch)
                 Retry(batch, TimeSpan.Zero);
             else
                 HandleOutcome(batch, outcome, metadataAtSend);
