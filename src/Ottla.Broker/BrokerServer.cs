@@ -81,6 +81,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
         (_settings, _host, _directories, _security) = (settings, host, directories, security);
         if (host.IsMeasured)
             _meter = new RequestMeter(host.Time);
+
+        // The metadata log, and the node's membership in the cluster.
         var node = settings.Node;
         _quorumConfig = QuorumMemberConfig.Of(
             settings,
@@ -107,6 +109,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
             localController,
             _controller
         );
+
+        // The roles and their request handlers.
         var parts = new NodeParts(
             settings,
             host,
@@ -125,6 +129,8 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var controllerEndpoints = node.IsController ? ControllerApis.Of(parts) : null;
         if (controllerEndpoints is not null)
             localController!.SetEndpoints(controllerEndpoints);
+
+        // The limits that all listeners share.
         var connectionsMax = ConnectionLimits.ConnectionsFor(host.OpenFilesMax);
         var log = host.Logs.CreateLogger(nameof(BrokerServer));
         if (connectionsMax < settings.Network.MaxConnections)
@@ -139,9 +145,9 @@ public sealed partial class BrokerServer : IAsyncDisposable
         };
         var limits = ConnectionLimits.Of(settings.Network, _requestMemory, host.Memory);
         LogIfLimitedByHeap(log, settings, host, limits);
-
         var admission = CreateConnectionAdmission(connectionsMax, log);
-        // A listener is bound only for a role that this node has, so the role's request handlers (Endpoints) exist.
+
+        // The listeners. One is bound only for a role that this node has, so that role's handlers (Endpoints) exist.
         _brokerListeners = new Net.Listeners(address => BindListener(address, _broker!.Endpoints, _broker), log);
         _controllerListeners = new Net.Listeners(
             address => BindListener(address, controllerEndpoints!, broker: null),

@@ -16,24 +16,29 @@ internal readonly record struct NewFile(StoredFile Name, ReadOnlyMemory<byte> By
 /// </summary>
 /// <remarks>
 /// <para>
-/// A backup is incremental: it continues after the files of an earlier run. The caller fetches at
-/// <see cref="FetchOffset"/>, passes the batches to <see cref="OnBatchesFetched"/>, and calls
-/// <see cref="FinishIfComplete"/>, until <see cref="IsDone"/>. The copy restarts from the log start offset if the saved
-/// batches may no longer fit the source's log. That has two main causes.
+/// The caller fetches at <see cref="FetchOffset"/>, passes the batches to <see cref="OnBatchesFetched"/>, and calls
+/// <see cref="FinishIfComplete"/>, until <see cref="IsDone"/>.
 /// </para>
 /// <para>
-/// Truncation: under each new leader, the last saved batch is fetched again and compared. Unlike a comparison of
+/// A pass is one attempt to reach the end offset. An incremental pass continues after the files of an earlier backup
+/// run. A full pass starts at the log start offset, and its result is a full copy. If the saved batches may no longer
+/// fit the source's log, the copy restarts with a full pass. That has two main causes:
+/// </para>
+/// <list type="bullet">
+/// <item>
+/// Truncation. Under each new leader, the last saved batch is fetched again and compared. Unlike a comparison of
 /// epochs, this also detects a log that lost its tail without an election.
-/// </para>
+/// </item>
+/// <item>
+/// Expired tombstones. Suppose that the backup has a record for key K, and K is then deleted. After
+/// `delete.retention.ms`, compaction removes the tombstone. A pass that gets there only then never sees the tombstone,
+/// and a restore would revive K. So a pass must end within that time of when the saved records last matched the source.
+/// </item>
+/// </list>
 /// <para>
-/// Expired tombstones: suppose that the backup has a record for key K, and K is then deleted. After
-/// `delete.retention.ms`, compaction removes the tombstone. A copy that continues only then never sees the tombstone,
-/// and a restore would revive K.
-/// </para>
-/// <para>
-/// A pass is one attempt to copy the partition. A full pass that itself takes longer than `delete.retention.ms` (a slow
-/// pass) has the same risk, and is repeated. If the next pass finds the same number of records up to the same offset,
-/// compaction has removed none of them. The slow pass is then confirmed, and the copy may end.
+/// On a large partition, every full pass may exceed that time. Such a slow pass is therefore compared with the next
+/// one. If the slow pass found 700 records below offset 1,000, and the next pass finds 700 there too, compaction has
+/// removed none of them. The slow pass is then confirmed, and the next pass may end, however long it took.
 /// </para>
 /// </remarks>
 internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange range, Random random, List<Note> notes)
@@ -68,19 +73,18 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     private long _deleteRetentionMs = topic.DeleteRetentionMs;
 
     /// <summary>
-    /// When the saved records were last known to match the source. A tombstone written since then may expire before it
-    /// is copied. Null if no saved record is at risk.
+    /// When the saved records were last known to match the source: at the first fetch of a full pass, or when a
+    /// completed pass read its end offset. A tombstone written since then may expire before it is copied. Null if no
+    /// saved record is at risk.
     /// </summary>
     private long? _lastMatchedSourceMs;
 
-    // Full copies, which begin at the log start offset, and restarts.
+    // Full passes and restarts.
 
-    /// <summary>
-    /// The size after the last full copy, or null while this run copies the partition from its start.
-    /// </summary>
+    /// <summary>The size of the last full copy, as an earlier run has saved it. Null during a full pass.</summary>
     private long? _fullCopyBytes;
 
-    /// <summary>When the partition was last copied from its log start offset.</summary>
+    /// <summary>When the last full pass began.</summary>
     private long _fullCopyMs = range.ReadAtMs;
     private int _restarts;
 
@@ -93,16 +97,19 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
     /// </summary>
     private Dictionary<DataFile, DataFile> _earlierFilesByContent = [];
 
+    // Extension of the end offset.
+
     /// <summary>
     /// Whether the end offset must move up to the high watermark when the copy reaches it. Suppose that the copy is to
     /// end at offset 100, and compaction removes key K at offset 90 because K was written again at 120. Without the
-    /// extension, the backup would have no value for K.
+    /// extension, the backup would have no value for K. A compacted partition is extended once, and again if the copy
+    /// then finds more removed records.
     /// </summary>
     private bool _mustExtendEndOffset = topic.IsCompacted;
 
     // Confirmation of a slow pass.
 
-    /// <summary>The end offset and record count of this pass, which is one attempt to copy the partition.</summary>
+    /// <summary>How far this pass has come, and how many records it has found.</summary>
     private Pass _currentPass;
 
     /// <summary>The previous pass, if it took so long that a tombstone may have expired meanwhile.</summary>
@@ -125,10 +132,9 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
 
     private long Bytes => _files.Sum(file => (long)file.Bytes);
 
-    /// <summary>
-    /// Whether this pass has found every record of the previous, slow pass again. If so, none of those records was
-    /// deleted by a tombstone that the backup missed.
-    /// </summary>
+    private bool IsFullPass => _fullCopyBytes is null;
+
+    /// <summary>Whether this pass has found every record of the previous, slow pass again.</summary>
     private bool IsSlowPassConfirmed => _slowPass?.Records == _recordsUpToSlowPassEnd;
 
     /// <summary>Reuses the files of an earlier run, if they are still valid.</summary>
@@ -264,7 +270,9 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
 
             endByte = reader.Position;
             file = file with { MaxTimestamp = Math.Max(file.MaxTimestamp, header.MaxTimestamp) };
-            AdvancePastBatch(header, highWatermark);
+            AdvancePastBatch(header);
+            CountRecordsOfPass(header);
+            ExtendEndOffsetIfDue(highWatermark);
         }
 
         if (reader.End is BatchesEnd.Malformed or BatchesEnd.WrongCrc)
@@ -274,7 +282,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         if (endByte == 0)
             return null;
 
-        // The time limit for tombstones starts with the first response of a full copy. If that response already has
+        // The time limit for tombstones starts with the first fetch of a full pass. If its response already has
         // everything, no limit applies: a single response is consistent, however long it took.
         if (isFirstFile && OffsetsLeft > 0)
             _lastMatchedSourceMs = sentAtMs;
@@ -322,10 +330,9 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
 
         if (MayMissTombstones(nowMs) && !IsSlowPassConfirmed)
         {
-            // Only a pass that began at the log start offset has a record count that the next pass can confirm. The
-            // restart clears _currentPass and _slowPass, so the value is saved first.
-            var isFullPass = _fullCopyBytes is null;
-            var slowPass = isFullPass ? _currentPass : (Pass?)null;
+            // Only a full pass has a record count that the next pass can confirm. The restart clears _currentPass and
+            // _slowPass, so the value is saved first.
+            var slowPass = IsFullPass ? _currentPass : (Pass?)null;
             RestartForTombstones();
             _slowPass = slowPass;
             return;
@@ -373,10 +380,7 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
             Files: []
         );
 
-    /// <summary>
-    /// Records one new batch. At the end offset, it moves the end up to the high watermark if compaction requires it.
-    /// </summary>
-    private void AdvancePastBatch(in BatchHeader header, long highWatermark)
+    private void AdvancePastBatch(in BatchHeader header)
     {
         var next = header.NextOffset.Value;
         var hasRemovedRecords = header.RecordCount < next - _nextOffset;
@@ -386,11 +390,19 @@ internal sealed class PartitionCopy(SavedTopic topic, int index, SourceRange ran
         _lastBatch = IdentityOf(header);
         if (header.IsControl)
             _lastMarkerOffset = header.BaseOffset.Value;
-        _currentPass = new Pass(End: next, Records: _currentPass.Records + header.RecordCount);
-        var isWithinSlowPass = _slowPass is { } slowPass && next <= slowPass.End;
+    }
+
+    private void CountRecordsOfPass(in BatchHeader header)
+    {
+        _currentPass = new Pass(End: header.NextOffset.Value, Records: _currentPass.Records + header.RecordCount);
+        var isWithinSlowPass = _slowPass is { } slowPass && _currentPass.End <= slowPass.End;
         if (isWithinSlowPass)
             _recordsUpToSlowPassEnd = _currentPass.Records;
+    }
 
+    /// <summary>At the end offset, moves it up to the high watermark (<see cref="_mustExtendEndOffset"/>).</summary>
+    private void ExtendEndOffsetIfDue(long highWatermark)
+    {
         if (OffsetsLeft > 0 || !_mustExtendEndOffset)
             return;
         _mustExtendEndOffset = false;

@@ -29,6 +29,12 @@ namespace Ottla.Broker.Cluster;
 /// </item>
 /// <item>A broker is isolated if it reaches no other node.</item>
 /// </list>
+/// <para>
+/// A broker whose disk hangs cannot append to its metadata log, and so would never learn that it has lost its
+/// leaderships. The controller therefore adds a <see cref="LeaderUpdate"/> to its heartbeat responses, with the current
+/// leaders of the partitions that the broker hosts but does not lead. <see cref="OnHeartbeatAccepted"/> is the
+/// controller's side of that, and <see cref="GiveUpLostLeaderships"/> is the broker's.
+/// </para>
 /// </remarks>
 internal sealed partial class NodeHealth : IDisposable
 {
@@ -208,8 +214,9 @@ internal sealed partial class NodeHealth : IDisposable
         if (probeResults is null)
             return;
 
-        // A broker that cannot apply metadata learns of its partitions' new leaders from this response. Any other
-        // broker gets an empty update, which still shows that this controller supports demotions.
+        // A broker that cannot apply metadata reports the offset that it has reached, and gets the leaders if topics
+        // have changed since. Otherwise the update is empty, which still shows that this controller supports
+        // demotions.
         var hasNewLeaders =
             report?.NeedsLeadersAfterOffset is { } knownOffset
             && knownOffset.Value < Volatile.Read(ref _topicsChangedOffset);

@@ -16,11 +16,15 @@ namespace Ottla.Broker.Handlers;
 /// </summary>
 /// <remarks>
 /// <para>Until a topic turns validation on, this costs one read of a flag.</para>
-/// <para>
-/// The first check runs on the connection's thread against this node's copy of the registry. If it finds an unknown ID,
-/// the request waits for one read of the `_schemas` topic and is checked again. So a schema works as soon as it is
-/// registered.
-/// </para>
+/// <para>A request is checked against this node's copy of the registry, in up to three steps:</para>
+/// <list type="number">
+/// <item>On the connection's thread. Unless this finds an unknown schema ID, the result is final.</item>
+/// <item>After one read of the `_schemas` topic, so that a schema works as soon as it is registered.</item>
+/// <item>
+/// If a batch is still invalid, after confirming that the copy is current. The read may have gone to a replaced leader
+/// of `_schemas`, and a producer does not retry INVALID_RECORD.
+/// </item>
+/// </list>
 /// </remarks>
 internal sealed class ProduceValidated(
     Produce produce,
@@ -40,7 +44,8 @@ internal sealed class ProduceValidated(
 
     /// <summary>Returns the batches that fail schema validation, or null if there are none.</summary>
     /// <param name="mayParseSchemas">
-    /// Whether schemas may be parsed to find their record names. False on the connection's thread.
+    /// Whether a schema may be parsed to find its record name, which some subject name strategies need. That is too
+    /// slow for the connection's thread, where a schema whose record name is not known yet counts as an unknown ID.
     /// </param>
     private List<InvalidBatch>? FindInvalidBatches(
         ProduceRequest request,
@@ -100,9 +105,8 @@ internal sealed class ProduceValidated(
                     .WaitAsync(context.RequestAborted)
                     .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
-                // A producer does not retry INVALID_RECORD, and the catch-up may have read from a replaced leader of
-                // `_schemas`. So before a batch is rejected, confirm that this node's copy of the registry is current.
-                if (FindInvalidBatches(request, context, mayParseSchemas: true) is not null)
+                var isAnyStillInvalid = FindInvalidBatches(request, context, mayParseSchemas: true) is not null;
+                if (isAnyStillInvalid)
                     await registry()
                         .Confirm(context.RequestAborted)
                         .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

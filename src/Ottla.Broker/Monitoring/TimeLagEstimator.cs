@@ -10,9 +10,10 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 /// <remarks>
 /// <para>
-/// The estimate normally comes from the partition's history, which is its end offsets as sampled by earlier scrapes.
-/// For example, if the end offset was 100 at 12:00 and 200 at 12:01, the record at offset 150 was appended within that
-/// minute.
+/// Each scrape of the metrics calls <see cref="Refresh"/> once, and then <see cref="AgeMsOf"/> for each committed
+/// offset. The estimate normally comes from the partition's history, which is its end offsets as sampled by earlier
+/// scrapes. For example, if the end offset was 100 at 12:00 and 200 at 12:01, the record at offset 150 was appended
+/// within that minute.
 /// </para>
 /// <para>In two cases, the record is looked up in the log, once per committed offset:</para>
 /// <list type="bullet">
@@ -44,7 +45,7 @@ internal sealed class TimeLagEstimator
 
     /// <summary>One entry per committed offset that is below its partition's end offset.</summary>
     private Dictionary<Position, LagState> _laggingOffsets = [];
-    private long _refreshCount;
+    private long _currentScrape;
 
     public TimeLagEstimator(EndOffsetCollector ends, PartitionLookups lookups, TimeProvider time)
     {
@@ -58,12 +59,12 @@ internal sealed class TimeLagEstimator
     /// </summary>
     public async ValueTask Refresh(IReadOnlyList<CommittedOffset> offsets, CancellationToken cancellation)
     {
-        _refreshCount++;
+        _currentScrape++;
         var previous = _laggingOffsets;
         var laggingPositions = offsets.Select(Position.Of).Where(IsBelowKnownEndOffset).Distinct();
         _laggingOffsets = laggingPositions.ToDictionary(
             position => position,
-            position => previous.GetValueOrDefault(position) ?? new LagState { RefreshNumber = _refreshCount }
+            position => previous.GetValueOrDefault(position) ?? new LagState { QueuedInScrape = _currentScrape }
         );
 
         // The collector calls StartLookups.
@@ -116,11 +117,13 @@ internal sealed class TimeLagEstimator
             from lag in _laggingOffsets
             let history = _endOffsets.FindHistory(lag.Key.Partition)!
             where !found.ContainsKey(lag.Key) && NeedsLookup(lag.Key, lag.Value, history)
-            orderby lag.Value.RefreshNumber
+            orderby lag.Value.QueuedInScrape
             select (Position: lag.Key, End: history.LatestOffset);
         var due = candidates.Take(LookupsMax).ToList();
+
+        // A lookup can fail. Move these offsets to the back of the queue, so that their retries do not starve others.
         foreach (var (position, _) in due)
-            _laggingOffsets[position].RefreshNumber = _refreshCount;
+            _laggingOffsets[position].QueuedInScrape = _currentScrape;
         return due.Count == 0 ? Task.FromResult(found) : LookUp(due, found);
     }
 
@@ -132,7 +135,8 @@ internal sealed class TimeLagEstimator
         if (_endOffsets.MissedLastRefresh(position.Partition))
             return false;
 
-        var isUnchangedSinceLastScrape = lag.RefreshNumber < _refreshCount;
+        // A commit of another offset creates a new entry, so an entry from an earlier scrape means no progress.
+        var isUnchangedSinceLastScrape = lag.QueuedInScrape < _currentScrape;
         var isOlderThanHistory = position.Offset < history.FirstOffset;
         return isUnchangedSinceLastScrape || isOlderThanHistory;
     }
@@ -196,10 +200,10 @@ internal sealed class TimeLagEstimator
     private sealed class LagState
     {
         /// <summary>
-        /// The number of the refresh in which this committed offset first appeared or was last looked up. Lookups start
-        /// with the lowest number, so that every offset gets its turn.
+        /// The scrape since which this committed offset waits for a lookup: the one in which it first appeared, or in
+        /// which its last lookup began. The offsets that have waited longest are looked up first.
         /// </summary>
-        public long RefreshNumber { get; set; }
+        public long QueuedInScrape { get; set; }
 
         /// <summary>When the waiting record was appended, in Unix time. Null until it has been estimated.</summary>
         public long? AppendedAtMs { get; set; }

@@ -15,9 +15,16 @@ namespace Ottla.Broker.Net;
 /// <para>
 /// A larger frame, up to `socket.request.max.bytes`, gets its own buffer, which grows with the bytes received and not
 /// with the declared length. These buffers count against the <see cref="RequestMemory"/> of the whole node, of which
-/// each frame may take only a limited share. One frame at a time may grow beyond that share, by holding the oversize
-/// slot. While the memory is exhausted, a logged-in user's frame may use a separate overflow allowance instead of
-/// waiting.
+/// one frame may take only a limited part, its share. A large frame can wait at three points:
+/// </para>
+/// <list type="number">
+/// <item>Before its first buffer, until the node's usage is below the limit.</item>
+/// <item>When it outgrows that buffer, until it can reserve what it will need of its share.</item>
+/// <item>When it outgrows its share, until it gets the oversize slot, which only one frame at a time can hold.</item>
+/// </list>
+/// <para>
+/// While the memory is exhausted, a logged-in user's frame may skip the first two waits by using that user's overflow
+/// allowance, which is a little extra memory outside the limit.
 /// </para>
 /// <para>
 /// The connection owns this reader, and the reader owns the buffers. A request borrows slices of its frame (`records`,

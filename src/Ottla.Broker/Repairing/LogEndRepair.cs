@@ -23,10 +23,18 @@ namespace Ottla.Broker.Repairing;
 /// were replaced by an older copy. The former end offset (<c>LostEnd.To</c>) is not always known.
 /// </para>
 /// <para>
-/// A replica without a lost end copies what the reachable donors have, and then leads. A replica with a lost end also
-/// waits for the offline donors, unless an unclean election has accepted the loss. While it waits, it withdraws: it
-/// requests the controller to take its leadership away, so that the partition has no leader.
+/// The replica first copies what the reachable donors have. If a donor may still have more, one of two rules applies:
 /// </para>
+/// <list type="bullet">
+/// <item>
+/// The replica may lead without that donor if it has no lost end, has regained its former end offset, or an unclean
+/// election has accepted the loss. It only retries online donors for <see cref="RetryTimeoutMs"/>.
+/// </item>
+/// <item>
+/// Any other replica waits without a time limit. If all the awaited donors are offline, it withdraws: it requests the
+/// controller to take its leadership away, so that the partition has no leader until a broker comes back.
+/// </item>
+/// </list>
 /// <para>
 /// The <see cref="RepairScheduler"/> calls <see cref="Run"/> for each attempt, which has these steps:
 /// </para>
@@ -100,6 +108,7 @@ internal sealed class LogEndRepair(
                 .Select(broker => CompareWithDonor(partition, broker, position, lostEnd));
             var donorLogs = await Task.WhenAll(comparisons).ConfigureAwait(false);
 
+            // An unknown former end offset is long.MaxValue, so no log reaches it.
             var hasAllFormerRecords = lostEnd is null || position.LogEnd >= lostEnd.To;
             var mayLeadWithoutDonors = hasAllFormerRecords || IsLossAccepted(partition);
             var hasLogChanged = await TryCatchUp(replica, position, donorLogs, mayLeadWithoutDonors)
@@ -107,8 +116,7 @@ internal sealed class LogEndRepair(
             if (hasLogChanged)
                 continue;
 
-            // Nothing more can be copied now. A replica that still lacks records waits for the remaining donors without
-            // a time limit.
+            // Nothing more can be copied now.
             var awaitedReplies = RepliesOfDonorsThatMayHaveMore(donorLogs);
             if (awaitedReplies.Count > 0 && !mayLeadWithoutDonors)
                 return ReportAwaitedDonorsAndMaybeWithdraw(replica, awaitedReplies);
@@ -169,7 +177,7 @@ internal sealed class LogEndRepair(
         if (replica.Partition.LeaderEpoch != replica.Epoch)
             return;
 
-        replica.Partition.MarkLogsCompared(replica.Epoch);
+        replica.Partition.MarkLogEndRepaired(replica.Epoch);
         if (hosted.LostEnd is not { } lostEnd)
             return;
 
@@ -267,11 +275,14 @@ internal sealed class LogEndRepair(
 
         var isLonger = bounds.End > localPosition.LogEnd;
 
-        // If the extent of the loss is unknown, the local log is an older copy. Even a shorter donor can then be newer.
+        // A donor that is not ahead normally has nothing to add. But a lost end of unknown extent means that the local
+        // log may be an older copy, and then even a shorter log can be newer.
         var isLocalLogOutdated = lostEnd is { IsKnown: false };
-        var needsComparison = isLonger || isLocalLogOutdated;
-        var startsAfterLocalEnd = bounds.Start > localPosition.LogEnd;
-        if (startsAfterLocalEnd || !needsComparison)
+        var needsFetch = isLonger || isLocalLogOutdated;
+
+        // A fetch at the local log end would be out of range if the donor's log starts after it.
+        var canFetch = bounds.Start <= localPosition.LogEnd;
+        if (!needsFetch || !canFetch)
             return new DonorLog(new DonorReply(broker, ErrorCode.None), bounds, MayHaveMore: isLonger);
 
         var reply = await donors
@@ -410,7 +421,8 @@ internal sealed class LogEndRepair(
 
     /// <summary>How a donor's log compares with the local one.</summary>
     /// <param name="MayHaveMore">
-    /// Whether the donor's log extends beyond the local log, or the donor has not responded.
+    /// Whether the donor's log is longer and is not known to diverge from the local log, or its bounds could not be
+    /// read.
     /// </param>
     private sealed record DonorLog(DonorReply Reply, DonorBounds Bounds, bool MayHaveMore)
     {

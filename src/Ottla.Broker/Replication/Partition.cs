@@ -27,11 +27,20 @@ namespace Ottla.Broker.Replication;
 /// <list type="bullet">
 /// <item>
 /// The replica may lack records, because it was elected from outside the ISR, or because its log has a lost end: it
-/// once reached further than it does now, such as before a power failure. It first fetches what the other replicas have
-/// beyond its log end, because they would otherwise truncate it (<see cref="AwaitsLogEndRepair"/>).
+/// once reached further than it does now, such as before a power failure. A log end repair first fetches what the other
+/// replicas have beyond its log end, because they would otherwise truncate it (<see cref="AwaitsLogEndRepair"/>).
 /// </item>
 /// <item>A newer leader epoch is known, but could not be applied yet (<see cref="EndLeadershipBefore"/>).</item>
 /// <item>The broker reaches no other node, and so refuses clients (<see cref="SetLeadershipSuspended"/>).</item>
+/// </list>
+/// <para>
+/// One loop applies the metadata of all partitions, so it must not wait long for any of them. A change that cannot be
+/// completed now is deferred: the partition keeps it and calls <c>OnChangeDeferred</c>, and the loop later retries it
+/// with <see cref="ApplyDeferred"/>. That happens in two cases:
+/// </para>
+/// <list type="bullet">
+/// <item>A registration or a config change needs the writer lock, and a hung write holds it.</item>
+/// <item>A registration elects this broker, and must be applied again when the log end repair has finished.</item>
 /// </list>
 /// <para>
 /// A disk error takes the log directory offline (<see cref="LogDirectory.Report"/>), unless the disk is only full. The
@@ -52,8 +61,9 @@ internal sealed class Partition : IRangeOwner
     private AppendQueue? _appendQueue;
 
     /// <summary>
-    /// The batches that were rejected with a retriable error, which their producers' later batches must not overtake.
-    /// Created on first use.
+    /// The batches that were rejected with a retriable error. If an idempotent producer's sequence 10 gets
+    /// NOT_ENOUGH_REPLICAS, its sequence 11 must get that error too until 10 is retried, so that it cannot overtake 10.
+    /// Null until there is a rejection to remember.
     /// </summary>
     private RefusedBatches? _refusedBatches;
     private volatile bool _lastAppendWasSmall;
@@ -67,13 +77,10 @@ internal sealed class Partition : IRangeOwner
     private volatile bool _isLeadershipSuspended;
     private volatile bool _awaitsLogEndRepair;
 
-    /// <summary>
-    /// The leader epoch in which the log end repair has last finished (<see cref="MarkLogsCompared"/>).
-    /// </summary>
-    private volatile int _logsComparedInEpoch = LeaderEpoch.None.Value;
+    /// <summary>The leader epoch in which a log end repair has last finished.</summary>
+    private volatile int _logEndRepairedInEpoch = LeaderEpoch.None.Value;
 
-    // A change is deferred if it needs the writer lock while a hung write holds it. ApplyDeferred retries it. Only the
-    // loop that applies metadata uses these two fields.
+    // The deferred changes. Only the loop that applies metadata uses these two fields.
     private PartitionRegistration? _deferredRegistration;
     private bool _isConfigDeferred;
 
@@ -266,10 +273,7 @@ internal sealed class Partition : IRangeOwner
             _context.OnLeadershipAbandoned(this);
     }
 
-    /// <summary>
-    /// Requests the repair that fetches the missing records. The registration is kept and applied again after the
-    /// repair, and this broker then leads.
-    /// </summary>
+    /// <summary>Requests the log end repair, and defers the registration, so that this broker leads after it.</summary>
     private void RequestLogEndRepair(PartitionRegistration registration, HostedLog hosted)
     {
         _deferredRegistration = registration;
@@ -278,8 +282,8 @@ internal sealed class Partition : IRangeOwner
     }
 
     /// <summary>
-    /// Makes the registration the current one. It first tries to get the writer lock, then to do without it, and then
-    /// waits for the lock again.
+    /// Makes the registration the current one, normally under the writer lock. If the lock is not free after a brief
+    /// wait, it applies the change without the lock where that is possible, and otherwise waits longer.
     /// </summary>
     /// <returns>False if the change needs the writer lock, and a hung write still holds it.</returns>
     private bool TrySetRegistration(
@@ -296,12 +300,7 @@ internal sealed class Partition : IRangeOwner
             if (!_awaitsLogEndRepair && TryApplyWithoutWriterLock(registration, hosted, out proposal))
                 return true;
 
-            // A deferred change is retried on the attached log. Attaching a log therefore cannot be deferred, and waits
-            // for the lock without a timeout.
-            var isNewLog = hosted != _hostedLog;
-            if (isNewLog)
-                hosted.Writer.Enter();
-            else if (!hosted.TryEnterWriterLock())
+            if (!TryWaitLongerForWriterLock(hosted))
                 return false;
         }
 
@@ -314,6 +313,20 @@ internal sealed class Partition : IRangeOwner
         {
             hosted.Writer.Exit();
         }
+    }
+
+    /// <summary>
+    /// Waits for the writer lock until its holder counts as hung. For a log that is not attached yet, it waits without
+    /// a timeout: that change cannot be deferred, because <see cref="ApplyDeferred"/> uses the attached log.
+    /// </summary>
+    private bool TryWaitLongerForWriterLock(HostedLog hosted)
+    {
+        var isAttached = hosted == _hostedLog;
+        if (isAttached)
+            return hosted.TryEnterWriterLock();
+
+        hosted.Writer.Enter();
+        return true;
     }
 
     /// <summary>
@@ -345,8 +358,7 @@ internal sealed class Partition : IRangeOwner
     }
 
     /// <summary>
-    /// Retries the config change or registration that had to wait for the writer lock or for a log end repair. Returns
-    /// true if the registration or this broker's role has changed.
+    /// Retries the deferred changes. Returns true if the registration or this broker's role has changed.
     /// </summary>
     public bool ApplyDeferred()
     {
@@ -355,12 +367,14 @@ internal sealed class Partition : IRangeOwner
         var (before, wasLeader) = (_registration, IsLeader);
         if (_isConfigDeferred)
             Configure(Topic.Policy);
+
         var isRepairRunning = _awaitsLogEndRepair && before is not null && NeedsLogEndRepair(before, hosted);
-        // While the repair runs and no newer registration has arrived, only schedule another retry.
-        if (isRepairRunning && ReferenceEquals(before, _deferredRegistration))
-            _context.OnChangeDeferred(this);
+        var isOnlyWaitingForRepair = isRepairRunning && ReferenceEquals(before, _deferredRegistration);
+        if (isOnlyWaitingForRepair)
+            _context.OnChangeDeferred(this); // There is no newer registration, so only schedule another retry.
         else if (_deferredRegistration is { } registration)
             Apply(registration, hosted);
+
         return !ReferenceEquals(before, _registration) || IsLeader != wasLeader;
     }
 
@@ -378,7 +392,7 @@ internal sealed class Partition : IRangeOwner
     /// Records that this elected replica has fetched all that the other replicas have beyond its log end. It may then
     /// lead in that epoch, unless its log still has a lost end.
     /// </summary>
-    public void MarkLogsCompared(LeaderEpoch epoch) => _logsComparedInEpoch = epoch.Value;
+    public void MarkLogEndRepaired(LeaderEpoch epoch) => _logEndRepairedInEpoch = epoch.Value;
 
     /// <summary>
     /// Whether this broker was elected but must first fetch what the other replicas have beyond its log end. That
@@ -389,8 +403,8 @@ internal sealed class Partition : IRangeOwner
     {
         // A recovery state other than 0 is RECOVERING, which follows an unclean election (KIP-704).
         var isRecovering = registration is { LeaderRecoveryState: not 0, Replicas.Length: > 1 };
-        var mustCompare = isRecovering && _logsComparedInEpoch != registration.LeaderEpoch.Value;
-        return registration.Leader == _context.Self.Value && (mustCompare || hosted.LostEnd is not null);
+        var isRecoveryPending = isRecovering && _logEndRepairedInEpoch != registration.LeaderEpoch.Value;
+        return registration.Leader == _context.Self.Value && (isRecoveryPending || hosted.LostEnd is not null);
     }
 
     private bool LeadsIn(PartitionRegistration registration) => IsElectedIn(registration) && !_awaitsLogEndRepair;
@@ -587,6 +601,7 @@ internal sealed class Partition : IRangeOwner
             if (expectedLogEnd is { } expected && expected != log.LogEndOffset)
                 return PartitionAppend.Refused(ErrorCode.OffsetOutOfRange);
 
+            // Mark the retries of refused batches, and the later batches that must not overtake them.
             _refusedBatches?.MarkRetriesAndSuccessors(batches, _context.NowMs);
             _lastAppendWasSmall = bytes <= SmallAppendBytesMax;
             WriteToLog(log, batches, epoch, origin);
@@ -808,8 +823,7 @@ internal sealed class Partition : IRangeOwner
 
     private void RememberBatchResults(Span<PendingBatch> batches)
     {
-        // Refusals are tracked only once there is one to remember. A batch that the log refused because its
-        // producer's earlier batch may be missing is such a case.
+        // The log refuses a batch whose producer's earlier batch may be missing. That refusal must be remembered too.
         if (RefusedBatches.AnyLacksPredecessor(batches))
             LazyInitializer.EnsureInitialized(ref _refusedBatches);
         _refusedBatches?.RecordResults(batches, ErrorCode.None, _context.NowMs);

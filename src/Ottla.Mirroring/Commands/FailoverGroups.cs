@@ -126,8 +126,9 @@ internal sealed class FailoverGroups(
         long logStartOffset
     )
     {
-        // The source's offset may cover input whose output was not copied, so it is only an upper bound. For example,
-        // with the local offset 80, the log start offset 90 and the source's offset 100, the result is 90.
+        // The group continues at its local offset, raised to the log start offset if that is higher. The source's
+        // offset is only an upper bound, because it may cover input whose output was not copied. For example, with the
+        // local offset 80, the log start offset 90 and the source's offset 100, the result is 90.
         var corrected = sourceOffset is { } upperBound
             ? SafePosition.Of(upperBound, localOffset, logStartOffset)
             : localOffset!.Value;

@@ -16,6 +16,10 @@ namespace Ottla.Mirroring.Copying;
 /// continuing would make the copy wrong, for example after the source's topic was recreated.
 /// </para>
 /// <para>
+/// Records that the source has deleted are held here until the copied group offsets have passed them, so that a group
+/// can still read them after a failover.
+/// </para>
+/// <para>
 /// When the partition's leader at the source changes, the fetchers of the old and the new leader can both deliver a
 /// response. `_appendLock` orders their appends, and a response for an outdated position is dropped. `_stateLock`
 /// guards the state machine separately, so that reading the status never waits for the disk.
@@ -87,7 +91,7 @@ internal sealed class MirrorLeaderPartition(
         if (current.State.IsPaused)
             SetWaiting("The source has not responded since the pause.");
         if (current.State.Stops?.TryGetValue(name.Partition, out var stop) == true)
-            UpdateStateMachine(copy => copy.StopFor(stop));
+            UpdateStateMachine(machine => machine.StopFor(stop));
     }
 
     /// <summary>
@@ -103,7 +107,7 @@ internal sealed class MirrorLeaderPartition(
         var sourceTopic = source.Topics.GetValueOrDefault(name.Topic);
         if (sourceTopic is null || sourceTopic.Error == ErrorCode.UnknownTopicOrPartition)
         {
-            UpdateStateMachine(copy => copy.StopFor(StopKind.Deleted));
+            UpdateStateMachine(machine => machine.StopFor(StopKind.Deleted));
             return null;
         }
 
@@ -116,7 +120,7 @@ internal sealed class MirrorLeaderPartition(
 
         if (!_topic.IsCopyOf(sourceTopic.Id))
         {
-            UpdateStateMachine(copy => copy.StopFor(StopKind.Recreated));
+            UpdateStateMachine(machine => machine.StopFor(StopKind.Recreated));
             return null;
         }
 
@@ -136,7 +140,7 @@ internal sealed class MirrorLeaderPartition(
         SetWaiting(reason);
     }
 
-    public void SetWaiting(string reason) => UpdateStateMachine(copy => copy.SetWaiting(reason));
+    public void SetWaiting(string reason) => UpdateStateMachine(machine => machine.SetWaiting(reason));
 
     /// <summary>
     /// Returns where the next fetch from that source broker starts. Null if the broker is not the leader, or if the
@@ -177,7 +181,7 @@ internal sealed class MirrorLeaderPartition(
             LastBatchesReceivedAt = host.Time.GetTimestamp();
         return DecideAndAppend(
             position,
-            copy => copy.OnFetched(response, replica.LogStart, host.NowMs),
+            machine => machine.OnFetched(response, replica.LogStart, host.NowMs),
             response.Batches.LastEpoch
         );
     }
@@ -189,14 +193,11 @@ internal sealed class MirrorLeaderPartition(
     public void OnOutOfRange(FetchPosition position, Offset start, Offset end) =>
         _ = DecideAndAppend(
             position,
-            copy => copy.OnOutOfRange(start, end, position.Leader.Epoch, _topic.State.Gaps ?? []),
+            machine => machine.OnOutOfRange(start, end, position.Leader.Epoch, _topic.State.Gaps ?? []),
             LeaderEpoch.None
         );
 
-    /// <summary>
-    /// The size of the records that this log still holds although the source has deleted them. A stopped or paused
-    /// partition counts as 0.
-    /// </summary>
+    /// <summary>The size of the held records. A stopped or paused partition counts as 0.</summary>
     public long HeldBytes()
     {
         lock (_stateLock)
@@ -206,10 +207,7 @@ internal sealed class MirrorLeaderPartition(
         }
     }
 
-    /// <summary>
-    /// Deletes the records that the source has deleted. Normally they are held until the copied group offsets have
-    /// passed them, so that a group can still read them after a failover.
-    /// </summary>
+    /// <summary>Deletes the held records now, even if a group may still need them.</summary>
     public void DropHeldRecords()
     {
         lock (_appendLock)
@@ -271,12 +269,12 @@ internal sealed class MirrorLeaderPartition(
     {
         // A failed append may have written some of its batches.
         var tailAfterFailure = result is { Error: not ErrorCode.None } ? replica.ReadTail() : null;
-        return UpdateStateMachine(copy =>
+        return UpdateStateMachine(machine =>
         {
             if (result is not null)
-                copy.OnAppended(result, sourceEpoch);
+                machine.OnAppended(result, sourceEpoch);
             if (tailAfterFailure is { } end)
-                copy.AdvanceAfterPartialAppend(end);
+                machine.AdvanceAfterPartialAppend(end);
         });
     }
 

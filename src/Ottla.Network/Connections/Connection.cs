@@ -29,6 +29,12 @@ namespace Ottla.Network.Connections;
 /// A single timer is set to the earliest deadline of the pending requests. While the peer throttles this client
 /// (KIP-219), nothing is sent, and those deadlines are extended so that the throttled requests do not time out.
 /// </para>
+/// <para>
+/// SASL logins are the exception to the request queue. No other request may be sent in the middle of a login, so the
+/// send loop itself performs it: whenever <see cref="SaslSession"/> reports that one is due, the loop runs it before
+/// the next queued request. A login is due once at the start, and again before the session expires (KIP-368). Its
+/// requests are written directly (<see cref="SendSaslRequest"/>), and do not count against <see cref="InFlightMax"/>.
+/// </para>
 /// </remarks>
 public sealed class Connection : IDisposable
 {
@@ -60,7 +66,8 @@ public sealed class Connection : IDisposable
     private readonly SemaphoreSlim _inFlightSlots = new(InFlightMax, InFlightMax);
     private readonly ITimer _timer;
 
-    // These are TimeProvider timestamps, and change under the lock.
+    // These are TimeProvider timestamps, and change under the lock: when the timer fires next, when the peer's throttle
+    // ends, and when the connection is closed if it stays without requests.
     private const long NoDeadline = long.MaxValue;
     private long _timerDeadline = NoDeadline;
     private long _throttledUntil;
@@ -129,8 +136,8 @@ public sealed class Connection : IDisposable
     public PeerVersions Versions { get; private set; } = PeerVersions.Unknown;
 
     /// <summary>
-    /// Where a caller continues after its response: inside the receive loop, on the polling thread once that has
-    /// handled all ready sockets (ResumesInTurn), or on the thread pool.
+    /// Where a caller continues after its response: inside the receive loop (Inline), on the polling thread once that
+    /// has handled all ready sockets (AfterPollIteration), or on the thread pool.
     /// </summary>
     private ContinuationMode CallerContinuationMode
     {
@@ -466,6 +473,7 @@ public sealed class Connection : IDisposable
             _isSendLoopRunning = true;
         }
 
+        // The first login of a new SaslSession is due at once, so the loop performs it as its next step.
         if (!wasSendLoopRunning)
             _ = RunSendLoop();
         try
@@ -565,33 +573,18 @@ public sealed class Connection : IDisposable
         return null;
     }
 
-    /// <summary>
-    /// Writes the queued frames in order. It also performs the SASL login and each reauthentication, so that no other
-    /// request is sent in the middle of one.
-    /// </summary>
+    /// <summary>Writes the queued frames in order, and logs in first whenever that is due.</summary>
     private async Task RunSendLoop()
     {
         try
         {
             while (true)
             {
-                RequestFrame? frame;
-                bool hasMore;
-                bool mustLogIn;
                 var throttle = new Deadline(_platform.Time, Volatile.Read(ref _throttledUntil));
                 if (!throttle.Passed)
                     await throttle.Pause(throttle.Left, CancellationToken.None).ConfigureAwait(false);
-                lock (_lock)
-                {
-                    frame = null;
-                    mustLogIn = _closeReason is null && _sasl is { IsLoginDue: true };
-                    var hasFrame = !mustLogIn && _outgoing.TryDequeue(out frame);
 
-                    // The loop ends if there is no work. The next Enqueue then starts a new one.
-                    _isSendLoopRunning = mustLogIn || hasFrame;
-                    hasMore = _outgoing.Count > 0;
-                }
-
+                var (mustLogIn, frame, hasMore) = TakeNextSendStep();
                 if (mustLogIn)
                 {
                     await _sasl!.Authenticate().ConfigureAwait(false);
@@ -613,6 +606,24 @@ public sealed class Connection : IDisposable
 #pragma warning restore CA1031
         {
             Abort(ToLinkError(exception));
+        }
+    }
+
+    /// <summary>
+    /// Chooses the send loop's next step: a login, or else the oldest queued frame. If there is neither, it marks the
+    /// loop as ended, so that the next <see cref="Enqueue"/> starts a new one.
+    /// </summary>
+    private (bool MustLogIn, RequestFrame? Frame, bool HasMoreFrames) TakeNextSendStep()
+    {
+        lock (_lock)
+        {
+            if (_closeReason is null && _sasl is { IsLoginDue: true })
+                return (MustLogIn: true, Frame: null, HasMoreFrames: false);
+            if (_outgoing.TryDequeue(out var frame))
+                return (MustLogIn: false, frame, HasMoreFrames: _outgoing.Count > 0);
+
+            _isSendLoopRunning = false;
+            return (MustLogIn: false, Frame: null, HasMoreFrames: false);
         }
     }
 
@@ -652,9 +663,9 @@ public sealed class Connection : IDisposable
             _inFlightSlots.Release();
         pending.Complete(frame, this);
 
-        // Only SASL requests hold no slot. A handshake does not show that the peer serves this client.
-        var isHandshake = pending.Key == ApiKey.ApiVersions || !pending.HoldsInFlightSlot;
-        if (isHandshake)
+        // ApiVersions and the login precede real requests, so they do not show that the peer serves this client.
+        var isSaslRequest = !pending.HoldsInFlightSlot;
+        if (pending.Key == ApiKey.ApiVersions || isSaslRequest)
             return;
         _hasServedRequest = true;
         _owner?.Answered();
@@ -716,26 +727,16 @@ public sealed class Connection : IDisposable
     /// </summary>
     private void CheckTimeouts()
     {
-        PendingRequest? expired = null;
+        PendingRequest? expired;
         lock (_lock)
         {
             _timerDeadline = NoDeadline;
             if (_closeReason is not null)
                 return;
             var now = _platform.Time.GetTimestamp();
-
-            // The idle deadline applies only while no request is in flight.
-            var nextDeadline = _inFlight.Count == 0 ? _idleDeadline : NoDeadline;
-            var isIdleTooLong = nextDeadline <= now;
-            foreach (var pending in _inFlight)
-            {
-                if (pending.Deadline <= now)
-                    expired ??= pending;
-                else
-                    nextDeadline = Math.Min(nextDeadline, pending.Deadline);
-            }
-
-            if (expired is null && !isIdleTooLong)
+            expired = FindExpiredRequest(now);
+            var nextDeadline = EarliestDeadline();
+            if (nextDeadline > now)
             {
                 if (nextDeadline != NoDeadline)
                     SetTimer(nextDeadline);
@@ -743,10 +744,38 @@ public sealed class Connection : IDisposable
             }
         }
 
+        // A deadline has passed. If it is not that of a request, it is the idle deadline.
         if (expired is null)
             CloseAsIdle();
         else
             AbortAfterTimeout(expired);
+    }
+
+    /// <summary>The oldest request whose deadline has passed, or null. The caller holds the lock.</summary>
+    private PendingRequest? FindExpiredRequest(long now)
+    {
+        foreach (var pending in _inFlight)
+        {
+            if (pending.Deadline <= now)
+                return pending;
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// The earliest deadline of the requests in flight, or the idle deadline if there are none. The caller holds the
+    /// lock.
+    /// </summary>
+    private long EarliestDeadline()
+    {
+        if (_inFlight.Count == 0)
+            return _idleDeadline;
+
+        var earliest = NoDeadline;
+        foreach (var pending in _inFlight)
+            earliest = Math.Min(earliest, pending.Deadline);
+        return earliest;
     }
 
     private void CloseAsIdle() =>

@@ -153,33 +153,50 @@ internal sealed class RegistrationApi(RegistryState state, RestRequest request, 
 
         if (submitted.IsContractOnly)
             return contract.MatchesStored(latest) ? latest : null;
-        var hasConfiguredContract =
-            !submitted.Settings.DefaultContract.IsAbsent || !submitted.Settings.OverrideContract.IsAbsent;
-
-        // With version -1, the client wants a new version unless the latest one already has this content.
         if (submitted.MustBeLatest)
-        {
-            var matchesAsSent = !hasConfiguredContract && submitted.Contract.MatchesStored(latest);
-            var hasSameContract = matchesAsSent || WouldBeStoredAs(contract, latest);
-            return hasSameContract && search.HasSubmittedSchema(latest) ? latest : null;
-        }
+            return MatchesLatest(submitted, search, contract, latest) ? latest : null;
 
-        if (!hasConfiguredContract)
+        // An ordinary request matches any version of the subject.
+        if (!HasConfiguredContract(submitted))
             return search.Find(submitted.Contract) ?? search.FindIgnoringOmittedParts();
-        // A `confluent:version` property that was only inherited from the latest version must not prevent a match.
+
+        // The configured parts are stored with a version, so search for the effective contract. A `confluent:version`
+        // property that it has only inherited from the latest version must not prevent a match.
         var inheritsVersionProperty = contract.VersionProperty != submitted.Contract.VersionProperty;
         return search.Find(inheritsVersionProperty ? contract.WithoutVersionProperty() : contract);
     }
+
+    /// <summary>
+    /// With version -1, the client wants a new version unless the latest one already has this content.
+    /// </summary>
+    private static bool MatchesLatest(
+        SubmittedSchema submitted,
+        VersionSearch search,
+        DataContract contract,
+        SchemaVersion latest
+    )
+    {
+        var matchesAsSent = !HasConfiguredContract(submitted) && submitted.Contract.MatchesStored(latest);
+        var hasSameContract = matchesAsSent || WouldBeStoredAs(contract, latest);
+        return hasSameContract && search.HasSubmittedSchema(latest);
+    }
+
+    /// <summary>Whether the subject's configuration has default or overriding metadata or rules.</summary>
+    private static bool HasConfiguredContract(SubmittedSchema submitted) =>
+        !submitted.Settings.DefaultContract.IsAbsent || !submitted.Settings.OverrideContract.IsAbsent;
 
     /// <summary>Whether the contract, with the version's number added to its metadata, is that version's own.</summary>
     private static bool WouldBeStoredAs(DataContract contract, SchemaVersion version) =>
         contract.WithVersionProperty(version.Version).IsSameAs(DataContract.Of(version.Content));
 
     /// <summary>
-    /// An explicit version number acts as a compare-and-set, so a second request for the same number must normally
-    /// fail, even with the same content. The stored version is returned only if the request also has its ID, or if it
-    /// was not created by a compare-and-set. Otherwise the result is null.
+    /// Returns the version with the requested number if it counts as this registration, or else null.
     /// </summary>
+    /// <remarks>
+    /// An explicit version number acts as a compare-and-set: of two clients that register version 3, the second must
+    /// fail, even with the same content. There are two exceptions: the request also has the stored version's ID, or the
+    /// stored version was not created by a compare-and-set.
+    /// </remarks>
     private SchemaVersion? FindRegisteredWithNumber(SubmittedSchema submitted, VersionSearch search, int versionNumber)
     {
         var stored = state.Find(submitted.Subject, versionNumber);

@@ -15,16 +15,24 @@ internal sealed record LoadedState(RegistryState State, Uuid TopicId, long EndOf
     /// Whether this state is from the same topic as the chunk, and includes everything up to the chunk's high
     /// watermark.
     /// </summary>
-    public bool Covers(TopicChunk end) => TopicId == end.TopicId && EndOffset >= end.HighWatermark;
+    public bool Covers(TopicChunk chunk) => TopicId == chunk.TopicId && EndOffset >= chunk.HighWatermark;
 }
 
 /// <summary>
 /// Keeps this node's copy of the registry up to date with the leader's committed records. Thread-safe.
 /// </summary>
 /// <remarks>
+/// <para>
 /// It reads `_schemas` in chunks of record batches when a request needs it, and has no thread or timer, so an unused
-/// registry costs nothing. Callers that wait at the same time share one read. A state that is being loaded from offset
-/// 0 is not published until it is complete.
+/// registry costs nothing. Reads run one at a time. At most one more is queued, and all callers that arrive meanwhile
+/// share it.
+/// </para>
+/// <para>
+/// A read is normally incremental: it adds the new records to the published state (<see cref="Current"/>). A full load
+/// instead fills an empty state from offset 0, and publishes it only when it is complete, so that readers keep using
+/// the old one meanwhile. The first read is a full load, and a read turns into one if it cannot continue from its state
+/// (<see cref="ApplyChunk"/>).
+/// </para>
 /// </remarks>
 internal sealed partial class SchemaTopicReader(
     ISchemaTopic topic,
@@ -34,7 +42,7 @@ internal sealed partial class SchemaTopicReader(
 )
 {
     /// <summary>
-    /// During a load from offset 0, the first chunks up to this total size stay in memory, and the versions refer to
+    /// During a full load, the first chunks up to this total size stay in memory, and the schema versions refer to
     /// slices of them instead of copies. That halves the allocations of the load.
     /// </summary>
     /// <remarks>
@@ -50,9 +58,7 @@ internal sealed partial class SchemaTopicReader(
     private readonly SparseLog _skipWarningThrottle = new(time, TimeSpan.FromSeconds(10));
     private Task<LoadedState>? _newestRead;
 
-    /// <summary>
-    /// Whether the newest read is still waiting to start. Reads run one at a time, and at most one waits.
-    /// </summary>
+    /// <summary>Whether the newest read is still waiting to start.</summary>
     private bool _isNewestReadQueued;
     private volatile LoadedState? _current;
     private long _newestReadRequestedAt;
@@ -133,11 +139,6 @@ internal sealed partial class SchemaTopicReader(
     }
 
     /// <summary>Waits for the previous read, and then replays the topic up to the high watermark.</summary>
-    /// <remarks>
-    /// An incremental read adds new records to the published state. A full load starts at offset 0 with an empty state,
-    /// and publishes it only at the end. An incremental read turns into a full load if the topic was recreated or
-    /// truncated, or if compaction has removed records that were not read here.
-    /// </remarks>
     private async Task<LoadedState> ReadAfter(Task previous)
     {
         // Always yield, because the caller holds the lock. A failure of the previous read concerns only its own
@@ -147,50 +148,59 @@ internal sealed partial class SchemaTopicReader(
             _isNewestReadQueued = false;
         var loaded = _current ?? new LoadedState(new RegistryState(), Uuid.Zero, EndOffset: 0);
         var isFullLoad = loaded.EndOffset == 0;
-        var bytesRead = 0L;
+        var fullLoadBytes = 0L;
         while (true)
         {
             var chunk = await ReadChunk(loaded.EndOffset).ConfigureAwait(false);
             if (isFullLoad)
-                bytesRead += chunk.Batches.Length;
-            var retainsChunk = isFullLoad && bytesRead <= _retainedChunkBytesMax;
-            var wasRecreated = loaded.EndOffset > 0 && chunk.TopicId != loaded.TopicId;
-            var wasTruncated = loaded.EndOffset > 0 && chunk.Next < loaded.EndOffset;
-            if (wasRecreated)
-                LogDeleted(log);
+                fullLoadBytes += chunk.Batches.Length;
+            var retainsChunk = isFullLoad && fullLoadBytes <= _retainedChunkBytesMax;
 
-            // A load from the start fills a new state, so that readers keep using the old one meanwhile.
-            if (loaded.EndOffset == 0)
-                loaded = loaded with { State = new RegistryState() };
-            var mustReload = wasRecreated || wasTruncated;
-            if (!mustReload)
+            var advanced = ApplyChunk(loaded, chunk, isFullLoad, retainsChunk);
+            if (advanced is null)
             {
-                var replayedCount = Replay(loaded, chunk.Batches, retainsChunk);
-                var offsetCount = chunk.Next - loaded.EndOffset;
-
-                // A gap means that compaction removed records that were not read here, and one of them may have been a
-                // tombstone for a version that is in this state. A full load starts empty, so gaps do not affect it.
-                var hasGap = replayedCount != offsetCount;
-                mustReload = hasGap && !isFullLoad;
-            }
-
-            if (mustReload)
-            {
+                // Start over with a full load.
                 loaded = loaded with { EndOffset = 0 };
                 isFullLoad = true;
                 continue;
             }
 
-            loaded = new LoadedState(loaded.State, chunk.TopicId, chunk.Next);
+            loaded = advanced;
             Limit?.SetUsedBytes(loaded.State.Bytes);
             var isCaughtUp = chunk.Next >= chunk.HighWatermark;
-            // An incremental read publishes each chunk's progress. A load from the start is published only when
-            // complete.
             if (isCaughtUp || !isFullLoad)
                 _current = loaded;
             if (isCaughtUp)
                 return loaded;
         }
+    }
+
+    /// <summary>
+    /// Replays a chunk, and returns the state with its new end offset. Returns null if the chunk does not continue the
+    /// state, because the topic was recreated, truncated, or compacted beyond the state's end offset.
+    /// </summary>
+    private LoadedState? ApplyChunk(LoadedState loaded, TopicChunk chunk, bool isFullLoad, bool retainsChunk)
+    {
+        var wasRecreated = loaded.EndOffset > 0 && chunk.TopicId != loaded.TopicId;
+        var wasTruncated = loaded.EndOffset > 0 && chunk.Next < loaded.EndOffset;
+        if (wasRecreated)
+            LogDeleted(log);
+        if (wasRecreated || wasTruncated)
+            return null;
+
+        var beginsFullLoad = loaded.EndOffset == 0;
+        if (beginsFullLoad)
+            loaded = loaded with { State = new RegistryState() };
+        var replayedCount = Replay(loaded, chunk.Batches, retainsChunk);
+
+        // A gap means that compaction removed records that were not read here, and one of them may have been a
+        // tombstone for a version that is in this state. A full load starts empty, so gaps do not affect it.
+        var offsetCount = chunk.Next - loaded.EndOffset;
+        var hasGap = replayedCount != offsetCount;
+        if (hasGap && !isFullLoad)
+            return null;
+
+        return new LoadedState(loaded.State, chunk.TopicId, EndOffset: chunk.Next);
     }
 
     private async Task<TopicChunk> ReadChunk(long from)

@@ -172,10 +172,12 @@ internal sealed partial class ControllerChannel : IDisposable
         link?.Dispose();
     }
 
-    /// <summary>
-    /// Makes one attempt, in process if this node is the controller and otherwise over the network. An attempt that is
-    /// abandoned because another controller became active is reported as a timeout.
-    /// </summary>
+    /// <summary>Makes one attempt, in process if this node is the controller and otherwise over the network.</summary>
+    /// <remarks>
+    /// If another controller becomes active first, the attempt is abandoned and reported as a timeout. With
+    /// <see cref="FailsOverAtOnce"/>, that happens immediately. Without it, a remote attempt first gets
+    /// <see cref="FormerLeaderGraceMs"/> to complete, and an in-process attempt is never abandoned.
+    /// </remarks>
     private async ValueTask<(TResponse? Response, LinkError? Error)> SendOnce<TRequest, TResponse>(
         ActiveControllerLocation controller,
         Api<TRequest, TResponse> api,
@@ -187,10 +189,9 @@ internal sealed partial class ControllerChannel : IDisposable
         where TResponse : class, IResponse<TResponse>
     {
         var local = controller.IsSelf ? _localController : null;
-        // Unless this channel fails over at once, an in-process call is simply awaited, whatever happens to the
-        // leadership.
         if (local is not null && !FailsOverAtOnce)
             return await local.Send(api, buildRequest, _options.ClientId).ConfigureAwait(false);
+
         var remainingMs = Math.Clamp(deadline.LeftMs, 1, AttemptTimeoutMs);
         using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var attempt = local is not null
@@ -206,13 +207,15 @@ internal sealed partial class ControllerChannel : IDisposable
             currentController = _activeController.Current;
         }
 
-        // If the attempt is still pending, another controller is active. Abandon it, after a grace period if allowed.
+        // If the attempt is still pending, another controller is active.
         if (!attempt.IsCompleted && !FailsOverAtOnce)
-            await Task.WhenAny(
-                    attempt,
-                    Task.Delay(TimeSpan.FromMilliseconds(FormerLeaderGraceMs), _platform.Time, linkedCancellation.Token)
-                )
-                .ConfigureAwait(false);
+        {
+            var grace = TimeSpan.FromMilliseconds(FormerLeaderGraceMs);
+            var graceElapsed = Task.Delay(grace, _platform.Time, linkedCancellation.Token);
+            await Task.WhenAny(attempt, graceElapsed).ConfigureAwait(false);
+        }
+
+        // Abandon the attempt. The catch block below turns that into a timeout.
         if (!attempt.IsCompleted)
             await linkedCancellation.CancelAsync().ConfigureAwait(false);
         try

@@ -13,9 +13,16 @@ namespace Ottla.Broker.Replication.Following;
 /// fetcher calls:
 /// </para>
 /// <list type="number">
-/// <item><see cref="BuildNextFetch"/>, which leaves out the partitions that are delayed or stopped.</item>
+/// <item><see cref="BuildNextFetch"/>, which includes the partitions that can be fetched now.</item>
 /// <item><see cref="HandleFetchResponse"/>, which queues an append or a truncation for each partition.</item>
 /// <item><see cref="HandleOutcome"/> for each applied command, which sets the partition's next fetch offset.</item>
+/// </list>
+/// <para>A followed partition is left out of fetches while it is:</para>
+/// <list type="bullet">
+/// <item>Delayed until a given time, by a backoff or a replication throttle.</item>
+/// <item>Suspended: delayed without an end time, while its command runs on another thread.</item>
+/// <item>Out of range, until the truncation that <see cref="HandleLeaderOffsets"/> chooses has been applied.</item>
+/// <item>Stopped by a fenced epoch, a role change or an offline log, until the next <see cref="Follow"/>.</item>
 /// </list>
 /// <para>
 /// It uses a fetch session (KIP-227), so the cost of a round depends on the partitions that changed and not on their
@@ -32,7 +39,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     private const int InitialSessionEpoch = 0;
     private const int NoSessionId = 0;
 
-    /// <summary>The end of a suspended partition's pause: never, until <see cref="Resume"/> is called.</summary>
+    /// <summary>The end of a suspended partition's delay: never, until <see cref="Resume"/> is called.</summary>
     private const long UntilResumed = long.MaxValue;
 
     /// <summary>
@@ -114,7 +121,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     /// </summary>
     public FetchRequest? BuildNextFetch(long nowMs)
     {
-        ResumeDuePartitions(nowMs);
+        EndExpiredDelays(nowMs);
         var isFullFetch = _sessionEpoch == InitialSessionEpoch;
         var request = new FetchRequest
         {
@@ -183,7 +190,8 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     {
         if (response.ErrorCode != ErrorCode.None)
         {
-            // After any top-level error, such as an unknown session or a wrong session epoch, send a full fetch.
+            // After any top-level error, such as a wrong session epoch, send a full fetch. It keeps the old session ID,
+            // so that the leader closes that session, unless the leader does not know the ID.
             if (response.ErrorCode == ErrorCode.FetchSessionIdNotFound)
                 _sessionId = NoSessionId;
             _sessionEpoch = InitialSessionEpoch;
@@ -260,7 +268,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
 
     /// <summary>
     /// Ends a suspension. The partition is fetched again from the given time on, unless something else has replaced its
-    /// pause meanwhile.
+    /// delay meanwhile.
     /// </summary>
     public void Resume(in FollowerCommand command, long notBeforeMs)
     {
@@ -296,9 +304,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 MarkChanged(partition);
                 break;
             case ErrorCode.KafkaStorageError or ErrorCode.NotLeaderOrFollower:
-
-                // The local log is offline, or this broker's role has changed. Only a new call of Follow resumes
-                // fetching.
+                // The local log is offline, or this broker's role has changed.
                 partition.Stop();
                 MarkChanged(partition);
                 break;
@@ -498,7 +504,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         _toForget.Clear();
     }
 
-    private void ResumeDuePartitions(long nowMs)
+    private void EndExpiredDelays(long nowMs)
     {
         for (var i = _delayed.Count - 1; i >= 0; i--)
         {

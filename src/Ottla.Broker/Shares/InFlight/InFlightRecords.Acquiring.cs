@@ -22,8 +22,17 @@ internal readonly record struct BatchOffsets(long First, long Last, bool IsAbort
 
 // This part of a share partition's state machine chooses and locks the records for a ShareFetch (KIP-932). The caller
 // gets the offsets to read from NextRangeToRead, reads those batch headers from the log, and passes them to Acquire.
-// New records are delivered only within the in-flight window, whose size is share.partition.max.record.locks. A hole is
-// a run of offsets without records, for example after compaction.
+// Acquire first collects offsets in a Selection, and then locks them.
+//
+// The partition's state (_ranges) is a list of InFlightRange: consecutive offsets with the same delivery state. An
+// AcquiredRange is an entry of the response: consecutive offsets with the same delivery count. A hole is a run of
+// offsets without records, for example after compaction.
+//
+// Three limits bound an acquisition:
+// - The member's record limit.
+// - For new records, the in-flight window, whose size is share.partition.max.record.locks.
+// - For records that have failed repeatedly, a reduced size, so that a record that always fails does not use up the
+//   deliveries of its neighbors.
 internal sealed partial class InFlightRecords
 {
     /// <summary>
@@ -286,10 +295,9 @@ internal sealed partial class InFlightRecords
         }
 
         /// <summary>
-        /// Returns the reduced delivery size for records that have failed repeatedly, or null if they need none. This
-        /// keeps a record that always fails from using up the deliveries of its neighbors. After half of the delivery
-        /// limit, each delivery takes half as many records as the previous delivery, and the last takes a single
-        /// record. For example, with a limit of 5, the sizes are 100, 100, 100, 50 and 1.
+        /// Returns the reduced delivery size for records that have failed repeatedly, or null if they need none. After
+        /// half of the delivery limit, each delivery takes half as many records as the previous delivery, and the last
+        /// takes a single record. For example, with a limit of 5, the sizes are 100, 100, 100, 50 and 1.
         /// </summary>
         private readonly int? ReducedDeliverySize(in InFlightRange range)
         {

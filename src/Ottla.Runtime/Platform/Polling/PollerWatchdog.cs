@@ -33,7 +33,8 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
     private int _primaryCpuClock;
 
     /// <summary>
-    /// The CPU time of former primaries, minus the current primary's CPU time when it became the primary.
+    /// Added to the primary's CPU clock, so that the total continues when another thread becomes the primary. If former
+    /// primaries have used 10 s, and the new primary's clock already reads 3 s, this is 7 s.
     /// </summary>
     private long _cpuOffsetNanoseconds;
     private long _cpuAtLastCheck;
@@ -114,16 +115,27 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
         while (!_stopping)
         {
             _workStarted.WaitOne();
-            do
-            {
-                Thread.Sleep(PeriodMs);
-            } while (!_stopping && Check());
+            CheckUntilIdle();
+        }
+    }
+
+    private void CheckUntilIdle()
+    {
+        while (true)
+        {
+            Thread.Sleep(PeriodMs);
+            if (_stopping)
+                return;
+
+            var isAnyThreadActive = Check();
+            if (!isAnyThreadActive && TryMarkAsleep())
+                return;
         }
     }
 
     /// <summary>
-    /// Compares each thread's progress with the previous check, and reports blocked threads and overload. Returns false
-    /// if all threads were idle, so that the watchdog can sleep until the next turn.
+    /// Compares each thread's progress with the previous check, and reports blocked threads and overload. Returns
+    /// whether any thread has been active since that check.
     /// </summary>
     private bool Check()
     {
@@ -150,11 +162,7 @@ internal sealed class PollerWatchdog(Action onOverloaded, Action<PollingThread> 
 
         if (isOverloaded)
             onOverloaded();
-        if (isActive)
-            return true;
-
-        var isAsleep = TryMarkAsleep();
-        return !isAsleep;
+        return isActive;
     }
 
     /// <summary>
