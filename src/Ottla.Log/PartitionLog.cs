@@ -509,9 +509,9 @@ public sealed class PartitionLog
     {
         if (upTo > LogEndOffset)
             return ErrorCode.OffsetOutOfRange;
-        // Startup keeps the records below a checkpointed log start offset that it cannot confirm, in case the
-        // checkpoint is wrong. This request proves that they may be deleted, even if it does not advance the log start
-        // offset.
+        // If startup suspected that the checkpointed log start offset is too high, it has kept the records below that
+        // offset. This request confirms that those below upTo may be deleted, so it counts even if it does not advance
+        // the log start offset.
         LogRetention.ConfirmDeletedBelow(_state, upTo.Value);
         if (upTo <= LogStartOffset)
             return ErrorCode.None;

@@ -22,6 +22,10 @@ namespace Ottla.Client.Admin;
 /// It reads only up to the end offsets that it found when it started, so a record that fails again meanwhile is not
 /// sent back twice. Any writer of the dead-letter topic can forge a letter, so originals are read and written only in
 /// partitions that the group consumes.
+/// <para>
+/// A record may fit into its topic only when compressed. Records are first sent uncompressed, and one that is too large
+/// for that is sent with zstd by a second producer. If it is still too large, it is skipped.
+/// </para>
 /// </remarks>
 internal sealed class DeadLetterRedrive(
     AdminClient admin,
@@ -37,8 +41,8 @@ internal sealed class DeadLetterRedrive(
     private const int SkipReasonsMax = 10;
 
     /// <summary>
-    /// After a record above this size, the run waits for its delivery before it sends the next record. If the broker
-    /// rejects the record as too large, it can then be resent with compression without changing the order.
+    /// A record above this size may have to be resent with compression. The run waits for its delivery before it sends
+    /// the next record, so that such a resend does not change the order.
     /// </summary>
     private const int PipelinedBytesMax = 64 << 10;
 
@@ -219,10 +223,7 @@ internal sealed class DeadLetterRedrive(
             await AwaitDeliveries(pendingSends, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Waits for the deliveries and empties the list. A record that is too large is sent again with compression, and
-    /// skipped if that fails too.
-    /// </summary>
+    /// <summary>Waits for the deliveries, compresses the records that were too large, and empties the list.</summary>
     private async Task AwaitDeliveries(List<PendingSend> pendingSends, CancellationToken cancellation)
     {
         foreach (var (letter, record, delivery) in pendingSends)

@@ -17,8 +17,8 @@ namespace Ottla.Broker.Coordination.Offsets;
 internal sealed class OffsetStore
 {
     /// <summary>
-    /// An update of an offset with metadata up to this length, such as that of Kafka Streams, is exempt from the memory
-    /// limit.
+    /// The longest offset metadata that counts as short, such as that of Kafka Streams. See
+    /// <see cref="BytesToReserveFor"/>.
     /// </summary>
     private const int ShortMetadataChars = 64;
 
@@ -75,21 +75,27 @@ internal sealed class OffsetStore
             : Enumerable.Empty<(string, int)>();
 
     /// <summary>
-    /// Returns the bytes that a commit must reserve against the memory limit: the full size for a new offset, and only
-    /// the growth of long metadata for an update.
+    /// Returns the bytes that a commit must reserve against the limit on the memory of all offsets. A new offset needs
+    /// its full size. An update needs nothing if its metadata is short, and otherwise as much as the metadata grows.
     /// </summary>
     public long BytesToReserveFor(string group, string topic, int partition, string metadata, ProducerId producer)
     {
+        if (FindReplacedOffset(group, topic, partition, producer) is { } replaced)
+            return metadata.Length <= ShortMetadataChars ? 0 : SizeOf(metadata) - SizeOf(replaced.Metadata);
+
         var isTransactional = producer != ProducerId.None;
-        // A transactional commit counts as an update of the committed offset, or of this producer's pending one. If
-        // only other producers have a pending offset for the partition, it counts as new.
-        var replaced =
-            isTransactional && HasPending(group, topic, partition)
-                ? _pendingByProducer.GetValueOrDefault(producer)?.GetValueOrDefault((group, topic, partition))
-                : Find(group, topic, partition);
-        if (replaced is null)
-            return isTransactional ? PendingSizeOf(group, metadata) : SizeOf(metadata);
-        return metadata.Length <= ShortMetadataChars ? 0 : SizeOf(metadata) - SizeOf(replaced.Metadata);
+        return isTransactional ? PendingSizeOf(group, metadata) : SizeOf(metadata);
+    }
+
+    /// <summary>Returns the offset that a commit counts as updating, or null if the commit counts as new.</summary>
+    private OffsetAndMetadata? FindReplacedOffset(string group, string topic, int partition, ProducerId producer)
+    {
+        var isTransactional = producer != ProducerId.None;
+        if (!isTransactional || !HasPending(group, topic, partition))
+            return Find(group, topic, partition);
+
+        // Only this producer's own pending offset is replaced. Those of other producers stay in memory beside it.
+        return _pendingByProducer.GetValueOrDefault(producer)?.GetValueOrDefault((group, topic, partition));
     }
 
     public void Replay(Offset recordOffset, ProducerId producer, OffsetCommitKey key, OffsetCommitValue? value)

@@ -18,7 +18,8 @@ namespace Ottla.Broker.Coordination.Transactions;
 /// <para>
 /// A producer epoch is a 16-bit number. The highest value, 32767 (<see cref="Transaction.ReservedFencingEpoch"/>), is
 /// reserved so that the coordinator can always fence a producer. At 32766 a producer's epochs are exhausted, and its
-/// next bump gives it a new producer ID with epoch 0.
+/// next bump gives it a new producer ID with epoch 0. The producer learns that ID from the EndTxn response, but the
+/// transaction keeps the old ID until its markers are written.
 /// </para>
 /// </remarks>
 internal sealed class EndTransactionOperations(
@@ -74,7 +75,8 @@ internal sealed class EndTransactionOperations(
             return;
         }
 
-        if (ResponseIfNothingToEnd(request, transaction, isRetry) is not { } response)
+        var responseWithoutChange = ResponseIfNothingToEnd(request, transaction, isRetry);
+        if (responseWithoutChange is not { } response)
         {
             // The normal case: there is a transaction to end.
             PrepareAndRespond(request, transaction, newProducerId, reply, decision);
@@ -211,11 +213,12 @@ internal sealed class EndTransactionOperations(
             return false;
         if (request.Producer == transaction.Producer)
             return request.Epoch + 1 == transaction.Epoch;
-        // The first attempt exhausted the epochs, and the completed transaction has moved to a new producer ID.
-        return request.Producer == transaction.PreviousProducer
-            && request.Epoch == Transaction.ExhaustedEpoch
-            && transaction.Epoch == 0
-            && !transaction.Status.IsPrepared();
+
+        // A different ID is a retry only if the first attempt exhausted the epochs. For example, the request has ID 7
+        // and epoch 32766, and the completed transaction has moved on to ID 8 and epoch 0.
+        var hasExhaustedPreviousId =
+            request.Producer == transaction.PreviousProducer && request.Epoch == Transaction.ExhaustedEpoch;
+        return hasExhaustedPreviousId && transaction.Epoch == 0 && !transaction.Status.IsPrepared();
     }
 
     /// <summary>Returns the response if no state change is needed, or null if there is a transaction to end.</summary>

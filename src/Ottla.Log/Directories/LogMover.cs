@@ -8,13 +8,26 @@ namespace Ottla.Log.Directories;
 
 /// <summary>Moves logs to another directory of the same node (AlterReplicaLogDirs, KIP-113).</summary>
 /// <remarks>
-/// A future replica in a `-future` directory copies the log batch by batch, like a follower, while appends continue.
-/// Once it has caught up, the last records are copied under the writer lock, the copy gets the final name, and only
-/// then is the original renamed to `-delete`. A crash in between leaves two logs, of which startup keeps one.
 /// <para>
 /// A <see cref="HostedLog"/> is the node's entry for a partition. Its <c>Place</c> is the current log with its log
-/// directory, its <c>Future</c> is the same pair for the future replica (the copy), and <c>Writer</c> is its writer
-/// lock. Another thread can cancel a move at any time by clearing <c>Future</c>.
+/// directory, its <c>Future</c> is the same pair for the future replica, and <c>Writer</c> is its writer lock. The
+/// future replica's log is called the copy. A move has three stages:
+/// </para>
+/// <list type="number">
+/// <item><see cref="Begin"/> creates an empty copy in a `-future` directory.</item>
+/// <item>
+/// <see cref="AdvanceMoves"/> appends the log's batches to the copy in chunks, like a follower, while the log still
+/// accepts appends. Before each chunk, it applies the log's truncations to the copy.
+/// </item>
+/// <item>
+/// When little is left, <see cref="CatchUpAndSwap"/> copies the rest under the writer lock. The copy gets the final
+/// name, and only then is the original renamed to `-delete`. A crash in between leaves two logs, of which startup keeps
+/// one.
+/// </item>
+/// </list>
+/// <para>
+/// Another thread can cancel a move at any time by clearing <c>Future</c>, so each step checks it again. A step that
+/// fails is repeated by a later call of <see cref="AdvanceMoves"/>, unless the failure has ended the move.
 /// </para>
 /// </remarks>
 internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoints checkpoints)
@@ -64,11 +77,14 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
         }
     }
 
-    /// <summary>Continues a move whose copy was found at startup.</summary>
+    /// <summary>
+    /// Continues a move whose copy was found at startup. It starts from scratch if the copy was damaged, or if the log
+    /// may have been compacted.
+    /// </summary>
     /// <remarks>
-    /// While the future replica's disk was offline, compaction may have removed tombstones and markers from the current
-    /// log that the future replica has not copied yet. Apache Kafka, which may have used the directory, keeps no record
-    /// of such removals. So the move restarts from scratch for any log that may have been compacted.
+    /// While the copy's disk was offline, compaction may have removed a tombstone or marker that was not copied yet.
+    /// The copy would then keep the deleted or aborted record forever. That cannot be ruled out, because Apache Kafka,
+    /// which may have used the directory, keeps no record of such removals.
     /// </remarks>
     public void Resume(HostedLog movingLog)
     {
@@ -76,11 +92,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             return;
 
         var (copy, targetDirectory) = future;
-        var mayBeCompacted =
-            movingLog.Log.Settings.Compact
-            || movingLog.Log.State.TombstoneRemovalsOrNull is not null
-            || movingLog.Directory.CleanerOffsets.Find(movingLog.Partition) is not null;
-        var mustRestart = mayBeCompacted || copy.Integrity.WasDamaged;
+        var mustRestart = MayHaveBeenCompacted(movingLog) || copy.Integrity.WasDamaged;
         if (mustRestart)
         {
             var hasRestarted = HostedDirectories.TryRun(targetDirectory, $"copying {movingLog.Partition}", _ =>
@@ -98,6 +110,15 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     }
 
     /// <summary>
+    /// Whether the cleanup policy allows compaction now, or an earlier compaction has left a trace: a history of
+    /// removed tombstones, or an entry in the cleaner checkpoint.
+    /// </summary>
+    private static bool MayHaveBeenCompacted(HostedLog movingLog) =>
+        movingLog.Log.Settings.Compact
+        || movingLog.Log.State.TombstoneRemovalsOrNull is not null
+        || movingLog.Directory.CleanerOffsets.Find(movingLog.Partition) is not null;
+
+    /// <summary>
     /// Creates the future replica outside the writer lock, because it is not shared yet and may need an fsync.
     /// </summary>
     private ErrorCode CreateFutureReplica(HostedLog movingLog, LogDirectory targetDirectory)
@@ -113,16 +134,16 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             var path = targetDirectory.PathOf(
                 directories.NewPartitionDirectoryName(log.Partition, DirectoryKind.Future)
             );
-            var future = PartitionLog.Create(targetDirectory.Context, path, log.Partition, log.TopicId, log.Settings);
+            var copy = PartitionLog.Create(targetDirectory.Context, path, log.Partition, log.TopicId, log.Settings);
 
             // A new log starts at offset 0, but the copy must start where the local records do.
             if (log.LocalLogStartOffset > Offset.Zero)
-                RestartFutureReplica(movingLog, future);
+                RestartFutureReplica(movingLog, copy);
             targetDirectory.ScheduleFolderFlush(path);
             targetDirectory.AdjustPartitionCount(+1);
             lock (movingLog.Writer)
             {
-                movingLog.Future = new LogPlace(future, targetDirectory);
+                movingLog.Future = new LogPlace(copy, targetDirectory);
                 var isDeleted = directories.Logs.Find(movingLog.Partition) != movingLog;
                 if (isDeleted)
                     Cancel(movingLog);
@@ -178,7 +199,10 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
         return hasMore;
     }
 
-    /// <summary>Copies one chunk, or completes the move. Returns true if there is more to copy.</summary>
+    /// <summary>
+    /// Copies one chunk, or tries to complete the move. Returns true if another chunk can be copied at once, and false
+    /// if the move has ended or must wait for a later call.
+    /// </summary>
     private bool AdvanceMove(HostedLog movingLog)
     {
         if (movingLog.Future is not { } future)
@@ -194,8 +218,9 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
         if (isFarBehind)
             return CopyChunk(movingLog, future) > 0;
 
-        // Flush most of the copy before taking the writer lock.
-        TryStep(movingLog, future, future.Directory, () => future.Log.Flush());
+        // Flush most of the copy now, so that the flush under the writer lock is short. That second flush decides
+        // whether the swap happens, so the result of this one is not needed.
+        _ = TryStep(movingLog, future, future.Directory, () => future.Log.Flush());
         CatchUpAndSwap(movingLog, future);
         return false;
     }
@@ -219,7 +244,8 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
                 copiedBytes = CopyChunk(movingLog, future);
             } while (copiedBytes > 0);
 
-            if (future.Log.LogEndOffset != original.Log.LogEndOffset)
+            var hasCaughtUp = future.Log.LogEndOffset == original.Log.LogEndOffset;
+            if (!hasCaughtUp)
                 return;
 
             var isPromoted = PromoteFutureReplica(movingLog, future);
@@ -343,12 +369,13 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     }
 
     /// <summary>
-    /// Runs a step of a move in one of its two directories. Returns false if the step has failed or the move has ended.
+    /// Runs a step of a move. An I/O error counts as a fault of <paramref name="accessedDirectory"/>, which is the
+    /// move's source or target. Returns false if the step has failed or the move has ended.
     /// </summary>
-    private static bool TryStep(HostedLog movingLog, LogPlace copy, LogDirectory directory, Action step)
+    private static bool TryStep(HostedLog movingLog, LogPlace future, LogDirectory accessedDirectory, Action step)
     {
-        var hasSucceeded = HostedDirectories.TryRun(directory, $"copying {movingLog.Partition}", Run);
-        var isStillMoving = movingLog.Future == copy;
+        var hasSucceeded = HostedDirectories.TryRun(accessedDirectory, $"copying {movingLog.Partition}", Run);
+        var isStillMoving = movingLog.Future == future;
         return hasSucceeded && isStillMoving;
 
         void Run(LogDirectory _)
@@ -357,7 +384,7 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
             {
                 step();
             }
-            catch (IOException) when (movingLog.Future != copy)
+            catch (IOException) when (movingLog.Future != future)
             {
                 // A cancellation or a deletion has renamed the files meanwhile, which is no fault of the disk.
             }
@@ -380,9 +407,9 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
     }
 
     /// <summary>
-    /// The log may have been discarded and fetched again from its leader. Afterwards it can have the same epochs and
-    /// offsets as before but different records, which a comparison of epochs would miss. RefetchCount counts these
-    /// events, and the copy keeps the count that it has last seen.
+    /// Restarts the copy if this replica has discarded its log and fetched it again from the leader. The log can then
+    /// have the same epochs and offsets as before but different records, which a comparison of epochs would miss.
+    /// RefetchCount counts these events, and the copy keeps the count that it has last seen.
     /// </summary>
     private static void RestartIfLogWasRefetched(HostedLog movingLog, PartitionLog log, PartitionLog copy)
     {

@@ -47,12 +47,15 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     );
     private long _usedAtLastRecount;
 
+    /// <summary>Runs the periodic check if it is due, and keeps the exemption of replayed producers current.</summary>
     public void Tick()
     {
-        var isDue = _checkSchedule.IsDue(directories.Context.NowMs);
-        if (isDue)
+        var isCheckDue = _checkSchedule.IsDue(directories.Context.NowMs);
+        if (isCheckDue)
         {
             EvictIdleProducers();
+
+            // These two clean up after earlier evictions.
             RollLogsWithManyRemovedProducers();
             RemoveExpiredFences();
         }
@@ -61,7 +64,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
             return;
         var changeSinceRecount = Math.Abs(limit.UsedItems - _usedAtLastRecount);
         var hasUsageChangedMuch = changeSinceRecount * 100 >= limit.MaxItems * RecountPercent;
-        if (isDue || hasUsageChangedMuch)
+        if (isCheckDue || hasUsageChangedMuch)
             ExemptOldReplayedProducers(limit);
     }
 

@@ -9,13 +9,25 @@ namespace Ottla.Log.Recovery;
 /// the log should have.
 /// </summary>
 /// <remarks>
-/// <para>Three sources show what the log should have:</para>
+/// <para>
+/// Three sources show what the log should have. The constructor merges them into the expected segments:
+/// </para>
 /// <list type="bullet">
-/// <item>The clean shutdown record, which has the folder's files at the last clean shutdown.</item>
-/// <item>The segment list, a file with the offsets and sizes of the flushed, closed segments.</item>
-/// <item>The start file, an empty file whose name has the first segment's base offset.</item>
+/// <item>
+/// The clean shutdown record has the folder's files at the last clean shutdown. If there is one, it decides which
+/// closed segments are expected, unless the folder has since been replaced with another replica's.
+/// </item>
+/// <item>
+/// The segment list is a file that describes the flushed, closed segments. It decides if that record does not, and
+/// otherwise only adds checksums and known damage.
+/// </item>
+/// <item>
+/// The start file is an empty file whose name has the first segment's base offset. It tells lost first segments from
+/// those that retention has deleted.
+/// </item>
 /// </list>
 /// <para>
+/// <see cref="Reconcile"/> then runs before the log's crash recovery, and <see cref="FinishAfterRecovery"/> after it.
 /// A missing segment is replaced by an empty placeholder that is marked as damaged, so that its records are fetched
 /// from another replica and readers do not skip them silently. If the partition has no other replica, missing first
 /// segments are reported as lost at once. Segments that are missing at the end are left to ordinary replication.
@@ -51,10 +63,11 @@ internal sealed class SegmentInventory
 
         // The segment list is not current if Apache Kafka has used the directory since, because Kafka does not update
         // it.
-        if (checkpointed.IsSegmentListCurrent && HadStartFile(found))
-            LoadSegmentList(found);
+        if (checkpointed.IsSegmentListCurrent && ShouldHaveStartFile(found))
+            LoadSegmentListAndStartFile(found);
         else
             DeleteStaleListAndStartFile(found);
+
         // Only compaction writes the cleaner checkpoint and the removal file. The gaps that it leaves are not damage.
         var wasCompacted = checkpointed.CleanedUpTo > 0 || found.HasRemovalFile;
         log.Integrity.HasOffsetGaps |= wasCompacted;
@@ -74,25 +87,26 @@ internal sealed class SegmentInventory
     /// <param name="verifyFrom">Flushed segments that end after this offset are read too.</param>
     public Segment[] Reconcile(Segment[] found, long verifyFrom)
     {
+        // Of the active segment, only the transaction index is compared, because only closed segments are expected.
         if (_activeSegmentAtShutdown is { } active && active.BaseOffset == found[^1].BaseOffset)
             NoteIfTransactionIndexIsShort(found[^1], active.TransactionIndexBytes);
         if (!HasAnythingToCompare(found))
             return found;
 
         var segments = found.ToDictionary(segment => segment.BaseOffset);
-        foreach (var listed in ExpectedClosedSegments(found))
+        foreach (var expected in ExpectedClosedSegments(found))
         {
-            FlushedSegmentsEnd = listed.End.NextOffset;
-            if (segments.TryGetValue(listed.BaseOffset, out var segment))
-                CompareAndMarkDamage(segment, listed, mustVerify: FlushedSegmentsEnd > verifyFrom);
-            else if (listed.BaseOffset < found[0].BaseOffset && !_log.Integrity.HasOtherReplicas)
-                ReportLoss(listed);
+            FlushedSegmentsEnd = expected.End.NextOffset;
+            if (segments.TryGetValue(expected.BaseOffset, out var segment))
+                CompareAndMarkDamage(segment, expected, mustVerify: FlushedSegmentsEnd > verifyFrom);
+            else if (expected.BaseOffset < found[0].BaseOffset && !_log.Integrity.HasOtherReplicas)
+                ReportLoss(expected);
             else
-                segments[listed.BaseOffset] = CreatePlaceholder(listed);
+                segments[expected.BaseOffset] = CreatePlaceholder(expected);
         }
 
-        // Crash recovery may truncate the last segment. Add an empty one after the listed segments, so that no listed
-        // segment is truncated.
+        // Crash recovery may truncate the last segment. If that is an expected one, which was flushed, protect it by
+        // adding an empty segment after it.
         if (FlushedSegmentsEnd > found[^1].BaseOffset)
             segments[FlushedSegmentsEnd] = CreateEmpty(FlushedSegmentsEnd);
         Segment[] all = [.. segments.Values.OrderBy(segment => segment.BaseOffset)];
@@ -136,6 +150,8 @@ internal sealed class SegmentInventory
 
     private void UpdateStartFileAndSegmentList(LogIntegrity integrity)
     {
+        // An undamaged log whose only segment starts at offset 0 has nothing to record, unless it already has a start
+        // file.
         var needsList =
             integrity.StartFileOffset is not null || integrity.WasDamaged || _log.ActiveSegment.BaseOffset > 0;
         if (!needsList || integrity.SegmentListStore is not { } listStore)
@@ -151,10 +167,10 @@ internal sealed class SegmentInventory
     }
 
     /// <summary>
-    /// Whether the log had a start file. Every log with a segment list or a first offset above 0 gets one, so a missing
-    /// one was deleted externally.
+    /// Whether the log has a start file, or had one that was deleted externally. Every log with a segment list or a
+    /// first offset above 0 gets one.
     /// </summary>
-    private static bool HadStartFile(DirectoryContents found)
+    private static bool ShouldHaveStartFile(DirectoryContents found)
     {
         if (found.StartFileOffset is not null)
             return true;
@@ -185,7 +201,7 @@ internal sealed class SegmentInventory
     }
 
     /// <summary>Adds what the segment list and the start file show to the expected segments.</summary>
-    private void LoadSegmentList(DirectoryContents found)
+    private void LoadSegmentListAndStartFile(DirectoryContents found)
     {
         var listStore = _log.Integrity.SegmentListStore!;
         var segmentList = listStore.Load(found.StartFileOffset);
@@ -199,24 +215,34 @@ internal sealed class SegmentInventory
         _log.Integrity.HasOffsetGaps = segmentList.HasGaps;
         _log.Integrity.UnindexedAbortRange = segmentList.UnindexedAbortRange;
 
-        // If the folder matches its own list but not the clean shutdown record, it was copied here from another
-        // replica, and that record does not apply to it.
-        var wasCopiedHere =
-            HasCleanShutdownRecord && MatchesOwnSegmentList(segmentList, found) && !MatchesCleanShutdownRecord(found);
-        if (wasCopiedHere)
-        {
-            _expectedByBaseOffset.Clear();
-            _activeSegmentAtShutdown = null;
-        }
+        DiscardShutdownRecordIfFolderWasReplaced(segmentList, found);
+        ExpectListedSegments(segmentList);
+    }
 
+    /// <summary>
+    /// If the folder matches its own segment list but not the clean shutdown record, it was copied here from another
+    /// replica, and that record does not apply to it.
+    /// </summary>
+    private void DiscardShutdownRecordIfFolderWasReplaced(SegmentListFile segmentList, DirectoryContents found)
+    {
+        var wasReplaced =
+            HasCleanShutdownRecord && MatchesOwnSegmentList(segmentList, found) && !MatchesCleanShutdownRecord(found);
+        if (!wasReplaced)
+            return;
+        _expectedByBaseOffset.Clear();
+        _activeSegmentAtShutdown = null;
+    }
+
+    /// <summary>
+    /// The list can be older than the clean shutdown record. If there is such a record, only the entries that agree
+    /// with it count.
+    /// </summary>
+    private void ExpectListedSegments(SegmentListFile segmentList)
+    {
         foreach (var listed in segmentList.Segments)
         {
-            // The list can be older than the clean shutdown record. If there is such a record, only entries that agree
-            // with it count.
-            var isCurrent =
-                !HasCleanShutdownRecord
-                || _expectedByBaseOffset.GetValueOrDefault(listed.BaseOffset)?.End == listed.End;
-            if (isCurrent)
+            var agreesWithRecord = _expectedByBaseOffset.GetValueOrDefault(listed.BaseOffset)?.End == listed.End;
+            if (!HasCleanShutdownRecord || agreesWithRecord)
                 _expectedByBaseOffset[listed.BaseOffset] = listed;
         }
     }
@@ -311,9 +337,8 @@ internal sealed class SegmentInventory
             .. found.Select(segment => segment.BaseOffset).Union(expected.Select(listed => listed.BaseOffset)).Order(),
         ];
 
-        // A segment must begin at the log's start and at the end of each listed segment. If none does, one was lost
-        // before it was listed. Its size and its aborts are unknown, so it is assumed to have had a transaction index.
-        const int unknownTransactionIndexBytes = int.MaxValue;
+        // A segment must begin at the log's start and at the end of each expected segment. If none does, one was lost
+        // before any source recorded it.
         var requiredBaseOffsets = expected.ConvertAll(listed => listed.End.NextOffset);
         if (start < knownBaseOffsets[0])
             requiredBaseOffsets.Add(start);
@@ -331,6 +356,8 @@ internal sealed class SegmentInventory
             if (nextIndex >= knownBaseOffsets.Length)
                 continue;
 
+            // Its size and its aborts are unknown, so it is assumed to have had a transaction index.
+            const int unknownTransactionIndexBytes = int.MaxValue;
             var end = new SegmentEnd(knownBaseOffsets[nextIndex], Bytes: 0);
             unlisted.Add(new ListedSegment(baseOffset, end, unknownTransactionIndexBytes));
         }
@@ -348,31 +375,34 @@ internal sealed class SegmentInventory
         return last > listed.BaseOffset && last < listed.End.NextOffset;
     }
 
-    private void CompareAndMarkDamage(Segment segment, ListedSegment listed, bool mustVerify)
+    /// <summary>Marks the damage in a segment that exists on disk.</summary>
+    /// <param name="mustVerify">Whether to read its batches even if it has the expected size.</param>
+    private void CompareAndMarkDamage(Segment segment, ListedSegment expected, bool mustVerify)
     {
         // The file is longer than expected: a repair was interrupted before it stored the list, or the file was
         // restored by hand or padded. The background scrubber must verify it.
-        if (segment.Bytes > listed.End.Bytes)
+        if (segment.Bytes > expected.End.Bytes)
         {
             segment.RequestScrub();
             return;
         }
 
-        NoteIfTransactionIndexIsShort(segment, listed.TransactionIndexBytes);
-        var isShort = segment.Bytes < listed.End.Bytes;
+        NoteIfTransactionIndexIsShort(segment, expected.TransactionIndexBytes);
+        var isShort = segment.Bytes < expected.End.Bytes;
+        var hasRecordedDamage = expected.Damage.Length > 0;
 
         // Give the segment its expected size, so that the scan reports the missing bytes as damage.
-        segment.PublishEnd(listed.End);
-        var needsScan = isShort || (mustVerify && listed.Damage.Length == 0);
-        var damage = needsScan ? FindDamage(segment) : listed.Damage;
+        segment.PublishEnd(expected.End);
+        var needsScan = isShort || (mustVerify && !hasRecordedDamage);
+        var damage = needsScan ? FindDamage(segment) : expected.Damage;
 
         // The digest is a checksum of the batch headers, against which the scrubber verifies the segment.
-        segment.Digest = listed.Digest;
+        segment.Digest = expected.Digest;
         if (damage.Length > 0)
             _log.Integrity.SetDamage(segment, damage);
 
         // Verify recorded damage again, because the operator may have replaced the file with a good one.
-        if (listed.Damage.Length > 0)
+        if (hasRecordedDamage)
             segment.RequestScrub();
     }
 

@@ -143,14 +143,18 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         if (isStillOpenInSnapshot)
             return Outcome.EndsAfterGap;
 
-        // The transaction has ended, and no index lists it as aborted. So it was committed, unless the indexes between
-        // the gap and the snapshot are incomplete.
-        var hasLostIndexes =
-            log.Integrity.UnindexedAbortRange is { } unknown
-            && unknown.To > gapStart
-            && unknown.FirstSegmentBaseOffset < snapshot.Offset;
-        return hasLostIndexes ? Outcome.Unknown : Outcome.Committed;
+        // The transaction has ended, and no index lists it as aborted. If the indexes are complete, it committed.
+        return MayLackAbortsBefore(snapshot) ? Outcome.Unknown : Outcome.Committed;
     }
+
+    /// <summary>
+    /// Whether the transaction indexes may lack an abort between the gap's start and the snapshot. The log's
+    /// <c>UnindexedAbortRange</c> holds the offsets whose aborts may be missing from those indexes.
+    /// </summary>
+    private bool MayLackAbortsBefore(LaterSnapshot snapshot) =>
+        log.Integrity.UnindexedAbortRange is { } unindexed
+        && unindexed.To > gapStart
+        && unindexed.FirstSegmentBaseOffset < snapshot.Offset;
 
     /// <summary>
     /// Loads the first producer snapshot after the gap. Returns null if there is none, or if it may have been built
@@ -158,8 +162,7 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
     /// </summary>
     private LaterSnapshot? FindLaterSnapshot()
     {
-        // UnindexedAbortRange holds the offsets whose aborts may be missing from the transaction indexes. It has no end
-        // if the producer state was rebuilt without the damaged batches.
+        // UnindexedAbortRange has no end if the producer state was rebuilt without the damaged batches.
         var isProducerStateIncomplete = log.Integrity.UnindexedAbortRange?.To == long.MaxValue;
         if (isProducerStateIncomplete)
             return null;

@@ -18,9 +18,23 @@ namespace Ottla.Log.Scrubbing;
 /// Either could bring deleted or aborted records back, which is why equality must be proven.
 /// <para>
 /// The range has the offsets <c>From</c> up to the exclusive <c>To</c>, and takes <c>Bytes</c> bytes from
-/// <c>Position</c> in the local file. The log's <c>HasOffsetGaps</c> means that it is known to have been compacted, and
-/// <c>MayHaveOffsetGaps</c> is also true if its cleanup policy merely allows that. A filler batch
-/// (<see cref="GapBatch"/>) has no records, and stands in for lost offsets.
+/// <c>Position</c> in the local file. While the batches arrive, the class collects two kinds of evidence, which
+/// <see cref="IsProvenEqual"/> weighs:
+/// </para>
+/// <list type="bullet">
+/// <item>
+/// Matching headers. Damage often leaves the batch headers in the local file readable. If each copied batch has the
+/// base offset and CRC of the header at its place, it is the lost batch.
+/// </item>
+/// <item>
+/// No compaction. If the copy has every record of the range, the donor has removed none. It must also be known that
+/// this log had removed none: either the copy has exactly the range's size, or the log was never compacted.
+/// </item>
+/// </list>
+/// <para>
+/// The log's <c>HasOffsetGaps</c> means that it is known to have been compacted, and <c>MayHaveOffsetGaps</c> is also
+/// true if its cleanup policy merely allows that. A filler batch (<see cref="GapBatch"/>) has no records, and stands in
+/// for offsets that no replica has.
 /// </para>
 /// </remarks>
 /// <param name="damagedFile">
@@ -29,14 +43,10 @@ namespace Ottla.Log.Scrubbing;
 /// </param>
 internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? damagedFile, long logStart)
 {
-    /// <summary>
-    /// Whether the donor's batches so far show no sign of compaction: no missing offsets, and no removed records.
-    /// </summary>
-    private bool _isCopyUncompacted = true;
+    /// <summary>Whether a batch so far has shown that the donor's log or this one was compacted in the range.</summary>
+    private bool _hasSeenCompaction;
 
-    /// <summary>
-    /// Whether every copied batch had the same base offset and CRC as the header at its place in the damaged file.
-    /// </summary>
+    /// <summary>Whether every batch so far has matched the header at its place in the damaged file.</summary>
     private bool _matchesLocalHeaders = true;
 
     /// <summary>The offset after the last batch or gap that was processed; -1 before the first.</summary>
@@ -62,10 +72,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
     /// </summary>
     public bool IsComplete => NextOffset >= range.To || (CanCompareSizes && CopiedBytes >= range.Bytes);
 
-    /// <summary>
-    /// Whether the copy is known to equal the lost batches, because it matches their surviving headers or compaction
-    /// can be ruled out.
-    /// </summary>
+    /// <summary>Whether the copy is known to equal the lost batches.</summary>
     public bool IsProvenEqual
     {
         get
@@ -73,8 +80,9 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
             // The range is below the log start offset, so there is nothing to copy.
             if (range.To <= logStart)
                 return true;
-            // Without compaction on either side, the donor has the same batches as this log had.
-            var wasNeverCompacted = _isCopyUncompacted && !log.Integrity.HasOffsetGaps;
+
+            // If positions in the copy and in the local file do not correspond, neither headers nor sizes are evidence.
+            var wasNeverCompacted = !_hasSeenCompaction && !log.Integrity.HasOffsetGaps;
             if (!CanCompareSizes)
                 return wasNeverCompacted;
 
@@ -85,18 +93,20 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
             var coversAllOffsets = NextOffset == range.To;
             if (CopiedBytes == range.Bytes)
             {
-                var hasEveryRecord = _isCopyUncompacted && coversAllOffsets;
+                var hasEveryRecord = !_hasSeenCompaction && coversAllOffsets;
                 return _matchesLocalHeaders || hasEveryRecord;
             }
 
-            // A smaller copy can be right, because the damage may have added bytes to the local file.
+            // A smaller copy can be right, because the damage may have added bytes to the local file. Its size does not
+            // show that it is complete, so its offsets must.
             return coversAllOffsets && (_matchesLocalHeaders || wasNeverCompacted);
         }
     }
 
     /// <summary>
-    /// Whether the copy should have the byte size of the damaged range. That is not so if the range's size is unknown
-    /// (0), if its first records are below the log start offset and are not copied, or if the copy has filler batches.
+    /// Whether the copy should line up with the damaged range byte for byte. That is not so if there is no local file
+    /// to compare with, if the range's size is unknown (0), if its first records are below the log start offset and are
+    /// not copied, or if the copy has filler batches.
     /// </summary>
     private bool CanCompareSizes =>
         damagedFile is not null && range.Bytes > 0 && range.From >= logStart && !HasFillerBatches;
@@ -124,7 +134,7 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
             if (!ContinuesCopy(header))
                 return;
 
-            AppendBatch(header, batch, output);
+            CopyOrSkipBatch(header, batch, output);
         }
     }
 
@@ -137,37 +147,43 @@ internal sealed class RangeCopy(LogState log, DamagedRange range, IStorageFile? 
         HasFillerBatches = true;
     }
 
-    private void AppendBatch(in BatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
+    /// <summary>Copies the donor's next batch, unless the damaged range did not contain it.</summary>
+    private void CopyOrSkipBatch(in BatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
     {
         var wasCompactedByDonor = VerifyingScanner.HasRecordsRemovedByCompaction(header) || SkipsOffsets(header);
         if (wasCompactedByDonor)
-            _isCopyUncompacted = false;
+            _hasSeenCompaction = true;
         _processedEndOffset = header.NextOffset.Value;
-        var localHeader = ReadLocalHeader();
-        var wasCompactedLocally = WasRemovedByLocalCompaction(header, localHeader);
 
         // A batch beyond the range shows that the donor's compaction has removed the rest of the range.
         var isBeyondRange = header.BaseOffset.Value >= range.To;
-        if (wasCompactedLocally || isBeyondRange)
+        var localHeader = ReadLocalHeader();
+        if (WasRemovedByLocalCompaction(header, localHeader) || isBeyondRange)
         {
-            _isCopyUncompacted = false;
+            _hasSeenCompaction = true;
             return;
         }
 
-        var matchesLocalHeader = localHeader?.BaseOffset == header.BaseOffset && localHeader?.Crc == header.Crc;
-        if (!matchesLocalHeader)
-            _matchesLocalHeaders = false;
-        // The donor has a filler batch where this log had something else, so the donor has lost those records too.
-        var isFillerBatch = GapHeader.Matches(header);
-        if (isFillerBatch && !_matchesLocalHeaders)
-            HasFillerBatches = true;
+        CompareWithLocalHeader(header, localHeader);
         output.Write(batch);
         CopiedBytes += header.SizeInBytes;
     }
 
+    private void CompareWithLocalHeader(in BatchHeader donorHeader, BatchHeader? localHeader)
+    {
+        var isSameBatch = localHeader?.BaseOffset == donorHeader.BaseOffset && localHeader?.Crc == donorHeader.Crc;
+        if (!isSameBatch)
+            _matchesLocalHeaders = false;
+
+        // A filler batch that this log had too is an exact copy. Any other means that the donor has lost those records.
+        var isFillerBatch = GapHeader.Matches(donorHeader);
+        if (isFillerBatch && !_matchesLocalHeaders)
+            HasFillerBatches = true;
+    }
+
     /// <summary>
-    /// Whether local compaction had removed the donor's batch, so that it must not be copied. That is the case if the
-    /// local header at its place belongs to a later batch of the range.
+    /// Whether local compaction had removed the donor's batch, so that it must not be copied. For example, the donor's
+    /// batch has the offsets 10 to 19, but the local header at its place begins at 20, still within the range.
     /// </summary>
     private bool WasRemovedByLocalCompaction(in BatchHeader donorHeader, BatchHeader? localHeader)
     {

@@ -228,19 +228,28 @@ internal sealed class SegmentVerifier : IDisposable
         if (HasUnlocatableDamage(ranges))
             return [DamagedRange.Covering(_segment.BaseOffset, _end, DamageKind.Corrupt)];
 
-        // Keep a known trailing range of unknown size. It has no bytes in the file, so the scan cannot find it.
-        if (_segment.DamagedRanges is [.., var lastKnown])
-        {
-            var isMissingTail = lastKnown.Bytes == 0 && lastKnown.From == _scanner.NextOffset;
-            if (isMissingTail)
-                return [.. ranges, lastKnown];
-        }
+        if (FindRecordedMissingTail() is { } missingTail)
+            return [.. ranges, missingTail];
+
         // Offset gaps between valid batches show that the log was compacted.
         if (ranges.Count == 0 && _scanner.HasSeenGaps)
             integrity.HasOffsetGaps = true;
+
+        // Only compaction may leave a segment whose batches end before its end offset.
         var reachesEndOffset = Math.Max(_scanner.NextOffset, _log.LocalLogStartOffset) >= _end.NextOffset;
         var mayBeCompacted = integrity.MayHaveOffsetGaps || _scanner.HasSeenGaps;
         return reachesEndOffset || mayBeCompacted ? ranges : HandleMissingTail(ranges);
+    }
+
+    /// <summary>
+    /// Returns the offsets after the last batch if they are already recorded as missing. Such a range has no bytes in
+    /// the file, so the scan cannot find it again.
+    /// </summary>
+    private DamagedRange? FindRecordedMissingTail()
+    {
+        if (_segment.DamagedRanges is not [.., var last])
+            return null;
+        return last.Bytes == 0 && last.From == _scanner.NextOffset ? last : null;
     }
 
     /// <summary>Whether the scan cannot show which batches are damaged, so that all count as corrupt.</summary>

@@ -64,6 +64,7 @@ public sealed partial class MetadataLog : IDisposable
         _snapshotFiles.DeleteLeftovers();
         _snapshotList = _snapshotFiles.List();
         Bootstrap = ReadBootstrap(logDirectory);
+
         // Always recover the log from the latest snapshot on, as if after a crash.
         var snapshotEnd = LatestSnapshot?.EndOffset ?? Offset.Zero;
         _log = PartitionLog.Open(
@@ -76,6 +77,12 @@ public sealed partial class MetadataLog : IDisposable
             recoveryPoint: snapshotEnd,
             cleanShutdown: false
         );
+        AlignLogWithSnapshot(snapshotEnd);
+    }
+
+    /// <summary>Ensures that the log continues the latest snapshot without a gap.</summary>
+    private void AlignLogWithSnapshot(Offset snapshotEnd)
+    {
         // A snapshot ahead of the log came from another node, or the log's tail was lost. The log restarts at the
         // snapshot's end.
         if (snapshotEnd > _log.LogEndOffset)
@@ -148,6 +155,7 @@ public sealed partial class MetadataLog : IDisposable
     internal LoadedMetadata Load(SharedLists lists)
     {
         var committed = LoadSnapshot(lists);
+        // Fork returns an independent replay at the same position.
         var fullReplay = committed.Fork();
         BytesSinceSnapshot = ReplayUpTo(fullReplay, LogEndOffset);
         var voters = fullReplay.LastVoters is { } recorded

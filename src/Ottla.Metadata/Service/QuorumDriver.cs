@@ -27,6 +27,11 @@ namespace Ottla.Metadata.Service;
 /// Flushes run one at a time on a separate loop, so all appends during one flush share the next. An observer does not
 /// flush, because it can fetch lost records again.
 /// </para>
+/// <para>
+/// Corrupt files are repaired in one of two ways. A leader that finds them while serving a fetch replaces them with a
+/// new snapshot (<see cref="ReplaceDamagedFiles"/>). Records that were found corrupt at startup are fetched again from
+/// the leader. After each step, <see cref="ReportCompletedRepairs"/> checks whether either repair has finished.
+/// </para>
 /// </remarks>
 internal sealed class QuorumDriver : IDisposable
 {

@@ -69,6 +69,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
                 ErrorCode.RequestTimedOut,
                 "Request timed out waiting for leader to establish HWM and fence previous voter changes"
             );
+        // With kraft.version 0 the voters are static. They can only report their details, and upgrade the version.
         if (core.Voters.KRaftVersion == 0)
         {
             if (request is QuorumRequest.UpdateVoter or QuorumRequest.RaiseKRaftVersion)
@@ -101,6 +102,7 @@ internal sealed class VoterChangeHandler(QuorumCore core)
     private void HandleAddVoter(long requestId, QuorumRequest.AddVoter add)
     {
         var hasValidKey = add.Voter.Id.Value >= 0 && !add.Voter.DirectoryId.IsZero;
+        // EndpointOf falls back to another listener's endpoint, so the listener name needs its own check.
         var endpoint = add.Voter.EndpointOf(core.Local.Listener);
         if (!hasValidKey || endpoint is null || !HasLocalListener(add.Voter))
         {

@@ -8,6 +8,11 @@ namespace Ottla.Schemas.Protobuf;
 /// Prints a parsed .proto file in one fixed layout, without comments. Messages keep their order, because Confluent's
 /// wire format identifies a record's message type by its index in the file.
 /// </summary>
+/// <remarks>
+/// A map or group field also defines a nested message, its inline type, which is printed as part of that field. So
+/// fields and nested messages are interleaved: before such a field, the messages that precede its inline type are
+/// printed. <see cref="NestedMessageQueue"/> tracks which messages are still to be printed.
+/// </remarks>
 /// <param name="file">The file. To be normalized, it must have its type names resolved.</param>
 /// <param name="normalize">Sorts imports, options and fields, and writes full type names.</param>
 internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
@@ -89,10 +94,8 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
             .GroupBy(field => field.Oneof ?? (ProtoElement)field);
         foreach (var fields in fieldsByOneof)
         {
-            // A map or group field also defines a nested message. To keep its index, the messages before it are written
-            // first.
-            foreach (var type in fields.Select(nested.DefinedBy).OfType<ProtoMessage>())
-                WriteMessages(nested, upTo: type);
+            foreach (var inlineType in fields.Select(nested.DefinedBy).OfType<ProtoMessage>())
+                WriteMessages(nested, upTo: inlineType);
             if (fields.Key is ProtoField field)
                 WriteField(field, nested.DefinedBy(field));
             else
@@ -106,8 +109,8 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
     }
 
     /// <summary>
-    /// Writes the nested messages that were not written yet. One that an ordinary map or group field defines is
-    /// skipped, because it is written with that field.
+    /// Writes the nested messages that were not written yet. An inline type is skipped, because its field writes it.
+    /// The exception is a group that is an extension: it is written here with its field, to keep its index.
     /// </summary>
     private void WriteMessages(NestedMessageQueue nested, ProtoMessage? upTo = null)
     {

@@ -39,8 +39,7 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
     private CopyAttempt? _attempt;
 
     /// <summary>
-    /// The number and size of the closed local segments that still wait for a remote copy that
-    /// allows replicas to delete the local segment.
+    /// The number and size of the closed local segments that have no usable remote copy yet, for metrics.
     /// </summary>
     public static (int Segments, long Bytes) CopyLag(PartitionLog log, RemoteSegmentList remote)
     {
@@ -104,11 +103,12 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         var firstAbove = Search.FirstAbove(local.Epochs, local.BaseOffset, static entry => entry.StartOffset.Value);
         var epochs = local.Epochs[Math.Max(0, firstAbove - 1)..];
 
-        // The first epoch must cover every retained record, so its start is lowered to the log start offset if
-        // necessary, but never below the segment's base offset. For example, in a segment at 100 of a log that starts
-        // at 0, an epoch from 80 or from 120 is listed from 100.
-        var earliestStart = Math.Min(epochs[0].StartOffset.Value, logStart);
-        epochs[0] = epochs[0] with { StartOffset = new Offset(Math.Max(local.BaseOffset, earliestStart)) };
+        // The first epoch must cover every retained record, so it starts no later than the log. But it must not start
+        // before the segment. For example, in a segment at 100 of a log that starts at 0, an epoch from 80 or from 120
+        // is listed from 100.
+        var atMostLogStart = Math.Min(epochs[0].StartOffset.Value, logStart);
+        var withinSegment = Math.Max(local.BaseOffset, atMostLogStart);
+        epochs[0] = epochs[0] with { StartOffset = new Offset(withinSegment) };
         return epochs;
     }
 
@@ -127,15 +127,15 @@ internal sealed class SegmentCopier(LeaderContext context, PartitionKey key, Top
         if (endsAfterLastStableOffset)
             return false;
 
-        return HasCopyLagPassed(settings, segments, index);
+        return HasCopyDelayPassed(settings, segments, index);
     }
 
     /// <summary>
-    /// Whether the configured copy lag allows copying a closed segment. With a time lag of 0, it is copied at once.
-    /// Otherwise it waits until enough newer bytes follow it, or until it is old enough. A negative lag turns that
-    /// trigger off.
+    /// Whether the topic's configured delay, <c>CopyLagMs</c> and <c>CopyLagBytes</c>, allows copying a closed segment.
+    /// With a time of 0, it is copied at once. Otherwise it waits until enough newer bytes follow it, or until it is
+    /// old enough. A negative value turns that trigger off.
     /// </summary>
-    private bool HasCopyLagPassed(LogSettings settings, Segment[] segments, int index)
+    private bool HasCopyDelayPassed(LogSettings settings, Segment[] segments, int index)
     {
         if (settings.CopyLagMs == 0)
             return true;

@@ -146,8 +146,8 @@ internal static class SegmentBlocks
         var hasGaps = false;
         var isFirstBlock = range.Position == 0;
 
-        // A block that was derived from the offset index must have the batch that its entry names. The first block has
-        // no entry.
+        // In a block that was derived from the offset index, range.Offset comes from an index entry, and is the last
+        // offset of one of the block's batches. The first block has no entry.
         var matchesIndexEntry = isFirstBlock;
         var reader = new BatchReader(bytes, checkCrc: !hasChecksum);
         while (reader.Next())

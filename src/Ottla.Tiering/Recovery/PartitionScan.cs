@@ -70,6 +70,8 @@ internal sealed class PartitionScan(
             .ToList();
         var recoverable = new List<RemoteSegment>();
         var skipped = new List<string>();
+
+        // Step 1: read the manifests of the segments whose records may be lost.
         var candidates = FindRecoveryCandidates(known, FindGaps(listedAndPresent, remoteOnly));
         foreach (var chunk in candidates.Chunk(ConcurrentReads))
         {
@@ -88,11 +90,11 @@ internal sealed class PartitionScan(
             }
         }
 
-        // Expired segments are not recovered: brokers would delete them immediately, and they may be the last copy of
-        // records that an operator still needs.
+        // Step 2: leave out the expired segments. Brokers would delete them immediately, and they may be the last copy
+        // of records that an operator still needs.
         var expiredCount = recoverable.RemoveAll(segment => segment.NextOffset <= remoteOnly.From);
 
-        // Only a segment that overlaps another one is downloaded and verified in full.
+        // Step 3: download and verify the segments that overlap another one.
         var segmentsToVerify = recoverable
             .Intersect(FindOverlappingSegments([.. listedAndPresent, .. recoverable]))
             .ToArray();
@@ -110,6 +112,7 @@ internal sealed class PartitionScan(
             }
         }
 
+        // Step 4: find the offsets that still have no segment.
         var remainingGaps = FindGaps([.. listedAndPresent, .. recoverable], remoteOnly);
         return new ScanResult(recoverable, skipped, expiredCount, remainingGaps);
     }
@@ -157,7 +160,7 @@ internal sealed class PartitionScan(
     /// </summary>
     private IEnumerable<ObjectKeys> FindRecoveryCandidates(RemoteSegmentList known, List<OffsetRange> gaps)
     {
-        var needNoRecovery = known.All.Where(segment => !HasLostFinishedRecord(segment));
+        var correctlyListed = known.All.Where(segment => !HasLostFinishedRecord(segment));
 
         // A segment's objects differ only in their extension, so each yields the same keys. Except returns those only
         // once.
@@ -165,7 +168,7 @@ internal sealed class PartitionScan(
             .Keys.Order(StringComparer.Ordinal)
             .Select(static name => new ObjectKeys(Path.ChangeExtension(name, extension: null)))
             .Where(keys => _objectSizes.ContainsKey(keys.Log) || _objectSizes.ContainsKey(keys.Manifest));
-        return segmentsInStore.Except(needNoRecovery.Select(KeysOf));
+        return segmentsInStore.Except(correctlyListed.Select(KeysOf));
 
         bool HasLostFinishedRecord(RemoteSegment segment) =>
             segment.State == SegmentState.CopyStarted && gaps.Exists(gap => gap.Overlaps(segment));

@@ -14,6 +14,11 @@ namespace Ottla.Tiering.Segments;
 /// A segment is "fenced" if tiering was disabled after its copy began. It may be about to be deleted, so replicas must
 /// not delete their local segment on its account.
 /// </para>
+/// <para>
+/// If the topic loses records, the catalog keeps their segments and marks them (<see cref="MarkMetadataRecordsLost"/>).
+/// Each partition also has a <c>DeletedEnd</c>, the highest end offset of its deleted segments, which tells offsets
+/// that were deleted on purpose from those whose metadata is lost.
+/// </para>
 /// </remarks>
 internal sealed class SegmentCatalog
 {
@@ -80,8 +85,8 @@ internal sealed class SegmentCatalog
             entry.Topic ??= segment.Topic;
             if (entry.Segments.TryGetValue(segment.Id, out var known))
             {
-                // The topic is being replayed again after a loss. If the segment was fenced, the fence record follows
-                // in the replay.
+                // The topic has the segment's lost record again. The fence is cleared too: if it still applies, its
+                // own record follows in the replay.
                 if (known.IsMetadataRecordLost)
                     entry.Replace(known, known with { IsMetadataRecordLost = false, IsFenced = false });
                 return;

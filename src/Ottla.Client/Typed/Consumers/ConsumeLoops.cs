@@ -148,10 +148,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
                     }
                     else
                     {
-                        // This record is beyond the end offset. Leave it unfinished, and pause its partition.
-                        pausedAtEnd.Add(partition);
-                        state.ClearCurrent();
-                        state.SetPaused([partition], isPaused: true);
+                        PauseAtEnd(partition, pausedAtEnd);
                     }
 
                     record = BeginNextRecordWithoutPoll(stop);
@@ -172,6 +169,14 @@ internal sealed class ConsumeLoops<TKey, TValue>(
             state.SetPaused(pausedAtEnd, isPaused: false);
             await poller.EndLoop().ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Pauses a partition whose current record is beyond the end. That record stays unfinished.</summary>
+    private void PauseAtEnd(TopicPartition partition, List<TopicPartition> pausedAtEnd)
+    {
+        pausedAtEnd.Add(partition);
+        state.ClearCurrent();
+        state.SetPaused([partition], isPaused: true);
     }
 
     /// <summary>
@@ -316,6 +321,7 @@ internal sealed class ConsumeLoops<TKey, TValue>(
     /// <summary>Polls until a batch is full or has waited long enough. Returns false if the loop must end.</summary>
     private async Task<bool> WaitForBatch(int maxSize, int maxWaitMs, CancellationToken stop)
     {
+        // Between batches no record is current, so the unfinished records are those that wait for the next batch.
         if (state.UnfinishedCount >= maxSize && !poller.IsPollDue)
             return !stop.IsCancellationRequested;
         Deadline? batchDeadline = null;
