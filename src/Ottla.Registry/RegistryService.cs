@@ -156,6 +156,11 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
     /// <summary>
     /// Serves a request after catching up with the leader of `_schemas-0`, and retries while the leader is unavailable.
     /// </summary>
+    /// <remarks>
+    /// A failed attempt may have been stored anyway. A registration or a setting is still retried, but an error from
+    /// the retry may result from the stored write, for example because the requested version number is now taken. So
+    /// the outcome is then reported as unknown. A delete is not retried, because it could delete the next version.
+    /// </remarks>
     private async Task<RestResponse> ServeWithRetries(RestRequest request, SubjectAccess access)
     {
         using var timeout = new CancellationTokenSource(_requestTimeout, time);
@@ -168,8 +173,6 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
             {
                 try
                 {
-                    // If an earlier attempt may have been stored, an error now may result from that very write, for
-                    // example because the requested version number is taken. Report the outcome as unknown instead.
                     var response = await ServeOnce(request, access, linked.Token).ConfigureAwait(false);
                     return mayHaveWritten && response.Status >= 400
                         ? RestResponse.Error(RestException.StoreError, UnknownOutcomeMessage())
@@ -177,8 +180,6 @@ public sealed class RegistryService(ISchemaTopic topic, TimeProvider time, ILogg
                 }
                 catch (StoreException failure)
                 {
-                    // A registration or a setting can be repeated, but a second delete would report an error or delete
-                    // the next version.
                     lastFailure = failure.Message;
                     mayHaveWritten |= failure.MayHaveWritten;
                     if (failure.MayHaveWritten && request.Method == "DELETE")

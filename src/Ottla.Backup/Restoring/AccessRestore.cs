@@ -10,8 +10,10 @@ namespace Ottla.Backup.Restoring;
 /// Adds the ACLs and quotas that the destination lacks. It never changes or removes one that was there.
 /// </summary>
 /// <remarks>
-/// A restore of selected topics adds only their Deny ACLs. In a running cluster, adding Allow ACLs could bring back
-/// permissions that were revoked after the backup.
+/// A full restore adds the backup's ACLs. A selective restore, which covers only some topics, adds only the entries
+/// that apply to those topics. If it also restores records, it adds only their Deny entries, because Allow entries
+/// could bring back permissions that were revoked after the backup. `--only acls` restores no records, and adds both.
+/// A renamed topic gets the entries of its old name in the same way.
 /// </remarks>
 /// <param name="notes">
 /// Collects messages for the final report. A <see cref="Note.NotRestored"/> message is printed after the label "Not
@@ -163,8 +165,6 @@ internal sealed class AccessRestore(
     {
         var oldNameEntries = EntriesForTopic(topic.Saved.Name, saved.Concat(existing)).ToList();
         var newNameEntries = EntriesForTopic(topic.Name, existing.Concat(AclsToAdd)).ToList();
-        // A restore of records adds only the missing Deny entries. A restore without records (`--only acls`) also
-        // adds the Allow entries.
         var entriesToAdd = oldNameEntries
             .Except(newNameEntries)
             .Where(entry => !options.RestoresRecords || entry.Permission == AclPermission.Deny)

@@ -62,8 +62,6 @@ internal sealed class GroupRestore(
         if (groups.Count == 0)
             return [];
 
-        // Null means that no group needs to be rewound. An empty map rewinds all consumer groups to the log start
-        // offsets.
         var offsetsBeforeCut = HasTransactionsBeyondCut(plan.Manifest) ? await ReadOffsetsBeforeCut(store) : null;
         foreach (var group in groups)
             Groups.Add(PlanGroup(group, partitions, offsetsBeforeCut));
@@ -85,6 +83,10 @@ internal sealed class GroupRestore(
     }
 
     /// <summary>Chooses a group's offsets for those of its partitions that are restored.</summary>
+    /// <param name="offsetsBeforeCut">
+    /// The offsets of an earlier backup, to which consumer groups are rewound. Null if the cut removes no transaction,
+    /// so that no group is rewound.
+    /// </param>
     private static PlannedGroup PlanGroup(
         SavedGroup group,
         Dictionary<TopicPartition, PlannedPartition> partitions,

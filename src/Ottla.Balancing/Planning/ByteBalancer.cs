@@ -143,7 +143,8 @@ internal sealed class ByteBalancer(Assignment assignment, double tolerance)
         if (smallest == NoPartition)
             return default;
 
-        // Swapping the replica at this index for the smallest one would close the gap with the least copying.
+        // Swapping the smallest replica of the light node for one that is larger by half of the gap would close
+        // the gap with the least copying. The search starts at that size, and goes first down and then up.
         var start = IndexOfFirstAtLeast(onHeavyNode, Size(smallest) + (gap / 2));
         Step best = default;
 

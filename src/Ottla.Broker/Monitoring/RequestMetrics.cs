@@ -42,6 +42,8 @@ internal sealed class RequestMetrics : IMetricSource
                 "Errors returned in responses. Each partition or group in a response counts separately.",
                 AddErrorCounts
             ),
+            // A request's time is recorded in TimesWithoutWait if it completed without waiting, and otherwise in Waits.
+            // The total and local times merge both. The other summaries have only one histogram.
             SummaryPerApi(
                 "totaltimems",
                 "Time from receiving the last byte of a request until its response is ready, in ms.",
@@ -155,8 +157,7 @@ internal sealed class RequestMetrics : IMetricSource
     /// <param name="name">The name after the prefix.</param>
     /// <param name="help">A one-line description.</param>
     /// <param name="histograms">
-    /// Selects the histograms to merge. `TimesWithoutWait` has the requests that completed without waiting, and `Waits`
-    /// the others. Requests that are in neither selected histogram count as 0.
+    /// Selects the histograms to merge; either may be null. Requests that are in neither count as 0.
     /// </param>
     /// <param name="divisor">
     /// Converts recorded values to reported ones. Times are recorded in microseconds and reported in milliseconds.

@@ -12,13 +12,20 @@ namespace Ottla.Broker.Replication;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Any thread. The <see cref="InSyncReplicas"/> instance serves as a lock. It is taken either alone or inside the log's
-/// writer lock, so a follower's fetch never waits for a write. A partition with only one replica has no such instance,
-/// and its high watermark is the end of its log.
+/// A leader works in one of two modes. A sole replica has no ISR state, its high watermark is the end of its log, and
+/// no request waits for a commit. A replicated partition has one <see cref="IsrState"/> per leader epoch, which tracks
+/// the followers' progress.
 /// </para>
 /// <para>
-/// Leadership begins only under the writer lock. The leadership of a replicated partition can end at any time, even
-/// during a write.
+/// Any thread. Leadership begins only under the log's writer lock, but that of a replicated partition can end at any
+/// time, even during a write. The ISR state serves as a second lock, taken alone or inside the writer lock, so a
+/// follower's fetch never waits for a write. A method that acts on the ISR state locks it and then checks that it is
+/// still the current instance.
+/// </para>
+/// <para>
+/// While a flush that `flush.messages` requires is pending, the high watermark does not pass the flushed records, even
+/// if the followers have them all. Otherwise this broker could lead again after a power loss, and lack committed
+/// records. <see cref="AddPendingFlush"/> begins this hold, and <see cref="Flush"/> ends it.
 /// </para>
 /// <para>
 /// <see cref="Partition.Hosted"/> holds the writer lock and the high watermark, and is null once the partition has left
@@ -49,16 +56,11 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     private Func<int, BrokerEpoch>? _brokerEpochIfIsrEligible;
 
-    /// <summary>
-    /// The flushes in progress that `flush.messages` requires. Until they complete, unflushed records are not
-    /// committed, even if the followers have flushed them. After a power loss this broker would lead again, and would
-    /// lack those records.
-    /// </summary>
+    /// <summary>The number of flushes that hold back the high watermark.</summary>
     private int _pendingFlushes;
 
     /// <summary>
     /// The ISR and follower progress of the current leader epoch. Null unless this broker leads a replicated partition.
-    /// A new epoch replaces the instance, so lock it and then check that this property still returns it.
     /// </summary>
     public InSyncReplicas? IsrState => _isrState;
 
@@ -322,13 +324,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         if (log.LatestEpoch < registration.LeaderEpoch)
             log.AssignEpoch(registration.LeaderEpoch);
-        // Recovery state 0 is RECOVERED. A recovering leader needs ISR state even if it is alone, to make its proposal.
+        // A recovering leader needs ISR state even if it is alone, to make its proposal.
+        const sbyte recovered = 0;
         var isSoleReplica =
-            registration is { Replicas.Length: 1, LeaderRecoveryState: 0, Isr: [var onlyMember] }
+            registration is { Replicas.Length: 1, LeaderRecoveryState: recovered, Isr: [var onlyMember] }
             && onlyMember == context.Self.Value;
         if (isSoleReplica)
         {
-            // A sole replica leads without ISR state.
             ClearLeaderState();
             IsSoleReplica = true;
             return null;
@@ -352,6 +354,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>
     /// Adopts a change within the current leader epoch, which needs no writer lock. Returns false for any other change.
     /// </summary>
+    /// <param name="proposal">Usually null, even on success. See the result of <see cref="BecomeLeader"/>.</param>
     public bool TryUpdateWithinEpoch(PartitionRegistration registration, out IsrProposal? proposal)
     {
         proposal = null;
@@ -431,10 +434,12 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             _brokerEpochIfIsrEligible
         );
         Invariant.That(updated >= before);
-        // While a required flush is pending, the high watermark stops at the recovery point, which is the end of the
-        // flushed records.
         if (Volatile.Read(ref _pendingFlushes) > 0)
-            updated = Offset.Max(before, Offset.Min(updated, log.RecoveryPoint));
+        {
+            var flushedEnd = log.RecoveryPoint;
+            updated = Offset.Max(before, Offset.Min(updated, flushedEnd));
+        }
+
         if (updated == before)
             return false;
         hosted.HighWatermark = updated;
@@ -509,10 +514,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             return _isrState == isrState ? waits!.WaitUntil(end, resumeOnNetworkThread) : OffsetWaits.NotLeader;
     }
 
-    /// <summary>
-    /// Keeps the high watermark from passing the flushed records until the matching call of <see cref="Flush"/>
-    /// completes.
-    /// </summary>
+    /// <summary>Holds back the high watermark until the matching call of <see cref="Flush"/> completes.</summary>
     public void AddPendingFlush() => Interlocked.Increment(ref _pendingFlushes);
 
     /// <summary>Flushes the log, and then waits for the commit unless the flush has failed.</summary>

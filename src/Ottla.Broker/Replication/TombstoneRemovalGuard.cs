@@ -28,24 +28,26 @@ internal enum FollowerAppendDecision
 /// that. Here, a removal means that compaction drops tombstones or markers.
 /// </para>
 /// <para>
-/// (1) No replica makes a removal while another replica is out of sync, so a returning replica still finds every
-/// tombstone.
+/// Rule 1: No replica makes a removal while another replica is out of sync, so a returning replica still finds every
+/// tombstone. Each replica judges that from its own metadata, but the leader learns of a smaller ISR before its
+/// followers do. So if the ISR is incomplete at partition epoch 7, the leader tells its followers to trust a full ISR
+/// only in metadata with partition epoch 8 or later.
 /// </para>
 /// <para>
-/// (2) A new replica copies offsets in which removals happened earlier. It must copy them all within one leader epoch
-/// and without a further removal at the leader, or else start over. Each log has a removal history for that: the offset
-/// up to which it has made removals, and a version that changes with each removal.
+/// Rule 2: A new replica copies offsets in which removals happened earlier. It could copy a value, and then miss the
+/// tombstone because the leader has compacted both away meanwhile. So it must copy all those offsets within one leader
+/// epoch and without a further removal at the leader, or else start over. Such a copy is called a refetch. To detect a
+/// further removal, each log has a removal history: the offset up to which it has made removals, and a version that
+/// changes with each removal.
 /// </para>
 /// <para>
-/// The leader sends what followers need for both rules in a tagged field of its fetch responses
-/// (<see cref="TombstoneRemovalNotice"/>). Any thread.
+/// The leader sends the partition epoch for rule 1 and its removal history for rule 2 in a notice, which is a tagged
+/// field of its fetch responses (<see cref="TombstoneRemovalNotice"/>). Any thread.
 /// </para>
 /// </remarks>
 internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
 {
-    /// <summary>
-    /// The highest partition epoch that a leader's notice has required. Older metadata may wrongly show a full ISR.
-    /// </summary>
+    /// <summary>The highest partition epoch that a leader's notice has required (rule 1).</summary>
     private volatile int _partitionEpochMin;
 
     /// <summary>
@@ -62,6 +64,7 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
             if (registration.Isr.Length != registration.Replicas.Length)
                 return false;
 
+            // A follower has the required epoch from its leader's notices. A leader applies its own notice to itself.
             var requiredEpoch = Math.Max(_partitionEpochMin, NoticeForHighWatermark().PartitionEpochMin);
             var isMetadataOutdated = registration.PartitionEpoch < requiredEpoch || partition.HasStaleLeaderEpoch;
             return !isMetadataOutdated;
@@ -75,9 +78,8 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
     public static int RemovalVersionOf(PartitionLog log) => log.State.TombstoneRemovalsOrNull?.Version ?? 0;
 
     /// <summary>
-    /// Returns the notice to send with a high watermark that was read before this call. A leader learns of a smaller
-    /// ISR before its followers do, so the notice warns them not to trust a full ISR in their older metadata. The
-    /// default notice requires nothing of them.
+    /// Returns the notice for rule 1, to send with a high watermark that was read before this call. The default notice
+    /// requires nothing of the followers.
     /// </summary>
     public TombstoneRemovalNotice NoticeForHighWatermark()
     {
@@ -88,15 +90,15 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
             var isIsrComplete = isrState.Isr.Length >= isrState.ReplicaCount;
             if (isIsrComplete)
                 return default;
-            // A follower may trust a full ISR in its metadata only from a later partition epoch.
             return new(RemovedBelowOffset: Offset.Zero, Version: 0, PartitionEpochMin: isrState.PartitionEpoch + 1);
         }
     }
 
     /// <summary>
-    /// The notice to send with records that were just read. Null if a removal overlapped the read, so they must not be
-    /// sent.
+    /// Returns the notice for both rules, to send with records that were just read. Returns null if a removal
+    /// overlapped the read, so that the records must not be sent.
     /// </summary>
+    /// <param name="versionBefore">The result of <see cref="RemovalVersionOf"/> before the read.</param>
     public TombstoneRemovalNotice? NoticeForRecords(PartitionLog log, Offset from, int versionBefore)
     {
         // A topic that is no longer compacted may still have offset gaps, which the follower must not take for lost
@@ -134,15 +136,14 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
         var isPastAllRemovals = notice.RemovedBelowOffset <= log.LogEndOffset;
         if (isPastAllRemovals)
         {
-            // RefetchedFrom holds the leader epoch and removal version from which this replica copies under rule 2.
-            // That copy, if there was one, is complete.
+            // The refetch, if there was one, is complete.
             log.State.TombstoneRemovalsOrNull?.RefetchedFrom = null;
             return FollowerAppendDecision.Append;
         }
 
         var history = log.State.TombstoneRemovals;
-        // All records below the notice's offset must come from one leader epoch and one removal version. Only an empty
-        // log can switch to another version.
+        // RefetchedFrom is the leader epoch and removal version of the refetch in progress. Only an empty log can begin
+        // a refetch from another version.
         var leaderLogVersion = new LeaderLogVersion(epoch, notice.Version);
         var isLogEmpty = log.LogEndOffset <= log.LogStartOffset;
         if (history.RefetchedFrom != leaderLogVersion && isLogEmpty)
@@ -154,10 +155,10 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
     }
 
     /// <summary>
-    /// The records so far came from another leader epoch, or from before another removal, so the copy should restart.
-    /// That loses nothing, because the leader has flushed more committed records than this log holds. Even so, a
-    /// replica that could be elected never discards its log: an ISR member waits, and an ELR member continues to
-    /// append.
+    /// Handles a refetch whose records so far came from another leader epoch or removal version. Normally the replica
+    /// discards its log and starts over. That loses nothing, because the leader has flushed more committed records
+    /// than this log holds. But a replica that could be elected never discards its log: an ISR member waits, and an
+    /// eligible leader replica (ELR) continues to append.
     /// </summary>
     private FollowerAppendDecision DecideAfterInterruptedCopy()
     {

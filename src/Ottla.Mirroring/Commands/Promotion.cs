@@ -128,8 +128,8 @@ internal sealed class Promotion(
         CancellationToken cancellation
     )
     {
-        // The topics are already sealed in the metadata. Seal waits until their leaders confirm that, and returns the
-        // end offsets of the copied records.
+        // The topics are already sealed in the metadata, so this call of Seal only waits until their leaders have
+        // stopped accepting batches. It returns the end offsets of the copied records.
         var imports = destination.ImportClientFor(selection.MirrorName);
         var sealedPositions = await imports.Seal(names, cancellation).ConfigureAwait(false);
         await StoreEndOffsetsAndProtection(names, sealedPositions, cancellation).ConfigureAwait(false);

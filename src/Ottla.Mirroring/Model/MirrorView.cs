@@ -67,24 +67,20 @@ internal sealed record MirroredTopic(
 }
 
 /// <summary>A mirror's definition with its compiled patterns. Immutable.</summary>
+/// <remarks>
+/// The mirror copies the topics that match its topic pattern, until they are promoted or removed from it. Either
+/// command adds its pattern to the definition's `Excluded` list, and a promotion also adds it to `Promoted`. A topic
+/// that is added back afterwards is listed by name in `Rejoined`, which overrides both.
+/// </remarks>
 /// <exception cref="ArgumentException">A pattern is invalid.</exception>
 internal sealed class Mirror(string name, MirrorDefinition definition)
 {
     private readonly JavaPattern _topicPattern = new(definition.Topics);
     private readonly JavaPattern _groupPattern = new(definition.Groups);
     private readonly JavaPattern[] _promotedPatterns = CompileExclusions(definition.Promoted ?? []);
-
-    /// <summary>
-    /// The patterns of topics that left the mirror without a promotion. `Excluded` holds these and the promoted
-    /// patterns.
-    /// </summary>
     private readonly JavaPattern[] _removedPatterns = CompileExclusions(
         definition.Excluded.Except(definition.Promoted ?? [])
     );
-
-    /// <summary>
-    /// Topics that were added back, and are copied although a promoted or removed pattern matches them.
-    /// </summary>
     private readonly HashSet<string> _rejoined = [.. definition.Rejoined ?? []];
 
     public string Name => name;

@@ -22,6 +22,11 @@ namespace Ottla.Mirroring.Syncing;
 /// at 70. Offset 100 is committed here only once `invoices` is copied up to 70.
 /// </para>
 /// <para>
+/// Until then, the partition leaders here keep the records that the source has deleted. But a leader deletes them early
+/// if they exceed `--hold-bytes`, and a group's offset must then be raised to the new log start offset. Such a group is
+/// "at risk": its output for the deleted records may not be here, and after a failover it could not produce it again.
+/// </para>
+/// <para>
 /// It runs on the one broker that coordinates mirrors. The owner serializes the calls. The properties can be read from
 /// any thread.
 /// </para>
@@ -47,8 +52,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     public long AppliedCheckpointTimeMs { get; private set; }
 
     /// <summary>
-    /// The groups whose offsets had to be raised to the local log start offset before their output for the deleted
-    /// records was known to be copied. After a failover, they could not produce that output again.
+    /// The groups that are at risk. Each stays so until a passed checkpoint has an offset for its partition.
     /// </summary>
     public IReadOnlyList<(string Group, TopicPartition Partition)> GroupsAtRisk { get; private set; } = [];
 
@@ -112,9 +116,8 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     }
 
     /// <summary>
-    /// Commits, for each offset in the latest checkpoint, the newest value that is safe at the destination. That is the
-    /// offset in the passed checkpoint, or else the one that is already committed here. It also updates
-    /// <see cref="GroupsAtRisk"/>.
+    /// Commits, for each offset in the latest checkpoint, the newest value that is safe at the destination. It also
+    /// updates <see cref="GroupsAtRisk"/>.
     /// </summary>
     /// <param name="passed">The newest checkpoint that has passed in this round, or null.</param>
     /// <param name="isFinal">Whether a promotion follows, so that unchanged offsets are committed too.</param>
@@ -136,29 +139,21 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
         foreach (var (key, latestSourceOffset) in latest.GroupOffsets())
         {
             var localOffset = localGroups.Find(key.Group, key.Partition);
-            var hasPassedOffset = passedOffsets.TryGetValue(key, out var passedOffset);
-            var lastSafeOffset = hasPassedOffset ? passedOffset : localOffset;
+            GroupOffset? passedOffset = passedOffsets.TryGetValue(key, out var found) ? found : null;
+            if (WouldRewindMovedConsumer(localOffset, passedOffset))
+                continue;
 
-            // Copied offsets have no leader epoch, so one with an epoch comes from a consumer that has already moved to
-            // the destination. That consumer may only be restarting, and must not be rewound.
-            if (localOffset is { HasLeaderEpoch: true } consumerCommit)
-            {
-                var wouldRewind = !hasPassedOffset || consumerCommit.Offset > passedOffset.Offset;
-                if (wouldRewind)
-                    continue;
-            }
-
-            // Commit the last safe offset, raised to the log start offset if necessary, but never beyond the source's
-            // offset.
+            // The passed checkpoint's offset is safe, and so is the one that is already committed here. SafePosition
+            // raises it to the log start offset if necessary, but never beyond the source's offset.
+            var lastSafeOffset = passedOffset ?? localOffset;
             var localLogStart = localGroups.LogStartOffsets.GetValueOrDefault(key.Partition);
             var offsetToCommit = SafePosition.Of(latestSourceOffset, lastSafeOffset, localLogStart);
             Invariant.That(offsetToCommit.Offset <= latestSourceOffset.Offset);
 
-            // A group that was at risk stays so until a passed checkpoint has an offset for it.
             var wasRaised = offsetToCommit.Offset > lastSafeOffset?.Offset;
-            var skipsDeletedInput = wasRaised && WereRecordsDeletedEarly(key.Partition, localLogStart);
-            var staysAtRisk = !hasPassedOffset && wasAtRisk.Contains(key);
-            if (skipsDeletedInput || staysAtRisk)
+            var becomesAtRisk = wasRaised && WereRecordsDeletedEarly(key.Partition, localLogStart);
+            var staysAtRisk = passedOffset is null && wasAtRisk.Contains(key);
+            if (becomesAtRisk || staysAtRisk)
                 atRisk.Add(key);
 
             if (isFinal || offsetToCommit != localOffset)
@@ -171,9 +166,18 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
     }
 
     /// <summary>
-    /// Whether records were deleted here before an applied checkpoint allowed it, for example by a leader that had to
-    /// bound its disk use.
+    /// Whether a consumer that has already moved to the destination could lose its position. It may only be restarting,
+    /// so its offset is replaced only by a passed offset that is at least as high.
     /// </summary>
+    private static bool WouldRewindMovedConsumer(GroupOffset? localOffset, GroupOffset? passedOffset)
+    {
+        // Copied offsets have no leader epoch, so one with an epoch was committed by a consumer.
+        if (localOffset is not { HasLeaderEpoch: true } consumerCommit)
+            return false;
+        return passedOffset is null || consumerCommit.Offset > passedOffset.Value.Offset;
+    }
+
+    /// <summary>Whether records were deleted here before an applied checkpoint allowed it.</summary>
     private bool WereRecordsDeletedEarly(TopicPartition partition, long localLogStart) =>
         localLogStart > _appliedLogStartOffsets.GetValueOrDefault(partition);
 
@@ -258,8 +262,7 @@ internal sealed class GroupOffsetSync(SourceCluster source, Destination destinat
             if (pendingPartitions.Count > 0)
                 yield return $"Group offsets wait for records or transaction markers: {pendingPartitions.Count} partition(s) are behind, such as {pendingPartitions[0]}.";
         }
-        // Leaders keep records that the source has deleted until a checkpoint is applied, but only up to
-        // --hold-bytes. DroppedUpTo is how far a leader had to delete them anyway.
+        // DroppedUpTo is how far a leader has deleted records to stay within --hold-bytes.
         var dropped = reports.Partitions.Where(entry =>
             entry.Value.DroppedUpTo > _appliedLogStartOffsets.GetValueOrDefault(entry.Key)
         );

@@ -2,12 +2,25 @@ namespace Ottla.Runtime.Files;
 
 /// <summary>
 /// Tracks the reads or the writes in progress in one log directory, and how long recent operations took. The broker
-/// uses this to detect a slow disk, and to keep that disk from blocking all its threads. An operation counts as stalled
-/// after 10 ms, as slow after 100 ms, and as hanging after 2 s.
+/// uses this to detect a slow disk, and to keep that disk from blocking all its threads.
 /// </summary>
 /// <remarks>
+/// <para>An operation passes three thresholds as it ages. Each has its own properties:</para>
+/// <list type="bullet">
+/// <item>
+/// Stalled, after 10 ms: <see cref="IsSaturated"/> while many are in progress, and <see cref="HasStalled"/> if one has
+/// ended recently.
+/// </item>
+/// <item>
+/// Slow, after 100 ms: <see cref="IsBlocked"/> while one is in progress, and <see cref="IsSlow"/> also if one has ended
+/// recently.
+/// </item>
+/// <item>Hanging, after 2 s: <see cref="IsHung"/> while many are in progress.</item>
+/// </list>
+/// <para>
 /// It is thread-safe and lock-free. Each operation in progress stores its start timestamp in a slot, and 0 marks a free
 /// slot. A thread usually gets the same slot, and the first eight threads use different cache lines.
+/// </para>
 /// </remarks>
 /// <param name="stalledMax">
 /// The disk is saturated while this many operations are stalled, and hung while this many are hanging.
@@ -50,10 +63,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// </summary>
     private static readonly TimeSpan _ignoreEmptyOperationsFor = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// The instance with <see cref="ResetsAgeAtEachFsync"/> on which the current thread last began an operation.
-    /// <see cref="RecordFsync"/> uses it to find that operation.
-    /// </summary>
+    /// <summary>See <see cref="ResetsAgeAtEachFsync"/>.</summary>
     [ThreadStatic]
     private static DiskActivity? _currentThreadActivity;
 
@@ -76,6 +86,11 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
     /// Whether an operation's age restarts at each fsync that it completes, so that an operation with many slow fsyncs
     /// is not mistaken for a hang.
     /// </summary>
+    /// <remarks>
+    /// The code that calls fsync does not know the operation, so the two are linked by their thread. Beginning an
+    /// operation stores this instance in <see cref="_currentThreadActivity"/> and the thread's ID in
+    /// <see cref="_threadIdBySlot"/>. <see cref="RecordFsync"/> follows both to the slots that it must restart.
+    /// </remarks>
     internal bool ResetsAgeAtEachFsync
     {
         init => _threadIdBySlot = value ? new int[SlotCount] : null;
@@ -161,12 +176,7 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
             var isClaimed = Interlocked.CompareExchange(ref _startedAtBySlot[index], now, 0) == 0;
             if (!isClaimed)
                 continue;
-            if (_threadIdBySlot is not null)
-            {
-                _threadIdBySlot[index] = Environment.CurrentManagedThreadId;
-                _currentThreadActivity = this;
-            }
-
+            LinkToCurrentThread(index);
             return new Operation(this, index, now);
         }
 
@@ -196,6 +206,14 @@ public sealed class DiskActivity(TimeProvider time, int stalledMax)
 
     /// <summary>Restarts the age of the calling thread's operations. Called after each completed fsync.</summary>
     internal static void RecordFsync() => _currentThreadActivity?.RestartOperationsOfThisThread();
+
+    private void LinkToCurrentThread(int slot)
+    {
+        if (_threadIdBySlot is null)
+            return;
+        _threadIdBySlot[slot] = Environment.CurrentManagedThreadId;
+        _currentThreadActivity = this;
+    }
 
     private void RestartOperationsOfThisThread()
     {

@@ -58,7 +58,9 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     private readonly CancellationToken _stopping;
     private readonly ITimer _watchdog;
 
-    // These three are guarded by the state machine's lock.
+    // The following three fields are guarded by the state machine's lock.
+
+    /// <summary>The runs and background appends that <see cref="DisposeAsync"/> must wait for.</summary>
     private readonly List<Task> _tasks = [];
 
     /// <summary>The run that is applying a response, which the watchdog would replace. Null if there is none.</summary>

@@ -94,7 +94,8 @@ internal sealed class DeadLetterBatch(
                 return false;
         }
 
-        // If the read found nothing more, the rest of the range has no records and counts as processed.
+        // Skip the offsets of this source batch that got no letter. If the read found nothing more, the rest of the
+        // range has no records, so skip all of it.
         var readHasAdvanced = slice.NextOffset.Value > LastProcessedOffset + 1 || slice.Records is not null;
         LastProcessedOffset = readHasAdvanced ? Math.Min(range.Last, slice.NextOffset.Value - 1) : range.Last;
         return true;

@@ -247,8 +247,8 @@ internal sealed partial class InFlightRecords
             return;
         }
 
-        // FirstDeliverySize is kept, because later deliveries take ever smaller parts of it to isolate a failing
-        // record.
+        // Keep the size of the first delivery. Redeliveries take ever smaller parts of that many records, to isolate a
+        // record that makes consumers fail.
         var delayMs = settings.RetryDelayMs(acquiredRange.DeliveryCount);
         PutAndMarkChanged(
             acquiredRange.WithState(DeliveryState.Available) with

@@ -28,6 +28,16 @@ namespace Ottla.Broker.Shares.Leading;
 /// is pending. A closed instance is never reused: the next fetch loads a new instance.
 /// </item>
 /// </list>
+/// <para>
+/// Offset resets: an administrator can reset or delete the group's offsets while this instance stays loaded. Normally
+/// the coordinator then fences the next write, but an instance with no records left to deliver never writes. So an
+/// attaching session also starts a comparison with the coordinator's state, which closes the instance after a reset.
+/// If no other session is attached, no records are delivered until that check ends.
+/// </para>
+/// <para>
+/// Failed writes: if the coordinator is unavailable or dead letters cannot be written, the work stays pending, and the
+/// timer retries it after a backoff of <see cref="RetryMs"/>. Any other error from the coordinator closes the instance.
+/// </para>
 /// </remarks>
 /// <param name="onClosed">Called once, without the lock.</param>
 internal sealed class SharePartition(
@@ -64,14 +74,11 @@ internal sealed class SharePartition(
     /// <summary>Whether <see cref="Load"/> or <see cref="CloseIfStateWasReset"/> is running.</summary>
     private bool _isReadingState;
 
-    /// <summary>
-    /// Set when a session attaches after a time without any session. The group's offsets may have been reset meanwhile,
-    /// so no records are delivered until the share coordinator's state has been checked.
-    /// </summary>
+    /// <summary>Whether deliveries are paused until <see cref="CloseIfStateWasReset"/> ends.</summary>
     private bool _awaitsOffsetResetCheck;
     private bool _isWritingDeadLetters;
 
-    /// <summary>When the timer retries a failed write; 0 if none has failed.</summary>
+    /// <summary>When the backoff after a failed write ends; 0 if there is no backoff.</summary>
     private long _writeRetryAtMs;
 
     public SharePartitionKey Key => key;
@@ -94,6 +101,12 @@ internal sealed class SharePartition(
                 return (_records?.AcquiredCount ?? 0, _records?.DelayedCount ?? 0);
         }
     }
+
+    /// <summary>Whether a failed write waits for its retry. The caller must hold the lock.</summary>
+    private bool IsBackingOff => _writeRetryAtMs != 0;
+
+    /// <summary>Whether dead letters are pending and not being written. The caller must hold the lock.</summary>
+    private bool HasDeadLettersToWrite => _records!.ArchivingCount > 0 && !_isWritingDeadLetters;
 
     /// <summary>
     /// Registers a session that uses this share partition. In the background, it then loads the state, or checks that
@@ -171,8 +184,8 @@ internal sealed class SharePartition(
             }
 
             ArmTimer();
-            var isRetryScheduled = _writeRetryAtMs != 0;
-            needsPersist = _records.HasChanges && !_statePersister.IsWriting && !isRetryScheduled;
+            // Acquiring can change the stored state too, for example when it archives offsets without records.
+            needsPersist = _records.HasChanges && !_statePersister.IsWriting && !IsBackingOff;
         }
 
         if (needsPersist)
@@ -349,6 +362,10 @@ internal sealed class SharePartition(
         onClosed(this);
     }
 
+    /// <summary>
+    /// Executes one write to the share coordinator. Only one is in flight at a time, so the changes that were made
+    /// meanwhile follow in the next write.
+    /// </summary>
     private async ValueTask<ErrorCode> WriteState(ShareStateOperation write)
     {
         var storeError = (await services.Store.Execute(write).ConfigureAwait(false)).Error;
@@ -364,7 +381,7 @@ internal sealed class SharePartition(
             }
         }
 
-        // An unavailable coordinator is retried by the timer. Any other error, such as fencing, closes this instance.
+        // There is a next write only after a success.
         if (nextWrite is not null)
             Unawaited.Watch(WriteState(nextWrite).AsTask(), services.Fault);
         else if (storeError == ErrorCode.CoordinatorNotAvailable)
@@ -406,10 +423,6 @@ internal sealed class SharePartition(
     }
 
     /// <summary>Closes this instance if the group's offsets were reset or deleted since it was loaded.</summary>
-    /// <remarks>
-    /// A reset normally shows when the coordinator fences the next write. But a share partition with no records left to
-    /// deliver never writes, so it needs this check.
-    /// </remarks>
     private async Task CloseIfStateWasReset()
     {
         long confirmedStartOffset;
@@ -519,12 +532,11 @@ internal sealed class SharePartition(
     {
         if (_isClosed || _records is null)
             return;
-        var hasDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters;
         var hasWriteToRetry = _writeRetryAtMs > 0 && _records.HasChanges && !_statePersister.IsWriting;
 
         var dueMs = _records.NextDueMs;
-        // Unless a write has failed, _writeRetryAtMs is 0, so dead letters are due at once.
-        if (hasDeadLetters || hasWriteToRetry)
+        // Without a backoff, _writeRetryAtMs is 0, so dead letters are due at once.
+        if (HasDeadLettersToWrite || hasWriteToRetry)
             dueMs = Math.Min(dueMs, _writeRetryAtMs);
         if (dueMs >= _timerDueMs)
             return;
@@ -554,8 +566,7 @@ internal sealed class SharePartition(
             var expiredLocks = _records!.Expire(services.SettingsOf(key.Group), nowMs);
             services.Counters.AddExpiredLocks(expiredLocks);
 
-            var isBackingOff = _writeRetryAtMs != 0;
-            writesDeadLetters = _records.ArchivingCount > 0 && !_isWritingDeadLetters && !isBackingOff;
+            writesDeadLetters = HasDeadLettersToWrite && !IsBackingOff;
             if (writesDeadLetters)
                 _isWritingDeadLetters = true;
             WakeWaitersAndArmTimer();

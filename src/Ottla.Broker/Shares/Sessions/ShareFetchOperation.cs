@@ -55,11 +55,17 @@ internal sealed class ShareFetchOperation(
     /// <returns>Whether the response can be sent.</returns>
     public bool TryComplete(bool hasWaitExpired)
     {
-        var mustRespond = AuthorizeAndAttachAll();
-        var shouldAcquire = WantsRecords && (hasWaitExpired || mustRespond || _minBytes <= 1 || HasMinBytes());
+        var hasNewErrorOrNoPartition = AuthorizeAndAttachAll();
+        var mustRespond = hasNewErrorOrNoPartition || hasWaitExpired;
+        // With a MinBytes of 1, any record is enough, so there is no need to count the bytes first.
+        var shouldAcquire = WantsRecords && (mustRespond || _minBytes <= 1 || HasMinBytes());
         if (shouldAcquire)
-            mustRespond |= AcquireAll();
-        return mustRespond || hasWaitExpired || session.IsClosed();
+        {
+            var hasRecordsOrNewError = AcquireAll();
+            mustRespond |= hasRecordsOrNewError;
+        }
+
+        return mustRespond || session.IsClosed();
     }
 
     /// <summary>

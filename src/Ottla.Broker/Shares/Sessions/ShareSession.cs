@@ -32,8 +32,15 @@ internal sealed class SessionPartition(TopicIdPartition id)
 /// A member's session at this broker: the partitions that it fetches, and the owner of its record locks.
 /// </summary>
 /// <remarks>
+/// <para>
+/// The first fetch of a partition attaches its entry to the group's <see cref="SharePartition"/>, which holds the
+/// member's record locks. If that share partition closes, for example after a leader change, a later fetch attaches the
+/// entry to a new one.
+/// </para>
+/// <para>
 /// Any thread. The epoch orders a member's requests, but two connections can use one session, so it has a lock. That
 /// lock is taken before those of share partitions.
+/// </para>
 /// </remarks>
 internal sealed class ShareSession
 {

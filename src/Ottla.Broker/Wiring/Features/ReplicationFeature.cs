@@ -99,6 +99,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             throttles.Leader,
             settings.Replication.IsRackAware
         );
+        // These are the event's first handlers. Other features add theirs later.
         EverySecond = () =>
         {
             RetryMissingLogs();
