@@ -172,8 +172,8 @@ internal sealed class RecordRestore(
             var position = _positions[target];
             var isLast = piece.IsLast && bytes == rest.Length;
 
-            // Setting the log start offset makes the broker write a checkpoint, so it is sent only with the last chunk
-            // and while the partition starts too low. For Start and End, offset zero means "not set".
+            // Setting the log start offset makes the broker write a checkpoint. So the last chunk always sets it, but
+            // an earlier one only if the partition still starts too low. For Start and End, zero means "not set".
             var setsLogStart = isLast || position.Start.Value < logStartOffset;
             _pendingChunks.Add(
                 new ImportChunk(target, position.End, rest[..bytes])

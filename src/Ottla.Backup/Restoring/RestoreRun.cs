@@ -146,7 +146,7 @@ internal sealed class RestoreRun(
         if (schemas is not null)
             await schemas.Apply(cancellation);
         var sent = writesRecords ? await WriteRecords(plan, import, topics, groups) : 0;
-        // This skips the groups whose offsets WriteRecords has already committed.
+        // WriteRecords commits the consumer groups' offsets early, but not every run calls it. Repeating that is safe.
         await groups.ApplyConsumerGroups();
         await groups.ApplyShareGroups();
         if (writesRecords)

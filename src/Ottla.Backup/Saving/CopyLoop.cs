@@ -40,8 +40,8 @@ internal sealed class CopyLoop(
     private long _lastProgressAt;
 
     /// <summary>
-    /// The number of calls to <see cref="FetchOnce"/> since a copy last advanced or failed. It is incremented before
-    /// each fetch, so 0 after the fetch means that there was progress.
+    /// The number of calls to <see cref="FetchOnce"/> since a copy last advanced or failed. Each call first counts
+    /// itself, and <see cref="RecordProgress"/> resets the count.
     /// </summary>
     private int _fetchesWithoutProgress;
     private int _consecutiveEmptyResponses;
@@ -98,6 +98,9 @@ internal sealed class CopyLoop(
             await BackOffOrFail(copies, cancellation);
     }
 
+    /// <summary>Prevents a backoff after this fetch, and restarts the timeout with the next one.</summary>
+    private void RecordProgress() => _fetchesWithoutProgress = 0;
+
     /// <summary>Returns -1 if the leader is unknown.</summary>
     private int LeaderOf(PartitionCopy copy) => cluster.Metadata.Partition(copy.Partition)?.Leader ?? -1;
 
@@ -130,14 +133,17 @@ internal sealed class CopyLoop(
         {
             if (!partitions.TryGetValue(copy.Partition, out var data))
                 continue;
-            if (data.ErrorCode == ErrorCode.OffsetOutOfRange)
-                outOfRange.Add(copy);
-            if (data.ErrorCode != ErrorCode.None)
-                HandlePartitionError(copy, data.ErrorCode);
-            else
+            if (data.ErrorCode == ErrorCode.None)
+            {
                 RunOrFailCopy(copy, () =>
                     HandlePartitionData(copy, data, metadata.Partition(copy.Partition)!.LeaderEpoch, sentAtMs, files)
                 );
+                continue;
+            }
+
+            if (data.ErrorCode == ErrorCode.OffsetOutOfRange)
+                outOfRange.Add(copy);
+            HandlePartitionError(copy, data.ErrorCode);
         }
 
         if (HasFetchMadeProgress)
@@ -198,7 +204,7 @@ internal sealed class CopyLoop(
         copy.Fail(why);
 
         // A failure counts as progress, so that the remaining copies get a full timeout of their own.
-        _fetchesWithoutProgress = 0;
+        RecordProgress();
     }
 
     /// <summary>
@@ -243,7 +249,7 @@ internal sealed class CopyLoop(
         }
 
         copy.FinishIfComplete(NowMs);
-        _fetchesWithoutProgress = 0;
+        RecordProgress();
     }
 
     private void HandlePartitionError(PartitionCopy copy, ErrorCode error)
