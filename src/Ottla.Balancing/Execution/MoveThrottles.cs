@@ -10,15 +10,25 @@ namespace Ottla.Balancing.Execution;
 /// </summary>
 /// <remarks>
 /// <para>
-/// A process that takes over after a crash must know which throttles the balancer set, and Kafka has no place to store
-/// that. So it is stored in the topics' lists of throttled replicas, as markers: entries with partition numbers that
-/// cannot exist, which brokers ignore.
+/// A throttle has two parts in Kafka. A rate is a broker config, such as `leader.replication.throttled.rate`. A list is
+/// a topic config, such as `leader.replication.throttled.replicas`, whose <c>partition:broker</c> entries select the
+/// replicas that the rate applies to.
 /// </para>
 /// <para>
-/// For example, in <c>0:1,2147483647:0,2147483646:4,5:4</c>, the entry <c>0:1</c> is the operator's.
-/// <c>2147483647:0</c> is the <see cref="Separator"/>, after which all entries are the balancer's. The marker
-/// <c>2147483646:4</c> records that the balancer set the leader rate on broker 4, and <c>5:4</c> throttles partition 5
-/// on broker 4. Not thread-safe.
+/// A process that takes over after a crash must know which rates and entries the balancer set, and Kafka has no place
+/// to store that. So the lists also hold markers: entries with partition numbers that cannot exist, which brokers
+/// ignore. For example, the list <c>0:1,2147483647:0,2147483646:4,5:4</c> consists of:
+/// </para>
+/// <list type="bullet">
+/// <item><c>0:1</c>, the operator's entry.</item>
+/// <item><c>2147483647:0</c>, the <see cref="Separator"/>. All entries after it are the balancer's.</item>
+/// <item><c>2147483646:4</c>, a rate marker. It records that the balancer set the leader rate on broker 4.</item>
+/// <item><c>5:4</c>, which throttles partition 5 on broker 4.</item>
+/// </list>
+/// <para>
+/// An operator's `*` (all replicas) cannot be combined with other entries. In a leader list, it is replaced by the
+/// topic's replicas while the moves run, and the <see cref="ExpandedWildcardMarker"/> records that it must be restored.
+/// A follower list with `*` stays unchanged. Not thread-safe.
 /// </para>
 /// </remarks>
 public sealed class MoveThrottles
@@ -35,8 +45,8 @@ public sealed class MoveThrottles
     private const int ValueCharsMax = short.MaxValue;
 
     /// <summary>
-    /// The fake partition number that marks the first rate config in <see cref="ThrottleConfig.BrokerNames"/>. The
-    /// markers of the other rates count down from it.
+    /// The partition number of a rate marker for the leader rate. Those for the follower rate and the log directory
+    /// rate count down from it, in the order of <see cref="ThrottleConfig.BrokerNames"/>.
     /// </summary>
     private const int FirstRateMarker = int.MaxValue - 1;
 
@@ -63,7 +73,7 @@ public sealed class MoveThrottles
 
     /// <summary>The rates that the balancer set, according to the markers.</summary>
     public static IEnumerable<ThrottleConfig> MarkedRates(IReadOnlyDictionary<ThrottleConfig, string> current) =>
-        current.Where(config => config.Key.Topic is not null).SelectMany(config => MarkedRates(config.Value));
+        current.Where(config => config.Key.Topic is not null).SelectMany(config => DecodeRateMarkers(config.Value));
 
     /// <summary>
     /// A warning for the operator if rates that the balancer did not set apply to the moves of the last update;
@@ -87,12 +97,9 @@ public sealed class MoveThrottles
     ) => Update(current, moves, bytesPerSecond, replicasOf: null);
 
     /// <summary>
-    /// Like the other overload, but also handles a topic whose leader.replication.throttled.replicas the operator has
-    /// set to `*`. <paramref name="replicasOf"/> lists a topic's replicas for that case.
+    /// Like the other overload, but also expands an operator's `*` in a leader list. <paramref name="replicasOf"/>
+    /// lists a topic's replicas for that purpose.
     /// </summary>
-    /// <remarks>
-    /// A `*` cannot be combined with other entries, so it is expanded while the moves run, and restored afterwards.
-    /// </remarks>
     public List<ThrottleChange> Update(
         IReadOnlyDictionary<ThrottleConfig, string> current,
         IReadOnlyList<PartitionMove> moves,
@@ -189,9 +196,10 @@ public sealed class MoveThrottles
             }
 
             var list = string.Join(',', operatorEntries.Append(Separator).Concat(entries.Distinct()));
-            // An unexpanded `*` already throttles every replica, so it stays. So does a list that would become too
-            // long.
-            if (operatorEntries is not [Wildcard] && list.Length <= ValueCharsMax)
+            // An unexpanded `*` already throttles every replica, so the list needs no change.
+            var throttlesAllReplicas = operatorEntries is [Wildcard];
+            var fitsInConfigValue = list.Length <= ValueCharsMax;
+            if (!throttlesAllReplicas && fitsInConfigValue)
                 replicaLists[config] = list;
         }
     }
@@ -251,7 +259,7 @@ public sealed class MoveThrottles
     }
 
     /// <summary>Decodes the markers of one list. It is the reverse of <see cref="MarkerOf"/>.</summary>
-    private static IEnumerable<ThrottleConfig> MarkedRates(string list) =>
+    private static IEnumerable<ThrottleConfig> DecodeRateMarkers(string list) =>
         from entry in BalancerEntries(list)
         let index = FirstRateMarker - entry.Partition
         where index >= 0 && index < ThrottleConfig.BrokerNames.Count

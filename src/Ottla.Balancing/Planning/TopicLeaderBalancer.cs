@@ -8,13 +8,26 @@ namespace Ottla.Balancing.Planning;
 /// even. Pinned partitions, which the plan must not change, are only counted.
 /// </summary>
 /// <remarks>
-/// A step moves a leadership from a source node to a follower that leads at least two fewer partitions of that topic.
-/// To keep the totals even, the follower then gives another leadership to a further node, and so on. This chain of
-/// transfers must make no topic less even, and ends at the source or at a node with fewer leaders in total. For
-/// example, if A leads both partitions of topic X and B leads both of topic Y, A gives B a leadership of X, and B gives
-/// A a leadership of Y.
-/// Every step lowers the sum of the squared counts per topic and node, so the run terminates. It stops after a round
-/// without a step, so a second run changes nothing.
+/// <para>
+/// Suppose that A leads both partitions of topic X, and B leads both of topic Y. Giving B one leadership of X evens out
+/// X, but leaves B with three leaders and A with one. So B also gives A one leadership of Y. In general:
+/// </para>
+/// <list type="bullet">
+/// <item>
+/// An improvement transfers a leadership from its node (the source) to a follower that leads at least two fewer
+/// partitions of that topic.
+/// </item>
+/// <item>
+/// A chain keeps the totals even. The follower passes another leadership to a further node, and so on, until the extra
+/// leadership is back at the source or on a node with fewer leaders in total. None of these transfers may make its
+/// topic less even. A breadth-first search finds the chain, and an improvement without one is not applied.
+/// </item>
+/// <item>A round lists all improvements, and tries each once. The run stops after a round that applies none.</item>
+/// </list>
+/// <para>
+/// Every applied improvement lowers the sum of the squared leader counts per topic and node, so the run terminates. A
+/// second run changes nothing.
+/// </para>
 /// </remarks>
 internal sealed class TopicLeaderBalancer
 {
@@ -33,7 +46,7 @@ internal sealed class TopicLeaderBalancer
 
     /// <summary>
     /// <c>_isDeadEnd[source, node]</c> is true if, in this round, a search from that source reached the node and found
-    /// no chain.
+    /// no chain. Later searches from that source skip the node.
     /// </summary>
     private readonly bool[,] _isDeadEnd;
 
@@ -67,7 +80,7 @@ internal sealed class TopicLeaderBalancer
             hasMoved = false;
             foreach (var (partition, follower) in ResetSearchAndFindImprovements())
             {
-                // Check the surplus again, because earlier steps of this round may have changed the counts.
+                // Earlier transfers of this round may have changed the counts, so check the surplus again.
                 if (TopicLeaderSurplus(partition, follower) < 2)
                     continue;
 
@@ -77,7 +90,7 @@ internal sealed class TopicLeaderBalancer
         }
     }
 
-    /// <returns>The leader changes that would make a topic more even.</returns>
+    /// <summary>Begins a round: lists the transfers that its chains may use, and returns its improvements.</summary>
     private List<(int Partition, int Follower)> ResetSearchAndFindImprovements()
     {
         var improvements = new List<(int, int)>();
@@ -161,6 +174,8 @@ internal sealed class TopicLeaderBalancer
             return source;
         if (_leaderCountByNode[follower] < _leaderCountByNode[source])
             return follower;
+
+        // The list grows during the loop, because TryExtendChain appends each node that it reaches.
         for (var next = 0; next < _reached.Count; next++)
         {
             foreach (var to in _assignment.OpenNodes)
