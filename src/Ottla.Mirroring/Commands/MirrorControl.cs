@@ -62,10 +62,13 @@ internal sealed class MirrorControl(TopicSelection selection, Destination destin
         if (acceptsGaps)
             skippedGapMessages = await AcceptGaps(statuses, cancellation).ConfigureAwait(false);
 
-        // Wait for the leaders to skip the gaps. The result lists only the partitions that are still not copying.
-        if (skippedGapMessages.Count > 0)
-            statuses = await WaitForState(state => state == MirrorState.Copying, cancellation).ConfigureAwait(false);
-        var reasonsByState = statuses.ToLookup(
+        // If gaps were accepted, wait for the leaders to skip them. Only the partitions that are still not copying are
+        // then left to report.
+        var statusesToReport =
+            skippedGapMessages.Count > 0
+                ? await WaitForState(state => state == MirrorState.Copying, cancellation).ConfigureAwait(false)
+                : statuses;
+        var reasonsByState = statusesToReport.ToLookup(
             status => status.State,
             status => $"{status.Topic}-{status.Partition}: {status.Reason}"
         );

@@ -27,6 +27,18 @@ namespace Ottla.Mirroring.Copying;
 /// have been a tombstone from 10:05 that compaction has since removed. The copy would keep the deleted key forever, so
 /// copying stops permanently.
 /// </para>
+/// <para>The sync time advances in three steps:</para>
+/// <list type="number">
+/// <item>
+/// A fetch sets the catch-up target, if there is none. For example, the source's high watermark was 500 at 10:00. The
+/// target stays fixed, so that even a copy that always lags can reach it.
+/// </item>
+/// <item>When the copy reaches offset 500, the sync time becomes 10:00. This leader's decisions use that time.</item>
+/// <item>
+/// When the local high watermark covers the records copied by then, the replicated sync time becomes 10:00. Only that
+/// time is reported and stored, because the next leader may lack the records above the high watermark.
+/// </item>
+/// </list>
 /// </remarks>
 internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long syncedMs)
 {
@@ -46,32 +58,23 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     private const string Remedy =
         "The copy was kept. Delete the topic here to copy it again, or promote it with --force.";
 
-    // How current the copy is.
+    // The sync time, in the order of its three steps.
 
-    /// <summary>
-    /// The sync time: every tombstone and marker that the copy needs from before this time has been copied.
-    /// </summary>
+    /// <summary>The sync time becomes <c>AtMs</c> once the copy reaches <c>End</c>.</summary>
+    private (Offset End, long AtMs)? _catchUpTarget;
     private long _syncTimeMs = syncedMs;
 
     /// <summary>
-    /// The sync time if only the records below the local high watermark count. The status reports this one.
+    /// The replicated sync time becomes <c>SyncedMs</c> once the local high watermark reaches <c>End</c>.
     /// </summary>
-    private long _replicatedSyncTimeMs = syncedMs;
-
-    /// <summary>A sync time that counts as replicated once the high watermark reaches the offset.</summary>
     private (Offset End, long SyncedMs) _syncTimeAwaitingReplication;
+    private long _replicatedSyncTimeMs = syncedMs;
 
     /// <summary>
     /// When the copy was last known to be complete. It serves only to report the lag. Unlike the sync time, it may
     /// therefore start from a record timestamp, which a producer chooses.
     /// </summary>
     private long _lastCaughtUpMs = Math.Max(syncedMs, tail.TimestampMs);
-
-    /// <summary>
-    /// Lets the sync time advance although the copy always lags. If the source's high watermark was 500 at 10:00, the
-    /// sync time becomes 10:00 once the copy reaches 500. The next fetch then sets a new target.
-    /// </summary>
-    private (Offset End, long AtMs)? _catchUpTarget;
 
     // What the latest responses of the source have shown.
 
@@ -312,8 +315,8 @@ internal sealed class PartitionCopy(TopicPartition partition, LogTail tail, long
     }
 
     /// <summary>
-    /// Advances the reported sync time once the records copied by that time are below the local high watermark. The
-    /// reported time is stored for the next leader, which may lack the records above the high watermark.
+    /// Advances the replicated sync time if the high watermark has reached the awaited offset, and then awaits the
+    /// copy's current end.
     /// </summary>
     private void UpdateReplicatedSyncTime(Offset highWatermark)
     {

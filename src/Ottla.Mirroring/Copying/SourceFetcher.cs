@@ -203,6 +203,11 @@ internal sealed class SourceFetcher(
             await host.Delay(throttleTimeMs, cancellation).ConfigureAwait(false);
     }
 
+    /// <summary>Appends each partition's batches, or handles its error.</summary>
+    /// <param name="isSessionlessAndUnthrottled">
+    /// Whether the source had to give the first partition with records a batch of any size. That is certain only
+    /// without a fetch session and without throttling.
+    /// </param>
     private async Task HandleResponse(
         FetchPosition[] positions,
         Dictionary<TopicPartition, FetchResponse.PartitionData> dataByPartition,
@@ -227,9 +232,8 @@ internal sealed class SourceFetcher(
             else
             {
                 // An empty result means either that compaction removed the records, or that a size limit or quota held
-                // them back. Without a session or throttling, the first partition with records gets a batch of any
-                // size. So if the response has no records up to and including this partition, a limit cannot be the
-                // cause.
+                // them back. If the source had to return a first batch, and has returned none up to and including this
+                // partition, a limit cannot be the cause.
                 var wasUnlimited = isSessionlessAndUnthrottled && bytesSoFar == 0;
                 var replicated = await Append(position, data, sentMs, wasUnlimited, cancellation).ConfigureAwait(false);
                 replications.Add(replicated);

@@ -46,8 +46,8 @@ internal sealed class CheckpointReader(
         Read(_ => GroupOffsetCopy.Read(source.Admin, mirror.IncludesGroup, partitions, StableWaitMs, cancellation));
 
     /// <summary>
-    /// Reads the group offsets first and the end offsets last. In this order, the end offsets include everything that a
-    /// group produced before it committed its offsets.
+    /// Reads the log start offsets, the group offsets, the topics and the end offsets, in this order. The topics and
+    /// end offsets then include everything that a group produced before it committed its offsets.
     /// </summary>
     /// <param name="readOffsets">
     /// Reads the committed offsets, given the IDs of the mirror's listed consumer groups.
