@@ -55,6 +55,7 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         RestResponse.Ok(writer =>
         {
             var aliasesByTarget = RequestedAliasesByTarget();
+            // The subjects that matching aliases point to are listed too, even if they do not match the prefix.
             var aliasTargets = aliasesByTarget.Select(group => group.Key).OfType<string>().Where(access.MayRead);
             var subjects = FilterSubjects(state.Subjects())
                 .Union(aliasTargets)
@@ -71,8 +72,8 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
         });
 
     /// <summary>
-    /// With `aliases=true`, a list of schemas also includes the subjects to which the matching aliases point, and shows
-    /// each subject's aliases. Without it, the result is empty. Subjects that are not aliases are under the key null.
+    /// With `aliases=true`, returns the aliases that match the request, grouped by the subject that they point to.
+    /// Subjects that are not aliases are under the key null. Without that parameter, the result is empty.
     /// </summary>
     private ILookup<string?, string> RequestedAliasesByTarget()
     {
@@ -155,7 +156,8 @@ internal sealed class LookupApi(RegistryState state, RestRequest request, Subjec
 
         // Each context has its own IDs. A record that this node has not read yet may give the requested subject this ID
         // in another context, where it means another schema.
-        var mayBeInOtherContext = state.UsedContexts().Length > 0 && found.Context.Length == 0;
+        var isFromDefaultContext = found.Context.Length == 0;
+        var mayBeInOtherContext = state.UsedContexts().Length > 0 && isFromDefaultContext;
         return mayBeInOtherContext ? Freshness.Confirmed : Freshness.BestEffort;
     }
 

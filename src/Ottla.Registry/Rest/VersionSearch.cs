@@ -12,10 +12,15 @@ namespace Ottla.Registry.Rest;
 /// formatting and still be the same schema.
 /// </summary>
 /// <remarks>
-/// Identical text is found through an index. A different spelling is recognized only by its fingerprints (hashes of the
-/// parsed and reprinted schema), but parsing 100,000 versions takes seconds. Of the versions that have no fingerprints
-/// yet, a request therefore parses the newest 100. It parses an older version only if its text contains all the names
-/// and numbers of the submitted schema.
+/// <para>
+/// Identical text is found through an index. A different spelling is recognized only by its <see cref="Fingerprints"/>,
+/// which are hashes of the parsed and reprinted schema. A version keeps them once they are computed.
+/// </para>
+/// <para>
+/// Parsing 100,000 versions takes seconds. Of the versions that have no fingerprints yet, a request therefore parses
+/// the newest 100. It parses an older version only if its text contains all the names and numbers of the submitted
+/// schema.
+/// </para>
 /// </remarks>
 internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitted, bool withDeleted = false)
 {
@@ -50,6 +55,7 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         VersionsWithSameText(contract, IsInSubject).MaxBy(one => one.Version)
         ?? EquivalentVersions.Find(contract.MatchesStored);
 
+    /// <summary>The newest version that <see cref="MatchesIgnoringOmittedParts"/> accepts.</summary>
     public SchemaVersion? FindIgnoringOmittedParts() => EquivalentVersions.Find(MatchesIgnoringOmittedParts);
 
     /// <summary>
@@ -82,6 +88,10 @@ internal sealed class VersionSearch(RegistryState state, SubmittedSchema submitt
         VersionsWithSameText(contract, version => version.Context == SubjectNames.ContextOf(submitted.Subject))
             .FirstOrDefault();
 
+    /// <summary>
+    /// Whether the version has the submitted schema in any spelling. The request may also write out the schemas that
+    /// the version references (Inlined). With `normalize=true`, equal normalized forms are enough.
+    /// </summary>
     public bool HasSubmittedSchema(SchemaVersion version)
     {
         if (version.Content.Format != submitted.ContentAsSent.Format)
