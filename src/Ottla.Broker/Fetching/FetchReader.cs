@@ -34,9 +34,18 @@ namespace Ottla.Broker.Fetching;
 /// <item><see cref="UpdateSession"/> marks the partitions that have nothing left to send as idle.</item>
 /// </list>
 /// <para>
-/// A follower's session can have thousands of partitions of which few have changed. A partition whose state
-/// (<see cref="ObservedPartitionState"/>) is the same as at the last fetch is neither read nor included in the
-/// response.
+/// A follower's session can have thousands of partitions of which few have changed. When a read finds that the client
+/// has all that it may read, the session's entry remembers the partition's state (<see cref="ObservedPartitionState"/>)
+/// as <c>StateWhenUpToDate</c>. While the partition stays in that state, two shortcuts apply:
+/// </para>
+/// <list type="bullet">
+/// <item>It can become idle, and is then left out of later plans (<see cref="TryWatchAsIdle"/>).</item>
+/// <item>
+/// If it is in a plan anyway, it is neither read nor included in the response (<see cref="TrySkipUnchanged"/>).
+/// </item>
+/// </list>
+/// <para>
+/// A result is urgent if it ends the wait even without records, as most errors and a diverging epoch do.
 /// </para>
 /// <para>
 /// Besides consumers and followers, a fetch can be a repair: another broker reads records to replace damaged ones in
@@ -81,7 +90,7 @@ internal sealed class FetchReader(
     private int _resultCount = plan.Entries.Count;
     private long _recordBytes;
 
-    /// <summary>The number of results that the client needs immediately, such as errors.</summary>
+    /// <summary>The number of urgent results.</summary>
     private int _urgentCount;
 
     /// <summary>
@@ -386,8 +395,8 @@ internal sealed class FetchReader(
             updated.IsUrgent = IsUrgent(updated.Response);
         }
 
-        // This leader is checking that it is still the leader, and only a fetch that the follower sends after the
-        // check began proves that. An older fetch returns at once, so that the follower sends a new one.
+        // In a leadership check, a leader proves that it still leads by waiting for each follower to send a fetch after
+        // the check began. This fetch may be older. It then returns at once, so that the follower sends a new one.
         var hasNoError = updated.Response is null or { ErrorCode: ErrorCode.None };
         if (source.IsFollower && hasNoError && partition.Leader.LeadershipCheckCount > 0)
             updated.IsUrgent |= partition.Leader.LeadershipChecks.RecordFetchForCheck(
@@ -837,10 +846,17 @@ internal sealed class FetchReader(
     /// <summary>The result of reading one partition, and the partition's state at that time.</summary>
     private struct PartitionResult
     {
+        /// <summary>False before the first read of this request.</summary>
         public bool WasRead;
+
+        /// <summary>Null if the partition is not hosted here, or the client may not read it.</summary>
         public Partition? Partition;
         public ObservedPartitionState ObservedState;
+
+        /// <summary>Null if the read was skipped, because the partition is unchanged.</summary>
         public FetchResponse.PartitionData? Response;
+
+        /// <summary>The size of the records. It is kept while they are released.</summary>
         public int Bytes;
         public bool IsUrgent;
         public bool AreRecordsReleased;

@@ -68,8 +68,9 @@ internal sealed class Produce(
     public ValueTask<HandlerResult> Handle(ProduceRequest request, RequestContext context)
     {
         var call = new ProduceCall(request, context);
-        // The append queues are full and a write to one of these partitions is stuck. Free the request's memory, and
-        // close the connection once the queues have room.
+        // The append queues are full and a write to one of these partitions is stuck, so this request would hold its
+        // memory indefinitely. Drop it, and close the connection so that the client retries. The close waits until the
+        // queues have room, or the retry would come at once.
         if (backPressure.IsOverBudget(context) && call.WantsResponse && HasPartitionWithHungWrite(request, context))
         {
             DropReferencesToFrame(request);
@@ -145,6 +146,7 @@ internal sealed class Produce(
         try
         {
             await SwitchToDiskThreadIfAnyIsSlow(batches).ConfigureAwait(false);
+            // This Admit is the coordinator's verification. It stores each outcome in the batch's coordinator check.
             if (coordinatorChecks.Count > 0)
                 await transactionGate
                     .Admit(transactionalId, coordinatorChecks, call.Context.ApiVersion, call.Context.RequestAborted)

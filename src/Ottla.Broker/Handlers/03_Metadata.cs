@@ -99,11 +99,11 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
             return new() { ErrorCode = ErrorCode.InvalidTopicException, Name = requested.Name };
 
         var clientAllowsCreation = context.ApiVersion < 4 || request.AllowAutoTopicCreation;
-        return clientAllowsCreation ? StartAutoCreation(requested.Name, context) : UnknownTopic(requested.Name);
+        return clientAllowsCreation ? AutoCreateIfAllowed(requested.Name, context) : UnknownTopic(requested.Name);
     }
 
     /// <summary>Starts to create a missing topic if that is allowed, and returns the result for the client.</summary>
-    private MetadataResponse.MetadataResponseTopic StartAutoCreation(string name, RequestContext context)
+    private MetadataResponse.MetadataResponseTopic AutoCreateIfAllowed(string name, RequestContext context)
     {
         // If the broker would create this topic automatically, the client needs the Create permission, and the broker's
         // limits must admit it.
@@ -116,7 +116,8 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
                 return new() { ErrorCode = ErrorCode.PolicyViolation, Name = name };
         }
 
-        // This starts the creation only if the broker allows it, and does not wait for it.
+        // This does nothing if MayAutoCreate is false. It does not wait for the creation, so the topic is unknown in
+        // either case.
         creation.StartAutoCreation(name, context);
         return UnknownTopic(name);
     }

@@ -21,12 +21,23 @@ namespace Ottla.Broker.Net;
 /// encoded, the client gets UNKNOWN_SERVER_ERROR, or is disconnected if the API has no field for that. Only a broken
 /// invariant affects other connections.
 /// </para>
-/// <para>
-/// While a handler is in progress, other threads may write to the response buffer in two cases. An early response is
-/// the error that <see cref="Interrupt"/> sends in place of the response of a handler that is stuck, for example on a
-/// hung disk. A probe sends the first byte of the response in advance, to find out whether a peer that has closed its
-/// sending side still reads. That byte is known, because it is the top byte of the response's length.
-/// </para>
+/// <para>The response buffer has no lock. These four writers take turns:</para>
+/// <list type="bullet">
+/// <item>The pipeline, while it has responses to send. All other writers then wait for it or do nothing.</item>
+/// <item>
+/// This class. It flushes the earlier responses when a handler begins to wait (<see cref="PrepareToWait"/>), and adds
+/// the response after the handler has ended (<see cref="ReclaimResponseBuffer"/>).
+/// </item>
+/// <item>
+/// A probe, while the handler waits. It sends the first byte of the response in advance, to find out whether a peer
+/// that has closed its sending side still reads. That byte is known, because it is the top byte of the length.
+/// </item>
+/// <item>
+/// An early response, at any time during the handler except for that flush. It is the error that
+/// <see cref="Interrupt"/> sends from another thread if the handler is stuck, for example on a hung disk. It cancels
+/// the probe, and ends the connection.
+/// </item>
+/// </list>
 /// </remarks>
 internal sealed partial class RequestDispatcher(
     Endpoints endpoints,

@@ -45,8 +45,12 @@ internal interface IIncomingRequest
 /// </item>
 /// </list>
 /// <para>
+/// While the memory is exhausted, a logged-in user's request of up to 2 MiB can skip the wait and use the overflow,
+/// which is extra memory of a quarter of the limit (<see cref="TryBeginInOverflow"/>). It does not count as usage.
+/// </para>
+/// <para>
 /// Memory therefore stays below the limit, plus one share per request that began just below the limit, plus one
-/// `socket.request.max.bytes`.
+/// `socket.request.max.bytes` for the oversize slot, plus the overflow.
 /// </para>
 /// <para>
 /// Slow senders must not block fast senders. While requests wait, a check each second aborts the request that would
@@ -100,7 +104,7 @@ internal sealed partial class RequestMemory : IDisposable
     private readonly ITimer _garbageCollectionTimer;
     private readonly LargeBufferPool _largeBuffers;
 
-    /// <summary>Divides the extra memory of <see cref="TryBeginInOverflow"/> among the users.</summary>
+    /// <summary>Tracks how much of the overflow each user holds.</summary>
     private readonly FairShare _overflowAllowances;
     private IIncomingRequest? _oversizeSlotOwner;
 
@@ -168,9 +172,8 @@ internal sealed partial class RequestMemory : IDisposable
     }
 
     /// <summary>
-    /// Lets a logged-in user's request begin at once although the memory is exhausted, so that another user's stalled
-    /// requests do not delay it. Such requests use the overflow: extra memory of a quarter of the limit, which is
-    /// divided among the users. Returns null if the request must use <see cref="BeginReceiving"/> instead.
+    /// Lets a request begin at once in the overflow, so that another user's stalled requests do not delay it. Returns
+    /// the lease of that memory, or null if the request must use <see cref="BeginReceiving"/> instead.
     /// </summary>
     public IDisposable? TryBeginInOverflow(IIncomingRequest request, string user, long bytes)
     {
@@ -406,9 +409,11 @@ internal sealed partial class RequestMemory : IDisposable
             var waitsForMemory = _waitingToGrow.ContainsKey(request);
             _receivedAtLastCheck[request] = waitsForMemory ? NotMeasured : received;
 
-            // A request that began since the last check has no rate yet. A request that waits for memory is delayed by
-            // this broker, and not by its sender.
-            var isMeasurable = receivedBefore != NotMeasured && received != 0 && !waitsForMemory;
+            // A request that began since the last check has no rate yet. A request that waits to grow is delayed by
+            // this broker, and not by its sender. A request without any bytes may still be waiting to begin.
+            var hasBaseline = receivedBefore != NotMeasured;
+            var mayBeDelayedByBroker = waitsForMemory || received == 0;
+            var isMeasurable = hasBaseline && !mayBeDelayedByBroker;
             // Any request holds up those that wait for memory, but only the owner of the oversize slot holds up those
             // that wait for the slot.
             var blocksOthers = hasMemoryWaiters || request == _oversizeSlotOwner;

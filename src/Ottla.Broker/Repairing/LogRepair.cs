@@ -21,7 +21,10 @@ namespace Ottla.Broker.Repairing;
 /// <item>
 /// A refetch (<see cref="DonorSegmentFetcher"/>) replaces whole closed segments with those of one healthy donor.
 /// </item>
-/// <item>If no donor is healthy or may become healthy, a patch without proof takes whatever has survived.</item>
+/// <item>
+/// If no donor is healthy or may become healthy, a patch without proof takes whatever has survived. An offline donor is
+/// waited for until the operator accepts the loss of its records.
+/// </item>
 /// </list>
 /// <para>An attempt that must wait returns an obstacle, which is the reason to show to the operator.</para>
 /// </remarks>

@@ -15,9 +15,15 @@ namespace Ottla.Broker.Replication;
 /// offset. The caller must hold the log's writer lock.
 /// </summary>
 /// <remarks>
+/// <para>
 /// Unlike in Kafka, a follower does not copy a gap in the offsets of an uncompacted log. If its log ends at offset 100
 /// and the leader's next batch begins at 150, the leader has probably lost a segment. The follower then appends
 /// nothing, and requests a repair, which looks for the missing records on the other replicas.
+/// </para>
+/// <para>
+/// If the repair finds them nowhere, it fills offsets 100 to 149 with a gap batch, which has no records. The offsets
+/// are then contiguous again, and followers copy that batch like any other.
+/// </para>
 /// </remarks>
 internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, PartitionLog log, ReplicaContext context)
 {
@@ -52,7 +58,8 @@ internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, P
         var leaderMayHaveGaps = command.RemovalNotice.HasGaps || log.Integrity.MayHaveOffsetGaps;
         var bytesBeforeGap = OffsetGaps.CountAppendableBytes(records.Span, log.LogEndOffset, leaderMayHaveGaps);
 
-        // A gap later in the response needs no repair yet, because the next response will begin with it.
+        // A gap later in the response needs no repair yet, because the next response will begin with it. If this log
+        // may have gaps, a first batch is refused only for a corrupt base offset, and no records are missing.
         var beginsWithGap = hasBatch && bytesBeforeGap == 0;
         if (beginsWithGap && !log.Integrity.MayHaveOffsetGaps)
             RequestRepairOncePerEpoch(gapEnd: firstBatch.BaseOffset, command.Epoch);
@@ -63,9 +70,8 @@ internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, P
     }
 
     /// <summary>
-    /// If a repair finds the missing records nowhere, it fills their offsets with a gap batch, which has no records.
-    /// This replica may have been offline at that time, and its log may end inside those offsets. In that case, this
-    /// method returns a gap batch for the remaining offsets. Otherwise it returns null.
+    /// If this log ends inside the offsets of the leader's gap batch, returns a gap batch for the remaining offsets.
+    /// That can happen if this replica was offline during the repair. Otherwise returns null.
     /// </summary>
     private byte[]? RestOfGapBatch(in BatchHeader header) =>
         GapBatch.Clip(header, from: log.LogEndOffset.Value, to: long.MaxValue);

@@ -81,8 +81,7 @@ internal sealed class InSyncReplicas
     public IsrProposal? PendingProposal { get; private set; }
 
     /// <summary>
-    /// The number of leadership checks begun in this epoch, which is also the number of the latest one. A check proves
-    /// that this broker still leads, by waiting for a new fetch from each ISR member.
+    /// The number of leadership checks begun in this epoch, which is also the number of the latest one.
     /// </summary>
     public long LeadershipCheckCount { get; private set; }
 

@@ -261,7 +261,10 @@ internal sealed partial class Partitions(
         return hosted;
     }
 
-    /// <summary>Returns the assigned directory, or null if the log must not be created on that basis.</summary>
+    /// <summary>
+    /// Returns the directory that the controller has assigned to the log. Returns null if there is none, or if the log
+    /// may already exist in an offline directory and must not be created again in the assigned one.
+    /// </summary>
     private Uuid? TargetDirectoryFor(PartitionRegistration registration, Uuid assignedDirectory, bool isNew)
     {
         // A reserved ID, such as UNASSIGNED or LOST, names no real directory.

@@ -303,7 +303,7 @@ internal sealed partial class NodeSecurity : IDisposable
                     "sasl.mechanism.inter.broker.protocol"
                 ),
             };
-        // This check must come last, because CreateClientSecurity marks the stores that are used between nodes.
+        // This check must come last, because it reads ClientAuthBetweenNodes, which CreateClientSecurity sets.
         var hasPeers = node.Voters.Count > 1 || node.BootstrapServers.Count > 1;
         CheckClientAuthKeyUsage(hasPeers);
     }

@@ -73,39 +73,35 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
         AccessDecision decision
     )
     {
-        AuditSource source;
         if (decision.IsAllowed)
         {
-            if (!_grantLimiter.TryAdmit(_authorizerLog, LogLevel.Debug))
-                return;
-
-            source = client();
-        }
-        else
-        {
-            source = client();
-
-            // A schema registry request arrives over HTTP, and has no API key of its own.
-            var action = source.Listener == RegistrySettings.ListenerName ? "SchemaRegistry" : api.ToString();
-            var detail = $"Denied {operation.ProtocolName()}: {decision.Explanation}";
-            audit?.Write(new AuditEvent(AuditKind.Denial, source, action, $"{type}:{name}", "denied", detail));
-            if (!WritesTextLines || !_denialLimiter.TryAdmit(_authorizerLog, LogLevel.Information))
-                return;
+            if (_grantLimiter.TryAdmit(_authorizerLog, LogLevel.Debug))
+                WriteTextLine(client(), LogLevel.Debug, "Allowed");
+            return;
         }
 
-        var (level, result) = decision.IsAllowed ? (LogLevel.Debug, "Allowed") : (LogLevel.Information, "Denied");
-        LogDecision(
-            _authorizerLog,
-            level,
-            source.Principal!,
-            result,
-            operation.ProtocolName(),
-            source.Address,
-            type,
-            Quote.Of(name)!,
-            api,
-            decision.Explanation
-        );
+        var deniedClient = client();
+
+        // A schema registry request arrives over HTTP, and has no API key of its own.
+        var action = deniedClient.Listener == RegistrySettings.ListenerName ? "SchemaRegistry" : api.ToString();
+        var detail = $"Denied {operation.ProtocolName()}: {decision.Explanation}";
+        audit?.Write(new AuditEvent(AuditKind.Denial, deniedClient, action, $"{type}:{name}", "denied", detail));
+        if (WritesTextLines && _denialLimiter.TryAdmit(_authorizerLog, LogLevel.Information))
+            WriteTextLine(deniedClient, LogLevel.Information, "Denied");
+
+        void WriteTextLine(AuditSource source, LogLevel level, string result) =>
+            LogDecision(
+                _authorizerLog,
+                level,
+                source.Principal!,
+                result,
+                operation.ProtocolName(),
+                source.Address,
+                type,
+                Quote.Of(name)!,
+                api,
+                decision.Explanation
+            );
     }
 
     [LoggerMessage(

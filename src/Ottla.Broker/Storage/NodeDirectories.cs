@@ -103,7 +103,7 @@ internal sealed class NodeDirectories : IDisposable
 
     private static void RequireFormattedFor(NodeSettings node, MetaPropertiesEnsemble properties, List<string> paths)
     {
-        if (properties.Verify(null, node.Id) is { } verificationError)
+        if (properties.Verify(clusterId: null, node.Id) is { } verificationError)
         {
             throw new BrokerStartException(verificationError)
             {

@@ -169,6 +169,7 @@ internal sealed partial class TopicCreation(
                 auditSource: null
             );
 
+        // The client's identity is copied now, because the connection reuses its context for the next request.
         var requester = new Asker(operationName, client.ClientId, client.ClientHost) { User = client.Principal.Name };
         var forwardedClient = ForwardedClient.Of(client);
         var startDelay = Task.Delay(CreationDelay, time, client.Stopping);
@@ -242,6 +243,7 @@ internal sealed partial class TopicCreation(
         if (rules is null)
             return true;
         // An automatic topic has no configs of its own, so the policy is checked against the broker's defaults.
+        // WithNameAndSize only enables the check of the name, which is passed to ViolationMessage.
         var policyInput = TopicPolicyInput
             .OfConfigs(config, EffectiveConfig.None)
             .WithNameAndSize(

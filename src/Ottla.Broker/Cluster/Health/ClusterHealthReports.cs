@@ -192,7 +192,8 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
 
         var isOutlier = worst.IsHung || IsMuchSlower(worst, othersMedianMs);
 
-        // The fast brokers must be a majority of all brokers. In a cluster of two, the other broker is enough.
+        // Unlike the witnesses in IsMajority, the fast brokers must be a majority of all brokers, including the slow
+        // one. In a cluster of two, the other broker is enough.
         var brokerCount = others.Count + 1;
         var areMostOthersFast = fastBrokers.Count == others.Count || 2 * fastBrokers.Count > brokerCount;
         var isLastingHang = worst.IsHung && worst.LatencyMs >= LastingHangMs;

@@ -217,6 +217,10 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
     /// For a demoted broker without a current diagnosis, returns the next state change if it is due: first to
     /// Recovering, and after the hold-down period to Ended.
     /// </summary>
+    /// <remarks>
+    /// The lack of a diagnosis does not prove that the fault is gone. For example, a slow disk is no longer diagnosed
+    /// once most other brokers are slow too. So this method checks the broker's own heartbeats and report.
+    /// </remarks>
     private HealthAction.StoreDemotion? AdvanceRecovery(
         BrokerRegistration broker,
         BrokerTimers timers,
@@ -231,20 +235,24 @@ internal sealed class DemotionPlanner(ClusterHealthReports reports, long recover
         // Only a confirmed disk fault (Sick) prevents recovery. A busy broker often shows first signs of slowness
         // (Suspect), and would otherwise stay demoted forever.
         var isHealthy = isReachable && reports.RecentReportOf(broker.Id)?.WorstDiskLevel != HealthLevel.Sick;
-        // The hold-down period runs only while the demotion is in the Recovering state and the broker is healthy.
-        var isRecovering = !current.IsUnhealthy;
-        if (!isHealthy || !isRecovering)
+        if (current.IsUnhealthy)
+        {
+            // The hold-down period does not run before the demotion is in the Recovering state.
             timers.HealthySinceMs = now;
 
-        if (isRecovering)
-            return EndDemotionAfterHoldDown(current, now);
+            // Only the fault that caused the demotion must be gone, so the disks do not matter for Unreachable.
+            var isFaultGone = current.State == DemotionState.Unreachable ? isReachable : isHealthy;
+            if (!isFaultGone)
+                return null;
 
-        var hasRecovered = current.State == DemotionState.Unreachable ? isReachable : isHealthy;
-        if (!hasRecovered)
-            return null;
+            var recovering = current with { State = DemotionState.Recovering };
+            return new HealthAction.StoreDemotion(recovering, ShrinksIsr: false, Event: null);
+        }
 
-        var recovering = current with { State = DemotionState.Recovering };
-        return new HealthAction.StoreDemotion(recovering, ShrinksIsr: false, Event: null);
+        // The demotion is in the Recovering state. Any fault restarts its hold-down period.
+        if (!isHealthy)
+            timers.HealthySinceMs = now;
+        return EndDemotionAfterHoldDown(current, now);
     }
 
     private HealthAction.StoreDemotion? EndDemotionAfterHoldDown(Demotion demotion, long now)

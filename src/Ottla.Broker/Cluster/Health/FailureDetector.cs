@@ -209,6 +209,7 @@ internal sealed class FailureDetector
     {
         Invariant.That(now >= NextTickMs);
         // A very late tick means that this process did not run, so the latencies measured meanwhile are no evidence.
+        // Such a tick still pings and reports, but does not judge the disks, the followers or this broker's isolation.
         var wasPaused = now - NextTickMs >= HealthTiming.PauseMs;
         NextTickMs = now + HealthTiming.TickMs;
         if (wasPaused)

@@ -19,8 +19,8 @@ namespace Ottla.Broker.Cluster.Lifecycle;
 /// request is in flight at a time; changes in the meantime go with the next heartbeat, which then follows immediately.
 /// </para>
 /// <para>
-/// The controller unfences a broker once it has applied its own registration record. The broker detects that itself,
-/// and then sends a heartbeat without waiting for <see cref="LifecycleSettings.HeartbeatIntervalMs"/>.
+/// The controller unfences a broker once the broker has applied its own registration record. At that point the broker
+/// sends a heartbeat without waiting for <see cref="LifecycleSettings.HeartbeatIntervalMs"/>.
 /// </para>
 /// <para>
 /// If the controller does not know the epoch (the broker was unregistered, or another process took its ID), the broker
@@ -250,7 +250,8 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
 
         // Send a heartbeat at once if the new offset allows unfencing, or if another broker's controlled shutdown waits
         // until all brokers have applied it.
-        var needsFencingChange = wasFenceRequested != WantsFence && WantsFence != IsFenced;
+        var hasFenceRequestChanged = wasFenceRequested != WantsFence;
+        var needsFencingChange = hasFenceRequestChanged && WantsFence != IsFenced;
         if (isAwaitedByShutdown || needsFencingChange)
             _hasUrgentChange = true;
     }

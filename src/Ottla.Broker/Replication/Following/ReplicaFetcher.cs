@@ -15,6 +15,12 @@ namespace Ottla.Broker.Replication.Following;
 /// response, and holds one link and one response at a time.
 /// </para>
 /// <para>
+/// The loop itself appends the fetched records, so a hung disk would stall every partition of the fetcher. The
+/// <see cref="FetchResponseApplier"/> watches for a blocked append. It then suspends that partition, and starts the
+/// loop again for the others. Each execution of the loop is a <see cref="FetchLoopRun"/>. The blocked run is marked as
+/// replaced, and ends when its append returns.
+/// </para>
+/// <para>
 /// If a partition is added while a fetch waits at the leader, that fetch is abandoned, because a new leader cannot
 /// commit until its followers fetch.
 /// </para>
@@ -141,10 +147,11 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>
-    /// Runs the fetch loop until the fetcher stops. If an append blocks this run, the response applier starts a new
-    /// run, and this one ends once the append returns.
-    /// </summary>
+    /// <summary>Runs the fetch loop until the fetcher stops or this run is replaced.</summary>
+    /// <param name="flushing">
+    /// The flushes that the replaced run has left pending, which must finish before the next fetch. Null for the
+    /// fetcher's first run.
+    /// </param>
     async Task IFetchLoop.Run(List<PendingFlush>? flushing)
     {
         // Continue on another thread, because the caller holds the state machine's lock.
@@ -271,27 +278,36 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         // A follower's append returns this error if the local disk is full, which its log directory has already logged.
         if (outcome.Error == ErrorCode.UnknownServerError)
             return;
-        var leaderHasRemovedTombstones = command.RemovalNotice.RemovedBelowOffset > Offset.Zero;
-        var isLogEmpty = outcome.Position.LogEnd == outcome.Position.LogStart;
-        if (outcome.Error is not (ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError))
+
+        // With these errors, the partition's role has changed or its log directory has failed. The records are not at
+        // fault.
+        var isLocalError = outcome.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError;
+        var hasSucceeded = outcome.Error == ErrorCode.None;
+        if (!hasSucceeded && !isLocalError)
         {
             var error = outcome.Error.ProtocolName();
             LogRefused(_context.Log, partition.Name, _leaderId, error, outcome.Position.LogEnd);
+            return;
         }
-        else if (command.Action == FollowerAction.TruncateFullyAndStartAt)
+
+        // An ordinary append is not logged. The cases below have emptied or truncated the log.
+        var leaderHasRemovedTombstones = command.RemovalNotice.RemovedBelowOffset > Offset.Zero;
+        var isLogEmpty = outcome.Position.LogEnd == outcome.Position.LogStart;
+        if (command.Action == FollowerAction.TruncateFullyAndStartAt)
         {
             LogStartedAnew(_context.Log, partition.Name, _leaderId, command.TargetOffset);
         }
         else if (command.RemotePrefix is { } prefix)
         {
-            if (outcome.Error == ErrorCode.None)
+            // The records below the prefix's end are in remote storage, so the local log restarts there.
+            if (hasSucceeded)
                 LogStartedAfterRemote(_context.Log, partition.Name, prefix.End);
         }
         else if (leaderHasRemovedTombstones && isLogEmpty)
         {
             // The log was emptied, because the leader has removed tombstones or markers that this replica had not
             // fetched.
-            if (outcome.Error == ErrorCode.None)
+            if (hasSucceeded)
                 LogCopiesAgain(_context.Log, partition.Name, _leaderId, command.RemovalNotice.RemovedBelowOffset);
         }
         else if (command.Action != FollowerAction.Append)

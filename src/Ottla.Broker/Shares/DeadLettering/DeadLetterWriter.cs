@@ -52,7 +52,10 @@ internal sealed partial class DeadLetterWriter(
     private readonly SparseLog _delayWarningLimiter = new(time, TimeSpan.FromSeconds(30));
 
     /// <summary>Writes or skips the records at the start of the ranges, as many as fit into one batch.</summary>
-    /// <returns>The last offset that was written or skipped; null after a retriable failure.</returns>
+    /// <returns>
+    /// The last offset that was written or skipped. Null if the caller must try again: after a retriable failure, or
+    /// after this call has requested the creation of the dead-letter topic.
+    /// </returns>
     public async Task<long?> Write(
         SharePartitionKey key,
         Partition source,

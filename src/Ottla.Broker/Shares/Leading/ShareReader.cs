@@ -74,8 +74,11 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     public bool HasAcquirable(PartitionLog log, ShareGroupSettings settings) =>
         records.NextRangeToRead(1, ReadableEndOffset(log, settings), settings) is not null;
 
-    private long ReadableEndOffset(PartitionLog log, ShareGroupSettings settings) =>
-        settings.IsReadCommitted ? partition.LastStableOffset(log).Value.Value : partition.HighWatermark.Value.Value;
+    private long ReadableEndOffset(PartitionLog log, ShareGroupSettings settings)
+    {
+        var end = settings.IsReadCommitted ? partition.LastStableOffset(log).Value : partition.HighWatermark.Value;
+        return end.Value;
+    }
 
     /// <summary>Reads the batches at the next acquirable offsets, and acquires their records.</summary>
     public ShareReadOutcome ReadAndAcquire(
@@ -94,7 +97,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
             return ShareReadOutcome.Done;
         var (from, through) = next;
 
-        // The read ends with the batch that contains this offset.
+        // Limit the read: it ends with the batch that contains the last offset of the range to acquire.
         _headerListing.Through = new(through);
         partition.PageCache.NoteRead(new Offset(from));
         var slice = log.ReadBatches(
