@@ -54,9 +54,14 @@ public sealed class LogDirectory
     /// The hash of what was last written to each checkpoint, by file name. Guarded by <see cref="CheckpointLock"/>.
     /// </summary>
     private readonly Dictionary<string, ulong> _checkpointHashes = new(StringComparer.Ordinal);
+
+    /// <summary>
+    /// The logs that have left this directory, but may still have entries in the checkpoints on disk. Those entries
+    /// must not be applied to a new log with the same name.
+    /// </summary>
     private readonly HashSet<TopicPartition> _removedSinceCheckpoint = [];
     private readonly HashSet<string> _foldersToFlush = new(StringComparer.Ordinal);
-    private volatile bool _hasNewHighWatermarks = true;
+    private volatile bool _needsHighWatermarkCheckpoint = true;
     private volatile bool _hasLoweredRecoveryPoints;
 
     /// <summary>
@@ -224,11 +229,11 @@ public sealed class LogDirectory
     /// </summary>
     internal bool NeedsHighWatermarkCheckpoint
     {
-        get => _hasNewHighWatermarks;
+        get => _needsHighWatermarkCheckpoint;
         set
         {
-            if (_hasNewHighWatermarks != value)
-                _hasNewHighWatermarks = value;
+            if (_needsHighWatermarkCheckpoint != value)
+                _needsHighWatermarkCheckpoint = value;
         }
     }
 
@@ -339,6 +344,20 @@ public sealed class LogDirectory
             return _removedSinceCheckpoint.Contains(partition);
     }
 
+    /// <summary>The logs that are gone, but may still be in the checkpoints on the disk.</summary>
+    internal TopicPartition[] GetLogsRemovedSinceCheckpoint()
+    {
+        lock (_pendingLock)
+            return [.. _removedSinceCheckpoint];
+    }
+
+    /// <summary>Forgets these removed logs, once all checkpoints have been written without them.</summary>
+    internal void ClearRemovedLogs(TopicPartition[] partitions)
+    {
+        lock (_pendingLock)
+            _removedSinceCheckpoint.ExceptWith(partitions);
+    }
+
     internal void ReadCleanShutdownMarker()
     {
         var path = PathOf(CleanShutdownFile.FileName);
@@ -420,13 +439,6 @@ public sealed class LogDirectory
         }
     }
 
-    /// <summary>The logs that are gone, but may still be in the checkpoints on the disk.</summary>
-    internal TopicPartition[] GetLogsRemovedSinceCheckpoint()
-    {
-        lock (_pendingLock)
-            return [.. _removedSinceCheckpoint];
-    }
-
     /// <summary>Records that a partition's directory was created and still needs a flush.</summary>
     internal void ScheduleFolderFlush(string path)
     {
@@ -445,13 +457,6 @@ public sealed class LogDirectory
             _foldersToFlush.Clear();
             return taken;
         }
-    }
-
-    /// <summary>Forgets these removed logs, once all checkpoints have been written without them.</summary>
-    internal void ClearRemovedLogs(TopicPartition[] partitions)
-    {
-        lock (_pendingLock)
-            _removedSinceCheckpoint.ExceptWith(partitions);
     }
 
     /// <summary>The FNV-1a hash, used to detect that a checkpoint has not changed.</summary>

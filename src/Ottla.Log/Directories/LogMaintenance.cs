@@ -80,9 +80,9 @@ internal sealed class LogMaintenance
 
     private void WriteCheckpointsIfDue(long now)
     {
-        // If a crash has cost a log its last records (a lost end), the checkpoint keeps the former high watermark as
-        // evidence. Once the log has the records again or their loss is accepted, the checkpoint is rewritten without
-        // waiting for the interval.
+        // Suppose that a log ends at offset 90 after a crash, although its high watermark was 100. The checkpoint keeps
+        // 100 as evidence of this "lost end". Once the log has the records again or their loss is accepted, the
+        // checkpoint is rewritten without waiting for the interval.
         if (_highWatermarkSchedule.IsDue(now) || _directory.HasResolvedLostEnds)
         {
             _directory.HasResolvedLostEnds = false;

@@ -25,23 +25,20 @@ namespace Ottla.Log.Recovery;
 /// </remarks>
 internal static class CrashRecovery
 {
-    /// <summary>
-    /// Recovers the log. A recovery point beyond the recovered end predates a truncation, so it is ignored and the
-    /// earlier segments are scanned too.
-    /// </summary>
+    /// <summary>Recovers the log, and returns how much was scanned and truncated.</summary>
     /// <param name="recoveryPoint">
-    /// The checkpointed recovery point, where the scan begins. It may predate a truncation.
+    /// The checkpointed recovery point. It may predate a truncation, so it does not prove what was flushed.
     /// </param>
     /// <param name="cleanedUpTo">
     /// The cleaner checkpoint. Offset gaps below it come from compaction and are not losses.
     /// </param>
     /// <param name="segmentListEnd">
     /// The end offset of the last segment in the log's segment list, a file that names its closed and flushed segments.
-    /// Those segments need no recovery.
+    /// The scan begins here or at the recovery point, whichever is later.
     /// </param>
     /// <param name="flushedEnd">
-    /// The offset below which the log is known to have been on disk. Invalid batches below it are disk damage, and are
-    /// marked for repair instead of being truncated.
+    /// The part of the recovery point that can be trusted: the log is known to have been on disk up to here. Invalid
+    /// batches below it are disk damage, and are marked for repair instead of being truncated.
     /// </param>
     public static LogRecovery Run(
         LogState log,
@@ -52,18 +49,21 @@ internal static class CrashRecovery
     )
     {
         log.LoadEpochFile();
-        // Invalid batches below this offset are marked for repair. With 0, the log is truncated at any invalid batch. A
-        // log without a damage monitor, such as the metadata log, is never repaired.
+
+        // Invalid batches below repairableEnd are marked for repair, so 0 means that any invalid batch truncates the
+        // log. A log without a damage monitor, such as the metadata log, is never repaired.
         var canRepairDamage = flushedEnd > log.LocalLogStartOffset && log.Context.DamageMonitor is not null;
         var repairableEnd = canRepairDamage ? flushedEnd : 0;
-        var recovery = RecoverSegmentsFrom(log, Math.Max(recoveryPoint, segmentListEnd), cleanedUpTo, repairableEnd);
+        var scanFrom = Math.Max(recoveryPoint, segmentListEnd);
+        var recovery = RecoverSegmentsFrom(log, scanFrom, cleanedUpTo, repairableEnd);
 
-        // For example, the checkpoint says 900, but the log was then truncated to 500 and has grown to 700. The records
-        // from 500 on may be unflushed, although they are below the recovery point.
+        // A recovery point beyond the recovered end predates a truncation. For example, the checkpoint says 900, but
+        // the log was then truncated to 500 and has grown to 700. The records from 500 on may be unflushed, so scan
+        // again without trusting the recovery point.
         var isRecoveryPointStale = recoveryPoint > log.LogEndOffset && recoveryPoint > log.Segments[0].BaseOffset;
         if (isRecoveryPointStale)
         {
-            recovery = RecoverSegmentsFrom(log, segmentListEnd, cleanedUpTo, repairableEnd);
+            recovery = RecoverSegmentsFrom(log, scanFrom: segmentListEnd, cleanedUpTo, repairableEnd);
             // Flush the rebuilt indexes: these segments stay below the recovery point, so the next recovery would not
             // check them.
             foreach (var segment in log.Segments.AsSpan(..^1))
@@ -96,17 +96,13 @@ internal static class CrashRecovery
     }
 
     /// <summary>
-    /// Recovers the segments from the one that contains the recovery point, until the log ends or must be truncated.
+    /// Recovers the segments from the one that contains <paramref name="scanFrom"/>, until the log ends or must be
+    /// truncated.
     /// </summary>
-    private static LogRecovery RecoverSegmentsFrom(
-        LogState log,
-        long recoveryPoint,
-        long cleanedUpTo,
-        long repairableEnd
-    )
+    private static LogRecovery RecoverSegmentsFrom(LogState log, long scanFrom, long cleanedUpTo, long repairableEnd)
     {
         var segments = log.Segments;
-        var firstToRecover = LogState.FloorSegmentIndex(segments, recoveryPoint);
+        var firstToRecover = LogState.FloorSegmentIndex(segments, scanFrom);
         foreach (var segment in segments.AsSpan(firstToRecover))
             CheckForWritebackFailure(log.Context, segment);
         RewindToSegment(log, segments, firstToRecover);
@@ -116,7 +112,7 @@ internal static class CrashRecovery
         log.NeedsSealOnClose = segments[firstToRecover].Bytes > 0 || firstToRecover > 0;
 
         // A gap in the flushed or the compacted part of the log was not caused by this crash.
-        var gapsAllowedUpTo = Math.Max(recoveryPoint, cleanedUpTo);
+        var gapsAllowedUpTo = Math.Max(scanFrom, cleanedUpTo);
         for (var i = firstToRecover; i < segments.Length; i++)
         {
             var originalBytes = segments[i].Bytes;
@@ -169,8 +165,8 @@ internal static class CrashRecovery
         log.SetRecoveredEnd(segments[..(segmentIndex + 1)], scanStartOffset);
         log.Producers.RebuildState(log, scanStartOffset);
 
-        // Delete the later producer snapshots, except those at a segment's base offset. Such a snapshot stays until it
-        // is rewritten, because it shows which producers had been evicted to save memory.
+        // Delete the later producer snapshots. One at a segment's base offset stays until SealAndAdvance rewrites it,
+        // because it shows which producers had been evicted to save memory.
         var baseOffsets = segments.Select(segment => segment.BaseOffset).ToHashSet();
         log.Producers.DeleteSnapshots(log, offset => offset > scanStartOffset && !baseOffsets.Contains(offset));
 
@@ -258,9 +254,9 @@ internal static class CrashRecovery
     /// but lose this one's last bytes. Readers would skip that hole unnoticed, so the log must end here.
     /// </summary>
     /// <remarks>
-    /// Gaps made by compaction are not losses, and can predate a change of the cleanup policy. In such a log, a loss
-    /// shows only in that the segment is shorter than its <see cref="SegmentLengthMarker"/>, a file that records its
-    /// size at the roll.
+    /// A gap is no loss if compaction explains it, even if the cleanup policy has changed since. In a compacted log,
+    /// the only evidence of a loss is a segment that is shorter than its <see cref="SegmentLengthMarker"/>, a file that
+    /// records its size at the roll.
     /// </remarks>
     private static bool HasLostRecordsAfter(LogState log, Segment[] segments, int i, long gapsAllowedUpTo)
     {

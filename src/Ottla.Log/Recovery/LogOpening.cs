@@ -35,10 +35,20 @@ internal readonly record struct LogCheckpointState(
 
 /// <summary>Creates a log, or loads one from its directory. The log is not shared yet.</summary>
 /// <remarks>
-/// Loading does not blindly trust the checkpointed log start offset, because a wrong one would delete records. For
+/// <para>Loading has three steps:</para>
+/// <list type="number">
+/// <item>
+/// <see cref="SegmentInventory"/> compares the segments on disk with the log's segment list, a file that names its
+/// closed and flushed segments, and marks missing ones for repair.
+/// </item>
+/// <item>
+/// The log start offset is set. Its checkpoint is not trusted blindly, because a wrong one would delete records. For
 /// example, the checkpoint says 500, but the leader epoch checkpoint still begins at 200. The start is then
 /// "unconfirmed", and 200 is the "earlier start". The records from 200 on are kept until the start has been compared
 /// with the other replicas.
+/// </item>
+/// <item>The log end offset and the producer state are restored, after a crash by scanning the last segments.</item>
+/// </list>
 /// </remarks>
 internal static class LogOpening
 {
@@ -79,8 +89,6 @@ internal static class LogOpening
             MarkFolderUnflushed(log, contents);
         LoadProducerAndCompactionFiles(log, contents);
 
-        // The inventory compares the segments on disk with those that the log should have, and marks missing ones for
-        // repair.
         var inventory = new SegmentInventory(log, contents, checkpointed);
         if (contents.Segments.Count > 0)
             return LoadSegments(log, contents, checkpointed, inventory);
@@ -224,18 +232,12 @@ internal static class LogOpening
         // point. After a clean shutdown, it trusts every segment that has its expected size.
         var verifyFrom = checkpointed.WasCleanShutdown ? long.MaxValue : checkpointed.RecoveryPoint;
         segments = inventory.Reconcile(segments, verifyFrom);
-        // The segments that the inventory expects were flushed, even if the checkpoint does not show that yet.
+
+        // The segments in the segment list were flushed, even if the checkpoint does not show that yet.
         var recoveryPoint = Math.Max(checkpointed.RecoveryPoint, inventory.FlushedSegmentsEnd);
 
-        // NoEarlierStart is above every offset, so Math.Min below ignores it.
         var earlierStart = StartEvidence.FindEarlierStart(log, segments, checkpointed) ?? LogState.NoEarlierStart;
-        log.SetSuspectedEarlierStart(earlierStart);
-        if (!checkpointed.WasCleanShutdown)
-            segments = DeleteSegmentsBelowStart(log, segments, Math.Min(checkpointed.LogStart, earlierStart));
-        // A tiered log may start in remote storage. Its local start is never below its first segment.
-        if (log.Settings.IsTiered)
-            log.SetRemoteLogStartOffset(checkpointed.LogStart);
-        log.InitializeSegments(segments, Math.Max(checkpointed.LogStart, segments[0].BaseOffset));
+        segments = InitializeLogStart(log, segments, checkpointed, earlierStart);
 
         var recovery = RecoverLogEnd(log, segments, checkpointed, recoveryPoint, inventory.FlushedSegmentsEnd);
 
@@ -261,6 +263,29 @@ internal static class LogOpening
         return recovery;
     }
 
+    /// <summary>Gives the log its segments and its start offset. Returns the segments that it has kept.</summary>
+    /// <param name="earlierStart">
+    /// <see cref="LogState.NoEarlierStart"/>, which is above every offset, if the checkpointed start is confirmed.
+    /// </param>
+    private static Segment[] InitializeLogStart(
+        LogState log,
+        Segment[] segments,
+        in LogCheckpointState checkpointed,
+        long earlierStart
+    )
+    {
+        log.SetSuspectedEarlierStart(earlierStart);
+        var confirmedStart = Math.Min(checkpointed.LogStart, earlierStart);
+        if (!checkpointed.WasCleanShutdown)
+            segments = DeleteSegmentsBelowStart(log, segments, confirmedStart);
+
+        // A tiered log may start in remote storage. Its local start is never below its first segment.
+        if (log.Settings.IsTiered)
+            log.SetRemoteLogStartOffset(checkpointed.LogStart);
+        log.InitializeSegments(segments, Math.Max(checkpointed.LogStart, segments[0].BaseOffset));
+        return segments;
+    }
+
     private static void FallBackToEarlierStart(LogState log, long earlierStart, long firstBaseOffset)
     {
         log.LowerLocalLogStartOffset(Math.Max(earlierStart, firstBaseOffset));
@@ -269,7 +294,8 @@ internal static class LogOpening
     }
 
     /// <summary>Rebuilds deleted transaction indexes, and restores the log end offset and the producer state.</summary>
-    /// <param name="flushedSegmentsEnd">The end offset of the closed segments that are known to be flushed.</param>
+    /// <param name="recoveryPoint">The later of the checkpointed recovery point and the segment list's end.</param>
+    /// <param name="flushedSegmentsEnd">The end offset of the last segment in the segment list.</param>
     private static LogRecovery RecoverLogEnd(
         LogState log,
         Segment[] segments,

@@ -9,13 +9,21 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Log.Scrubbing;
 
-/// <summary>
-/// Repairs that change a log's start offset. Damaged (corrupt or missing) records at the beginning of a log need not be
-/// fetched again if they were deleted anyway, exist in remote storage, or are lost on every replica: the log starts
-/// after them instead. The class also corrects a start offset that disagrees with the leader epoch checkpoint, once the
-/// other replicas' start offsets are known.
-/// </summary>
-/// <remarks>Each public method takes the writer lock, and does nothing if the log has changed meanwhile.</remarks>
+/// <summary>Repairs that change a log's start offset.</summary>
+/// <remarks>
+/// <para>
+/// Damaged (corrupt or missing) records are normally fetched again from another replica. At the beginning of a log, it
+/// can start after them instead: if they were deleted anyway (<see cref="DropBelowStart"/>), if no replica has them
+/// (<see cref="SkipMissingPrefix"/>), or if remote storage has them (<see cref="TryLeaveToRemoteStorage"/>).
+/// </para>
+/// <para>
+/// The start offset itself can be wrong too. Deleting records also trims the leader epoch checkpoint, so the log and
+/// its epochs should begin at the same offset. If startup finds that they do not, the other replicas' start offsets
+/// decide: see <see cref="ResolveUnconfirmedStart"/> for a start that may be too high, and
+/// <see cref="ResolveSuspectedLaterStart"/> for one that may be too low.
+/// </para>
+/// <para>Each public method takes the writer lock, and does nothing if the log has changed meanwhile.</para>
+/// </remarks>
 /// <param name="hosted">
 /// The node's entry for the partition, with its writer lock, high watermark and log directory.
 /// </param>
@@ -78,14 +86,16 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         if (!log.Settings.IsTiered || log.RemoteCopies is null)
             return false;
 
+        // The local log may start no later than the end of the committed records in remote storage.
         var remoteEndOffset = log.RemoteCopies.CopiedEnd(log.Owner, new Offset(log.LocalLogStartOffset));
-        var copiedEnd = Offset.Min(remoteEndOffset, hosted.HighWatermark).Value;
-        var newLocalStart = Math.Min(copiedEnd, segment.End.NextOffset);
+        var committedRemoteEnd = Offset.Min(remoteEndOffset, hosted.HighWatermark).Value;
+        var newLocalStart = Math.Min(committedRemoteEnd, segment.End.NextOffset);
         if (newLocalStart <= log.LocalLogStartOffset)
             return false;
 
+        // The local log must start at a segment's base offset.
         var isInsideSegment = newLocalStart < segment.End.NextOffset;
-        if (isInsideSegment && !TrySplit(segment, newLocalStart))
+        if (isInsideSegment && !TrySplitOffMissingTail(segment, newLocalStart))
             return false;
 
         LogRetention.DeleteOldest(
@@ -119,10 +129,11 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
             return;
 
         var previousStart = log.LogStartOffset;
-        // No replica has records below the lowest start, so those were deleted on purpose. If that reaches this log's
-        // start offset, the offset was right after all.
+
+        // No replica has records below the lowest start, so those were deleted on purpose.
         LogRetention.ConfirmDeletedBelow(log, lowestStart);
-        if (!log.IsStartUnconfirmed)
+        var wasStartCorrect = !log.IsStartUnconfirmed;
+        if (wasStartCorrect)
             return;
 
         var correctedStart = log.ConfirmedLogStartOffset;
@@ -141,31 +152,30 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
         EpochRepair.ReverifyAllEpochs(log);
     }
 
-    /// <summary>
-    /// Resolves a log start offset that may be too low, because the leader epochs begin after it. It is raised to that
-    /// offset if another replica starts exactly there, so that deleted records stay deleted.
-    /// </summary>
+    /// <summary>Resolves a log start offset that may be too low, because the leader epochs begin after it.</summary>
+    /// <remarks>
+    /// For example, the log start offset is 200 and the leader epochs begin at 500. If another replica starts at
+    /// exactly 500, the start is raised to 500, so that deleted records stay deleted. Otherwise it stays at 200.
+    /// </remarks>
     public void ResolveSuspectedLaterStart(IReadOnlyCollection<long> otherStarts)
     {
         using var locked = hosted.Writer.EnterScope();
-
-        // This is the offset at which startup found the leader epochs to begin.
-        var start = log.SuspectedLaterStart;
+        var epochsStart = log.SuspectedLaterStart;
         var previousStart = log.LogStartOffset;
         // Zero clears the suspicion, whatever the outcome.
         log.SuspectedLaterStart = 0;
         if (log.Folder.IsClosed)
             return;
 
-        var isValidNewStart = start > previousStart && start <= hosted.HighWatermark.Value;
-        if (!isValidNewStart || !otherStarts.Contains(start))
+        var isValidNewStart = epochsStart > previousStart && epochsStart <= hosted.HighWatermark.Value;
+        if (!isValidNewStart || !otherStarts.Contains(epochsStart))
             return;
 
-        log.Owner.DeleteRecords(new Offset(start));
+        log.Owner.DeleteRecords(new Offset(epochsStart));
         ScheduleLogStartCheckpoint();
 
         // This is not reported as damage, because a crash just after DeleteRecords leaves the same files.
-        LogMessages.StartRaised(log.Context.Logger, log.Folder.Path, previousStart, start);
+        LogMessages.StartRaised(log.Context.Logger, log.Folder.Path, previousStart, epochsStart);
     }
 
     /// <summary>
@@ -192,18 +202,18 @@ internal sealed class LogStartOffsetRepair(HostedLog hosted, LogState log)
     }
 
     /// <summary>
-    /// Splits a segment at an offset, so that the local log can start there; the local log start offset must be a
-    /// segment's base offset. This is possible only if all of the segment's records from that offset on are missing.
-    /// They become an empty placeholder segment.
+    /// Ends a segment at an offset, and puts an empty placeholder segment in place of the rest. Returns false unless
+    /// the segment has no data for that rest anyway.
     /// </summary>
-    private bool TrySplit(Segment segment, long offset)
+    private bool TrySplitOffMissingTail(Segment segment, long offset)
     {
         var end = segment.End.NextOffset;
-        if (segment.DamagedRanges is not [.., var last])
+        if (segment.DamagedRanges is not [.., var lastDamage])
             return false;
 
-        var isMissingFromThere = last.Kind != DamageKind.Corrupt && last.From < offset && last.To == end;
-        if (!isMissingFromThere)
+        var isMissingData = lastDamage.Kind != DamageKind.Corrupt;
+        var coversTail = lastDamage.From < offset && lastDamage.To == end;
+        if (!isMissingData || !coversTail)
             return false;
 
         log.SplitSegment(segment, CreatePlaceholder(offset, end));

@@ -22,11 +22,16 @@ namespace Ottla.Log.Scrubbing;
 /// until the whole copy is verified.
 /// </para>
 /// <para>
-/// Normally only the damaged segment is copied. But if it is closed and the log may have been compacted, all of its
-/// closed segments are copied, because replicas compact independently.
-/// For example, this replica has a key's value in segment 1 and its tombstone in the damaged segment 2, while the donor
-/// has already removed both. Copying only segment 2 would bring the deleted key back. For the same reason, the donor
-/// must not remove tombstones during the copy.
+/// Normally only the damaged segment is copied. But if it is closed and the log may have been compacted, all closed
+/// segments of the log are copied, because replicas compact independently. For example, this replica has a key's value
+/// in segment 1 and its tombstone in the damaged segment 2, while the donor has already removed both. Copying only
+/// segment 2 would bring the deleted key back. For the same reason, the donor must not remove tombstones during the
+/// copy.
+/// </para>
+/// <para>
+/// The copy keeps this log's segment boundaries, not the donor's. Each original gets a staged segment with the same
+/// base offset, even an empty one, so that an interrupted swap can be completed by file name. If the donor's batches do
+/// not fit into that segment, further ones follow it.
 /// </para>
 /// <para>
 /// One thread at a time may use it. The caller must have excluded the log from compaction
@@ -144,23 +149,28 @@ internal sealed class SegmentRefetch : IDisposable
     /// <summary>Appends the batch if it continues the copy.</summary>
     private NextStep ProcessBatch(DonorRecords records, in BatchHeader header, ReadOnlySpan<byte> batch)
     {
-        // A message set in a legacy format carries only its last offset, so it cannot show a gap.
-        var skipsOffsets = header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > NextOffset;
         var isAlreadyCopied = header.LastOffset.Value < NextOffset;
-        var followsUnexpectedGap = skipsOffsets && !MayBeCompacted;
-        if (isAlreadyCopied || followsUnexpectedGap)
+        if (isAlreadyCopied)
             return NextStep.DiscardRestOfResponse;
 
-        // A batch beyond the range means that compaction has removed the remaining offsets. The CRC does not cover the
-        // base offset, so it is trusted only up to the high watermark.
-        if (header.BaseOffset.Value >= EndOffset && header.BaseOffset <= records.HighWatermark)
+        // Only compaction explains a gap before the batch. A message set in a legacy format carries only its last
+        // offset, so it cannot show a gap.
+        var followsGap = header.Magic == BatchHeader.MagicLatest && header.BaseOffset.Value > NextOffset;
+        if (followsGap && !MayBeCompacted)
+            return NextStep.DiscardRestOfResponse;
+
+        // If the batch begins after the copied range, compaction has removed the remaining offsets, and the copy is
+        // complete. The CRC does not cover the base offset, so one above the donor's high watermark is not trusted.
+        var beginsAfterRange = header.BaseOffset.Value >= EndOffset;
+        var isBaseOffsetPlausible = header.BaseOffset <= records.HighWatermark;
+        if (beginsAfterRange && isBaseOffsetPlausible)
         {
             NextOffset = EndOffset;
             return NextStep.KeepReading;
         }
 
-        // Only committed batches that fit this log's leader epochs are copied.
-        if (header.NextOffset > records.HighWatermark || !records.MatchesLocalHistory(_log, header))
+        var isCommitted = header.NextOffset <= records.HighWatermark;
+        if (!isCommitted || !records.MatchesLocalHistory(_log, header))
             return NextStep.DiscardRestOfResponse;
 
         return AppendWithinOriginal(header, batch);
@@ -171,23 +181,25 @@ internal sealed class SegmentRefetch : IDisposable
     /// </summary>
     private NextStep AppendWithinOriginal(in BatchHeader header, ReadOnlySpan<byte> batch)
     {
-        var first = Math.Max(header.BaseOffset.Value, NextOffset);
-        BeginSegmentsUpTo(first);
+        var firstNewOffset = Math.Max(header.BaseOffset.Value, NextOffset);
+        BeginSegmentsUpTo(firstNewOffset);
         var segmentEnd = CurrentOriginal.End.NextOffset;
         // A gap batch has no records, and stands in for offsets that were lost or never mirrored. It can be cut to fit
-        // the segment. Other batches must fit as they are.
+        // the segment. Clip returns null for any other batch, which must fit as it is.
         if (GapBatch.Clip(header, NextOffset, segmentEnd) is { } clippedGapBatch)
         {
             NextOffset = Math.Min(header.NextOffset.Value, segmentEnd);
-            BufferBatch(clippedGapBatch, first, lastOffset: NextOffset - 1);
+            BufferBatch(clippedGapBatch, firstNewOffset, lastOffset: NextOffset - 1);
             // If it was cut at the segment's end, its rest must be fetched again.
             var wasCutAtEnd = NextOffset != header.NextOffset.Value;
             return wasCutAtEnd ? NextStep.DiscardRestOfResponse : NextStep.KeepReading;
         }
 
         // Only the first batch may begin before the fetch offset, because the log start offset can be inside it.
-        var earliest = NextOffset == _startOffset ? _originals[0].BaseOffset : NextOffset;
-        if (header.BaseOffset.Value < earliest || header.NextOffset.Value > segmentEnd)
+        var isFirstBatch = NextOffset == _startOffset;
+        var lowestBaseOffset = isFirstBatch ? _originals[0].BaseOffset : NextOffset;
+        var fitsOriginal = header.BaseOffset.Value >= lowestBaseOffset && header.NextOffset.Value <= segmentEnd;
+        if (!fitsOriginal)
             return NextStep.DiscardRestOfResponse;
 
         NextOffset = header.NextOffset.Value;
@@ -195,10 +207,7 @@ internal sealed class SegmentRefetch : IDisposable
         return NextStep.KeepReading;
     }
 
-    /// <summary>
-    /// Starts the staged segments up to the one for this offset. Every original gets a replacement with the same base
-    /// offset, even an empty one, so that an interrupted swap can be completed by file name.
-    /// </summary>
+    /// <summary>Starts a staged segment for each original, up to the one that contains this offset.</summary>
     private void BeginSegmentsUpTo(long offset)
     {
         if (_staged.Count == 0)
@@ -260,30 +269,27 @@ internal sealed class SegmentRefetch : IDisposable
         // The staged segments have no transaction indexes. Block read_committed fetches until those are rebuilt.
         if (hadAborts || _staged.Exists(staged => staged.HasTransactions))
             integrity.MarkUnindexedAbortRange(_originals[0], EndOffset);
-        if (!MayBeCompacted)
-        {
-            // The log's segment list file also stores that block. Save it before the swap, so that a crash cannot leave
-            // the new segments readable without their transaction indexes.
-            integrity.SegmentListStore!.Save();
-            return StagedSegment.TrySwap(_hosted, _log, _originals, _staged);
-        }
+        if (MayBeCompacted)
+            return TrySwapCompacted(removedUpTo);
 
-        return TrySwapCompacted(removedUpTo);
+        // The log's segment list file stores which offsets are blocked. Save it before the swap, so that a crash cannot
+        // leave the new segments readable without their transaction indexes.
+        integrity.SegmentListStore!.Save();
+        return StagedSegment.TrySwap(_hosted, _log, _originals, _staged);
     }
 
     private bool TrySwapCompacted(long removedUpTo)
     {
-        // So far, only the cleanup policy may have allowed gaps, and that can change. Store permanently that the log
-        // has them. As in TrySwap, the list is saved before the swap, in case of a crash.
+        // The staged segments may have offset gaps. Store that fact, so that the gaps do not count as damage if the
+        // cleanup policy changes later. As in TrySwap, the list is saved before the swap, in case of a crash.
         _log.Integrity.HasOffsetGaps = true;
         _log.Integrity.SegmentListStore!.Save();
 
-        // The donor's segments may lack tombstones that the originals had. Record that, so that a follower that is
-        // partway through copying this log does not continue with the new segments.
+        // The staged segments may lack tombstones that the originals had. A copy of this log that is in progress could
+        // already have a key's value, and would now never get its tombstone. So such a copy must restart: a follower
+        // detects that by the recorded removal, and a move between log directories by RefetchCount.
         var removals = _log.TombstoneRemovals;
         removals.RecordRemoval(Math.Min(removedUpTo, EndOffset), _truncationGeneration);
-
-        // For the same reason, LogMover restarts a move between log directories when this count changes.
         removals.RefetchCount++;
         removals.BeginSegmentSwap();
         try

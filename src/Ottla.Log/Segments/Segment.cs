@@ -23,10 +23,17 @@ internal readonly record struct MaxTimestampAndOffset(long Timestamp, long Offse
 
 /// <summary>One segment of a partition's log: a `.log` file and its indexes.</summary>
 /// <remarks>
+/// <para>
 /// It holds no file handle and loads no index until it is used. A missing or invalid index is rebuilt on first use.
 /// Methods that change it require the log's writer lock, unless they state otherwise. Any number of readers run
 /// concurrently, and see a batch only after <see cref="PublishEnd"/>. The end offset and the size change together under
 /// a seqlock, because every fetch reads them.
+/// </para>
+/// <para>
+/// An append calls <see cref="Write"/>, <see cref="IndexBatch"/> and <see cref="PublishEnd"/>. When the log rolls,
+/// <see cref="Seal"/> completes the index files, and the segment is then called closed or sealed. Unlike in Kafka, a
+/// segment with corrupt or missing data stays in the log until it is repaired (<see cref="DamagedRanges"/>).
+/// </para>
 /// </remarks>
 internal sealed class Segment
 {
@@ -35,6 +42,9 @@ internal sealed class Segment
 
     /// <summary>Marks a cached timestamp that has not been read from the file yet.</summary>
     private const long NotLoaded = long.MinValue;
+
+    /// <summary>The offset that <see cref="ScanForBoundary"/> returns if it finds no valid batch.</summary>
+    private const long NoValidBatch = -1;
 
     private readonly LogContext _context;
 
@@ -461,7 +471,8 @@ internal sealed class Segment
 
         // An index entry has the last offset of its batch, and the lookup chose one at or below the requested offset.
         var isEntryPlausible = hasBatch && scanner.Header.LastOffset.Value <= offset;
-        if (indexedPosition == firstIntactPosition || isEntryPlausible)
+        var usesIndexEntry = indexedPosition != firstIntactPosition;
+        if (!usesIndexEntry || isEntryPlausible)
             return scanner;
 
         ReportBadIndexEntry(offset, indexedPosition);
@@ -508,13 +519,13 @@ internal sealed class Segment
             return ScanForBoundary(file, start, positionLimit, end);
         var boundary = ScanForBoundary(file, indexedPosition, positionLimit, end);
 
-        // If the index points to invalid data, scan for the last valid batch before it.
-        return boundary.NextOffset >= 0 ? boundary : ScanForBoundary(file, start, indexedPosition, end);
+        var indexPointsToValidBatch = boundary.NextOffset >= 0;
+        return indexPointsToValidBatch ? boundary : ScanForBoundary(file, start, positionLimit: indexedPosition, end);
     }
 
     /// <summary>
-    /// Scans for the last batch boundary at or before the limit. The offset is -1 if there is no valid batch at the
-    /// start.
+    /// Scans for the last batch boundary at or before the limit. If there is no valid batch at the start, the offset is
+    /// <see cref="NoValidBatch"/>, which is negative.
     /// </summary>
     private static (int Position, long NextOffset) ScanForBoundary(
         IStorageFile file,
@@ -524,7 +535,7 @@ internal sealed class Segment
     )
     {
         var scanner = new HeaderScanner(file, start, end.Bytes, stackalloc byte[HeaderScanner.BufferBytes]);
-        (int Position, long NextOffset) boundary = (start, -1);
+        (int Position, long NextOffset) boundary = (start, NoValidBatch);
         while (scanner.Next())
         {
             if (scanner.NextPosition > positionLimit)
@@ -582,10 +593,11 @@ internal sealed class Segment
         }
         catch (CorruptBatchException corrupt)
         {
-            // Keep only the valid batches before the corrupt data. A negative offset means that there are none.
+            // Keep only the valid batches before the corrupt data.
             ReportCorruption(corrupt);
-            var (position, nextOffset) = ScanForBoundary(file, 0, corrupt.Position, end);
-            return new SegmentEnd(nextOffset < 0 ? BaseOffset : nextOffset, position);
+            var (position, nextOffset) = ScanForBoundary(file, start: 0, positionLimit: corrupt.Position, end);
+            var hasValidBatch = nextOffset >= 0;
+            return new SegmentEnd(hasValidBatch ? nextOffset : BaseOffset, position);
         }
     }
 
