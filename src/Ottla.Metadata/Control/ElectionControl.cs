@@ -169,11 +169,6 @@ public sealed class ElectionControl
     }
 
     /// <summary>Returns the change of one partition for a broker's restart, or null if it needs none.</summary>
-    /// <remarks>
-    /// - After a clean shutdown, the broker keeps its roles, and may be elected if the partition has no leader.
-    /// - After a crash, the broker leaves the ELR. It also leaves the ISR, unless no other replica could take over.
-    /// - If the replica's directory is offline, the broker loses the leadership and leaves the ISR in either case.
-    /// </remarks>
     private PartitionChangeRecord? BuildChangeForRestartedBroker(
         TopicImage topic,
         int partitionIndex,
@@ -184,42 +179,48 @@ public sealed class ElectionControl
     )
     {
         var mayLead = MayLeadAssumingBrokerOnline(partition, broker, onlineDirectories);
-        var isReplicaOnline = mayLead(broker);
         var isLeader = partition.Leader == broker;
-        var leavesElr = !wasCleanShutdown && partition.EligibleLeaderReplicas.Contains(broker);
-        var yieldsAfterCrash = !wasCleanShutdown && IsReplaceableIsrMember(partition, broker);
-        var keepsIsrUnchanged = isReplicaOnline && !yieldsAfterCrash;
+        var hasCrashed = !wasCleanShutdown;
+        var leavesElr = hasCrashed && partition.EligibleLeaderReplicas.Contains(broker);
 
-        // The broker remains the leader. After a crash, setting the same leader again bumps the leader epoch.
-        if (keepsIsrUnchanged && isLeader)
-            return wasCleanShutdown ? null : new PartitionChangeRecord { Leader = broker };
-
-        // Another broker leads, and this one keeps its status.
-        if (keepsIsrUnchanged && partition.HasLeader && !leavesElr)
-            return null;
-
-        // The replica's directory is offline, but the broker has nothing to be removed from.
-        var hasRoleToLose = leavesElr || isLeader || CanLeaveIsr(partition, broker);
-        if (!isReplicaOnline && !hasRoleToLose)
-            return null;
-
-        // In all other cases, the broker loses a role or the partition needs a leader.
-        var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+        // A replica in an offline directory loses the leadership and leaves the ISR.
+        var isDirectoryOffline = !mayLead(broker);
+        if (isDirectoryOffline)
         {
-            MayLead = mayLead,
-            UncleanShutdownBroker = wasCleanShutdown ? null : broker,
-        };
-        if (!keepsIsrUnchanged)
-            builder.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
-        var record = builder.Build();
-        if (record is null)
-            return null;
+            var hasRoleToLose = leavesElr || isLeader || CanLeaveIsr(partition, broker);
+            return hasRoleToLose ? BuildChange(leavesIsr: true) : null;
+        }
 
-        // A recovering leader looks for missing records in the other replicas' logs. A single replica has no other log
-        // to recover from.
-        if (partition.Replicas.Length == 1 && record.LeaderRecoveryState == InSyncControl.Recovering)
-            record.LeaderRecoveryState = InSyncControl.NoRecoveryStateChange;
-        return record;
+        // After a crash, the broker leaves the ISR if another replica can take over.
+        if (hasCrashed && IsReplaceableIsrMember(partition, broker))
+            return BuildChange(leavesIsr: true);
+
+        // Otherwise a leader remains the leader. After a crash, setting it again bumps the leader epoch.
+        if (isLeader)
+            return hasCrashed ? new PartitionChangeRecord { Leader = broker } : null;
+
+        // Any other replica changes the partition only if it leaves the ELR, or may now be elected.
+        return leavesElr || !partition.HasLeader ? BuildChange(leavesIsr: false) : null;
+
+        PartitionChangeRecord? BuildChange(bool leavesIsr)
+        {
+            var builder = new PartitionChangeBuilder(_state, topic, partitionIndex, partition)
+            {
+                MayLead = mayLead,
+                UncleanShutdownBroker = hasCrashed ? broker : null,
+            };
+            if (leavesIsr)
+                builder.TargetIsr = [.. partition.Isr.Where(id => id != broker)];
+            var record = builder.Build();
+            if (record is null)
+                return null;
+
+            // A recovering leader looks for missing records in the other replicas' logs. A single replica has no other
+            // log to recover from.
+            if (partition.Replicas.Length == 1 && record.LeaderRecoveryState == InSyncControl.Recovering)
+                record.LeaderRecoveryState = InSyncControl.NoRecoveryStateChange;
+            return record;
+        }
     }
 
     /// <summary>

@@ -32,8 +32,18 @@ internal enum ElectionKind
 /// <item>Elect a leader if there is no valid one.</item>
 /// <item>Bump the leader epoch if a replica was removed.</item>
 /// </list>
+/// <para>
 /// Without ELR, the ISR never loses its last member, which has all records. With ELR, the ISR may become empty and its
-/// former members stay eligible. The last leader is recorded while the partition has none.
+/// former members stay eligible. If the ELR becomes empty too, the last leader is elected uncleanly when it returns.
+/// </para>
+/// <para>
+/// An uncleanly elected leader is "recovering": it looks for missing records in the other replicas' logs, and waits for
+/// offline replicas unless an operator has accepted the loss (<see cref="AcceptsDataLoss"/>).
+/// </para>
+/// <para>
+/// <c>LastKnownElr</c> has two uses. While the partition has no leader, it holds the last leader, as in Kafka. While a
+/// leader is recovering, it holds that leader to record that the loss was accepted.
+/// </para>
 /// </remarks>
 internal sealed class PartitionChangeBuilder
 {
@@ -190,10 +200,7 @@ internal sealed class PartitionChangeBuilder
         ];
     }
 
-    /// <summary>
-    /// Chooses the leader, and sets it in the record if it changes. An unclean election also makes the leader the only
-    /// ISR member, and marks it as recovering.
-    /// </summary>
+    /// <summary>Chooses the leader, and sets it in the record if it changes.</summary>
     private void Elect(PartitionChangeRecord record)
     {
         var (leader, isUnclean) = ChooseLeader();
@@ -207,10 +214,16 @@ internal sealed class PartitionChangeBuilder
             _targetElr = [.. _targetElr.Where(id => id != leader)];
         }
 
-        var resetsIsr = isUnclean || (AcceptsDataLoss && leader != PartitionRegistration.NoLeader);
-        if (!resetsIsr)
-            return;
+        var isOperatorsUncleanElection = AcceptsDataLoss && leader != PartitionRegistration.NoLeader;
+        if (isUnclean || isOperatorsUncleanElection)
+            ApplyUncleanElection(record, leader);
+    }
+
+    /// <summary>Makes the leader the only ISR member, clears the ELR, and marks the leader as recovering.</summary>
+    private void ApplyUncleanElection(PartitionChangeRecord record, int leader)
+    {
         record.Isr = [leader];
+        _targetElr = [];
         if (_partition.LeaderRecoveryState == InSyncControl.Recovered)
             RecoveryState = InSyncControl.Recovering;
     }
@@ -269,10 +282,10 @@ internal sealed class PartitionChangeBuilder
     /// <summary>Chooses among the replicas that may lack committed records, or returns no leader.</summary>
     private (int Leader, bool IsUnclean) ChooseUncleanLeader()
     {
-        // If no replica is known to have all committed records, the last leader is the best candidate. As in Kafka,
-        // LastKnownElr holds that leader.
-        var hasNoCleanCandidate = _isElrEnabled && TargetIsr.Length == 0 && _targetElr.Length == 0;
-        if (hasNoCleanCandidate && _partition.LastKnownElr is [var lastLeader] && MayLead(lastLeader))
+        // If no replica is known to have all committed records, the last leader is the best candidate. It is elected
+        // even if unclean elections are not allowed.
+        var areIsrAndElrEmpty = _isElrEnabled && TargetIsr.Length == 0 && _targetElr.Length == 0;
+        if (areIsrAndElrEmpty && _partition.LastKnownElr is [var lastLeader] && MayLead(lastLeader))
             return (lastLeader, IsUnclean: true);
         if (Election != ElectionKind.Unclean)
             return (PartitionRegistration.NoLeader, IsUnclean: false);
@@ -289,11 +302,8 @@ internal sealed class PartitionChangeBuilder
 
     private void SetIsrAndElr(PartitionChangeRecord record)
     {
-        // Elect sets record.Isr only for an unclean election, after which no other replica is eligible.
-        var wasUncleanElection = record.Isr is not null;
-        if (wasUncleanElection)
-            _targetElr = [];
-        else if (!TargetIsr.AsSpan().SequenceEqual(_partition.Isr))
+        var isIsrSetByUncleanElection = record.Isr is not null;
+        if (!isIsrSetByUncleanElection && !TargetIsr.AsSpan().SequenceEqual(_partition.Isr))
             record.Isr = [.. TargetIsr];
 
         if (!_targetElr.AsSpan().SequenceEqual(_partition.EligibleLeaderReplicas))
@@ -318,20 +328,19 @@ internal sealed class PartitionChangeBuilder
             record.LastKnownElr = [.. lastKnown];
     }
 
-    /// <summary>
-    /// Returns the new LastKnownElr, which has two uses. While the partition has no leader, the list holds the last
-    /// leader. While a leader is recovering, the list holds that leader if an operator requested the unclean election
-    /// and so accepted the loss of records.
-    /// </summary>
+    /// <summary>Returns the new LastKnownElr, whose two uses are described on the class.</summary>
     private int[] ComputeLastKnownElr(int leader)
     {
+        // Without a leader, remember the last one.
         if (leader == PartitionRegistration.NoLeader)
         {
             var isLosingItsLeader = _partition is { HasLeader: true, LastKnownElr: [] };
             return isLosingItsLeader ? [_partition.Leader] : _partition.LastKnownElr;
         }
 
-        var isLossAccepted = AcceptsDataLoss || (_partition.IsLossAccepted && leader == _partition.Leader);
+        // With a leader, remember an accepted loss until that leader has recovered or is replaced.
+        var wasAcceptedForThisLeader = _partition.IsLossAccepted && leader == _partition.Leader;
+        var isLossAccepted = AcceptsDataLoss || wasAcceptedForThisLeader;
         var recoversFromOtherReplicas = RecoveryState != InSyncControl.Recovered && TargetReplicas.Length > 1;
         return isLossAccepted && recoversFromOtherReplicas ? [leader] : [];
     }

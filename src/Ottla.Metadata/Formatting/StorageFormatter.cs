@@ -89,13 +89,11 @@ public static class StorageFormatter
     {
         if (OrphanedData.MetadataElsewhere(files, request.LogDirs, ensemble.MetadataLogDir) is { } elsewhere)
             return elsewhere;
-        // The node has others to replicate from if it is only a broker, one of several static voters, a controller that
-        // joins later (--no-initial-controllers), or one of several initial voters.
+        var hasOtherStaticVoters = request.IsOneOfSeveral;
+        var joinsQuorumLater = request.Voters == InitialVoters.None;
+        var hasSeveralInitialVoters = plan.Voters is { Count: > 1 };
         var canReplicateMetadata =
-            !request.IsController
-            || request.IsOneOfSeveral
-            || request.Voters == InitialVoters.None
-            || plan.Voters is { Count: > 1 };
+            !request.IsController || hasOtherStaticVoters || joinsQuorumLater || hasSeveralInitialVoters;
         return canReplicateMetadata
             ? null
             : OrphanedData.PartitionsWithoutMetadata(files, request.LogDirs, ensemble.MetadataLogDir);

@@ -11,8 +11,8 @@ namespace Ottla.Metadata.Service;
 
 /// <summary>
 /// Checks the metadata log for corruption before it is opened. It keeps the newest intact snapshot and the valid
-/// batches that follow it without a gap, which reach up to the usable end. It then compares that offset with the
-/// durable end, up to which the node is known to have flushed its log.
+/// batches that follow it without a gap. Their end is the "usable end". The "durable end" is the offset up to which the
+/// node is known to have had the log on disk: <see cref="FlushedEndFile"/> records it, and other files can raise it.
 /// </summary>
 /// <remarks>
 /// If the usable end reaches the durable end, nothing is lost: any invalid bytes after it are a torn write from a
@@ -156,10 +156,11 @@ internal sealed class MetadataLogRecovery
 
     private void Repair(MetadataDamageReporter reporter)
     {
-        // A damaged bootstrap file is removed like a damaged snapshot, unless it is still needed. Only a controller
-        // that has never held any metadata needs it.
+        // Only a controller that has never held any metadata needs its bootstrap files. Any other node removes a
+        // damaged one like a damaged snapshot.
         var hasHeldMetadata = _durableEnd > LogPoint.Start || _scan.UsableEnd > LogPoint.Start;
-        if (!IsController || hasHeldMetadata)
+        var needsBootstrapFiles = IsController && !hasHeldMetadata;
+        if (!needsBootstrapFiles)
             _damagedSnapshots.AddRange(_damagedBootstrapFiles);
 
         var isLossAccepted = _files.FileExists(AcceptLossPath);

@@ -18,9 +18,9 @@ namespace Ottla.Metadata.Control.Balancer;
 /// <remarks>
 /// <para>
 /// A rebalance starts when the eligible brokers differ from those of the last rebalance, which are stored in a
-/// cluster-wide config. Every uncordoned broker is eligible, with one exception: a fenced broker that has no replicas
-/// and was not in the last rebalance either. Load never starts a rebalance, so the balancer cannot oscillate or undo an
-/// operator's later reassignment.
+/// cluster-wide config. Load never starts one, so the balancer cannot oscillate or undo an operator's later
+/// reassignment. A broker is eligible unless it is cordoned. A fenced broker is eligible only if it has replicas or was
+/// in the last rebalance.
 /// </para>
 /// <para>
 /// Replicas move to the target brokers. These are the eligible brokers, except those that `ottla rebalance --drain` has
@@ -85,15 +85,17 @@ internal sealed class BalancerControl(
     /// <summary>The rest of the plan; null if a new plan is needed.</summary>
     private MoveQueue? _remainingMoves;
 
+    /// <summary>The batch of moves that is running, or has ended and still needs its leader elections.</summary>
+    private List<PartitionMove> _currentBatch = [];
+
     /// <summary>
-    /// The batch of moves that was started last. It is empty if nothing is moving and the throttles have been removed.
-    /// It is null before this controller's first batch, when the throttles of the previous active controller may still
-    /// be set.
+    /// Whether a rebalance may have left throttles to remove. It starts as true, because the previous active controller
+    /// may have set some.
     /// </summary>
-    private List<PartitionMove>? _lastBatch;
+    private bool _mayHaveThrottles = true;
 
     /// <summary>A move was skipped, rejected or cancelled, so the plan does not end in a balanced cluster.</summary>
-    private bool _isPlanStale;
+    private bool _hasFailedMove;
 
     /// <summary>
     /// When <see cref="Tick"/> is due, which is immediately after a change of the brokers or the configs. Reading it
@@ -160,7 +162,8 @@ internal sealed class BalancerControl(
     {
         _lastTargetBrokers = null;
         _remainingMoves = null;
-        _lastBatch = null;
+        _currentBatch = [];
+        _mayHaveThrottles = true;
         if (!view.StoredState.IsRebalancing)
             yield break;
         var cancellations = CancelReassignments(view.RunningBalancerMoves().Select(move => move.Partition));
@@ -230,34 +233,37 @@ internal sealed class BalancerControl(
     /// </summary>
     private IEnumerable<IReadOnlyList<VersionedRecord>> AdvancePlan(BalancerView view, Action<string> log)
     {
-        if (_lastBatch is { Count: > 0 } finished)
+        if (_currentBatch.Count > 0)
         {
             // A partition that lacks its planned replicas had its move rejected or cancelled.
-            _isPlanStale |= finished.Exists(move => !HasReplicas(move.Partition, move.To));
-            yield return ElectPreferred(finished);
+            _hasFailedMove |= _currentBatch.Exists(move => !HasReplicas(move.Partition, move.To));
+            yield return ElectPreferred(_currentBatch);
         }
 
-        var batch = AreTargetBrokersReady(view, log) ? TakeNextBatch(view, log) : [];
-        if (batch.Count > 0)
-        {
-            foreach (var records in StartBatch(view, batch, log))
-                yield return records;
-            yield break;
-        }
+        var nextBatch = AreTargetBrokersReady(view, log) ? TakeNextBatch(view, log) : [];
+        var steps = nextBatch.Count > 0 ? StartBatch(view, nextBatch, log) : PauseOrFinishPlan(view, log);
+        foreach (var records in steps)
+            yield return records;
+    }
 
-        // Nothing moves now, so remove the throttles of the previous batch or the previous controller.
-        var mayHaveThrottles = view.StoredState.IsRebalancing && (_lastBatch is null || _lastBatch.Count > 0);
-        if (mayHaveThrottles)
+    /// <summary>
+    /// Called when no move can start, because the rebalance waits for brokers or partitions, or no move is left.
+    /// Removes the throttles, and in the last case finishes the plan.
+    /// </summary>
+    private IEnumerable<IReadOnlyList<VersionedRecord>> PauseOrFinishPlan(BalancerView view, Action<string> log)
+    {
+        if (view.StoredState.IsRebalancing && _mayHaveThrottles)
             yield return UpdateThrottles(view, batch: [], log);
-        _lastBatch = batch;
+        _currentBatch = [];
+        _mayHaveThrottles = false;
 
         var isPlanFinished = _remainingMoves is { Count: 0 };
         if (!isPlanFinished)
             yield break;
 
-        // If the plan was stale, the rebalance is not complete, and the next tick makes a new plan.
+        // After a failed move, the rebalance is not complete, and the next tick makes a new plan.
         _remainingMoves = null;
-        if (_isPlanStale)
+        if (_hasFailedMove)
             yield break;
         foreach (var records in CompleteRebalance(view, log))
             yield return records;
@@ -275,7 +281,8 @@ internal sealed class BalancerControl(
     {
         yield return BalancerStateRecords(view, isRebalancing: true);
         yield return UpdateThrottles(view, batch, log);
-        _lastBatch = batch;
+        _currentBatch = batch;
+        _mayHaveThrottles = true;
         yield return Reassign(batch.Select(move => (move.Partition, (IReadOnlyList<int>?)move.To)));
     }
 
@@ -339,7 +346,7 @@ internal sealed class BalancerControl(
         var plan = BalancePlanner.Plan(layout);
         _lastWarning = null;
         WarnOnce(layout.MissingRackWarning(), log);
-        _isPlanStale = false;
+        _hasFailedMove = false;
         log(
             $"Rebalancing for brokers {string.Join(", ", view.TargetBrokers)}: {plan.ReplicaMoves} replica moves and {plan.LeaderChanges} leader changes."
         );
@@ -371,7 +378,7 @@ internal sealed class BalancerControl(
                 log
             );
         var droppedCount = batch.RemoveAll(IsOutdated);
-        _isPlanStale |= droppedCount > 0;
+        _hasFailedMove |= droppedCount > 0;
         return batch;
 
         bool IsOutdated(PartitionMove candidate) => !HasReplicas(candidate.Partition, candidate.From);
