@@ -55,9 +55,9 @@ internal static class GroupSizeEstimator
         var previousSize = table.MemoryUsage.SizeOf(groupId);
         var memberCount = CountMembers(group);
         var wasMeasuredBefore = previousSize != default;
-        var isUpToDate =
-            wasMeasuredBefore && memberCount == previousSize.MemberCount && !hasChanged && !previousSize.IsStale;
-        if (isUpToDate)
+        // An operation that may change the size without a record or a new member marks the size as stale.
+        var mayHaveChanged = hasChanged || memberCount != previousSize.MemberCount || previousSize.IsStale;
+        if (wasMeasuredBefore && !mayHaveChanged)
             return;
 
         // An empty group may stay for days to hold its offsets, so release the capacity of its member tables.

@@ -82,9 +82,9 @@ internal sealed class AssignmentUpdater(GroupTable table)
         if (group.FindMember(member.Id) is null)
             table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Identity);
 
-        // A new member always needs a metadata record, unless ReplaceStaticMember has just added that record.
-        var hasMemberRecord = replacedId is not null || group.FindMember(memberBefore.Id) is not null;
-        var needsMetadataRecord = !member.HasSameMetadata(memberBefore) || !hasMemberRecord;
+        // A new member always needs a metadata record. For a replacement, ReplaceStaticMember has just added one.
+        var isNewMember = replacedId is null && group.FindMember(memberBefore.Id) is null;
+        var needsMetadataRecord = !member.HasSameMetadata(memberBefore) || isNewMember;
         if (needsMetadataRecord)
             decision.Append(ConsumerRecords.MemberMetadata(group.Id, member));
 

@@ -120,30 +120,35 @@ internal sealed class ConsumerGroup(string id) : Group(id)
     /// <summary>Adds a member, or replaces the one with the same ID.</summary>
     public void Put(ConsumerMember member)
     {
-        // The dictionaries by instance ID, topic and partition are still valid if those fields are unchanged. Members
-        // are immutable and an update reuses the unchanged objects, so comparing references is enough.
-        var areLookupsCurrent =
-            FindMember(member.Id) is { } previous
-            && previous.InstanceId == member.InstanceId
-            && ReferenceEquals(previous.SubscribedTopicNames, member.SubscribedTopicNames)
-            && ReferenceEquals(previous.Assigned, member.Assigned)
-            && ReferenceEquals(previous.PendingRevocation, member.PendingRevocation);
-        if (!areLookupsCurrent)
+        var keepsLookups = FindMember(member.Id) is { } previous && HasSameLookupKeys(previous, member);
+        if (!keepsLookups)
+        {
             Remove(member.Id);
+            foreach (var topic in member.SubscribedTopicNames)
+                _subscriberCountByTopic[topic] = _subscriberCountByTopic.GetValueOrDefault(topic) + 1;
+        }
+
         _members[member.Id] = member;
         if (member.InstanceId is not null)
             _memberIdByInstanceId[member.InstanceId] = member.Id;
+
         // Set the owners even if the assignment is unchanged. While a compacted log is replayed, another member's
         // record may have claimed and released these partitions since this member's previous record.
         foreach (var partition in member.Assigned.Partitions)
             _ownerByPartition[partition] = member.Id;
         foreach (var partition in member.PendingRevocation.Partitions)
             _ownerByPartition[partition] = member.Id;
-        if (areLookupsCurrent)
-            return;
-        foreach (var topic in member.SubscribedTopicNames)
-            _subscriberCountByTopic[topic] = _subscriberCountByTopic.GetValueOrDefault(topic) + 1;
     }
+
+    /// <summary>
+    /// Whether an update leaves the member's entries in the dictionaries by instance ID, topic and partition unchanged.
+    /// Members are immutable and an update reuses the unchanged objects, so comparing references is enough.
+    /// </summary>
+    private static bool HasSameLookupKeys(ConsumerMember previous, ConsumerMember updated) =>
+        previous.InstanceId == updated.InstanceId
+        && ReferenceEquals(previous.SubscribedTopicNames, updated.SubscribedTopicNames)
+        && ReferenceEquals(previous.Assigned, updated.Assigned)
+        && ReferenceEquals(previous.PendingRevocation, updated.PendingRevocation);
 
     public void Remove(string memberId)
     {

@@ -15,8 +15,14 @@ namespace Ottla.Broker.Coordination.Shards;
 /// <list type="number">
 /// <item>The step is queued. It waits while an append is in flight, so that it sees the state in the log.</item>
 /// <item>The step runs and produces a <see cref="Decision"/>: records and responses.</item>
-/// <item>The records of several steps are appended together (<see cref="AppendBatch"/>).</item>
-/// <item>Once they are in the local log, they are replayed, which means applied to the shard's state.</item>
+/// <item>
+/// The records of several steps are appended together (<see cref="AppendBatch"/>). A decision enters a batch as one
+/// <see cref="DecisionPart"/>, or as several if it is too large for one batch and may be split.
+/// </item>
+/// <item>
+/// Once they are in the local log, they are replayed, which means applied to the shard's state. The decision's append
+/// callbacks are queued as follow-up steps, which run before other steps.
+/// </item>
 /// <item>
 /// Once the high watermark has passed them, the responses are sent. A response without records waits for the earlier
 /// records, so that no client sees state that may still be lost.
@@ -78,10 +84,7 @@ internal sealed class ShardHost<TShard>
 
     // Records on their way to the log.
 
-    /// <summary>
-    /// Serialized decisions that are in no batch yet. A decision is one part, unless it is too large for a batch and
-    /// may be split.
-    /// </summary>
+    /// <summary>The parts of serialized decisions that are in no batch yet.</summary>
     private readonly Queue<DecisionPart> _partsAwaitingAppend = new();
     private AppendBatch? _appendInFlight;
     private bool _hasLoggedAppendFailure;

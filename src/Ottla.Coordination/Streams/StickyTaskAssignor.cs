@@ -204,15 +204,16 @@ internal sealed class StickyTaskAssignor
     /// <summary>Adds one standby for each task. The caller ensures that there are enough processes.</summary>
     private void AssignStandbys(List<TaskId> tasks, IReadOnlyList<string> tags)
     {
-        // The quota is the mean number of tasks per member, rounded up.
+        // Unlike the quota of active tasks, this limit is the mean number of tasks per member, rounded up. It applies
+        // only to the first pass, so that a member with much state does not get too many standbys.
         var totalTasks = _assignees.Sum(static assignee => assignee.Tasks.Count) + tasks.Count;
-        var quota = (totalTasks + _assignees.Length - 1) / _assignees.Length;
+        var tasksMax = (totalTasks + _assignees.Length - 1) / _assignees.Length;
 
         // First place the standbys for which a process already has state, and then the rest.
         List<TaskId> unassigned = [];
         foreach (var task in tasks)
         {
-            if (FindStandbyWithState(task, tags, quota) is { } withState)
+            if (FindStandbyWithState(task, tags, tasksMax) is { } withState)
                 Place(task, TaskRole.Standby, withState);
             else
                 unassigned.Add(task);
@@ -223,13 +224,15 @@ internal sealed class StickyTaskAssignor
     }
 
     /// <summary>
-    /// Returns the least loaded candidate that is below the quota and whose process has the task's state, or null. A
+    /// Returns the least loaded candidate that can take another task and whose process has the task's state, or null. A
     /// member that had this standby before is preferred.
     /// </summary>
-    private Assignee? FindStandbyWithState(TaskId task, IReadOnlyList<string> tags, int quota)
+    private Assignee? FindStandbyWithState(TaskId task, IReadOnlyList<string> tags, int tasksMax)
     {
         var withState = StandbyCandidates(task, tags)
-            .FindAll(assignee => assignee.Tasks.Count < quota && _processesWithState[task].Contains(assignee.Process));
+            .FindAll(assignee =>
+                assignee.Tasks.Count < tasksMax && _processesWithState[task].Contains(assignee.Process)
+            );
         var formerStandbys = withState.FindAll(assignee => _previousStandbyOwners[task].Contains(assignee));
         var preferred = formerStandbys.Count > 0 ? formerStandbys : withState;
         return preferred.MinBy(static assignee => assignee.Load);

@@ -119,6 +119,7 @@ internal sealed class ProducerInitializer(TransactionTable table, EndTransaction
     /// </summary>
     private static bool HasMissedEpochBump(in Request request, Transaction current)
     {
+        // LastEpoch is the epoch before the last bump. It is NoEpoch if the client with that epoch was fenced.
         if (!request.HasProducerId || current.LastEpoch == Transaction.NoEpoch || request.Epoch != current.LastEpoch)
             return false;
         if (current.Status == TransactionStatus.Ongoing)
