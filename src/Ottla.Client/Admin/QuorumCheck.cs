@@ -15,9 +15,15 @@ public sealed record QuorumOutage(string Summary, string Details, IReadOnlyList<
 
 /// <summary>Finds out within seconds whether a majority of the controller quorum is down.</summary>
 /// <remarks>
-/// Only the quorum's leader describes the quorum. Without one, the voters are taken from the configuration of a node
-/// that responds, and each is contacted directly. Every request has its own connection, because a request that waits
-/// for the controller blocks all later ones on its connection.
+/// <para>
+/// Only the quorum's leader describes the quorum, so the check takes the voters from the configuration of any node that
+/// responds, and probes each one by connecting to it. If too few are up, that is an outage, unless a leader still
+/// responds after it should have resigned.
+/// </para>
+/// <para>
+/// Every request has its own connection, because a request that waits for the controller blocks all later ones on its
+/// connection.
+/// </para>
 /// </remarks>
 public sealed class QuorumCheck(NetworkPlatform platform, CancellationToken cancellation)
 {

@@ -114,6 +114,8 @@ internal static class LeaderCalls
         {
             if (pending.Count == 0)
                 return results;
+
+            // Only the first attempt may use the cached metadata, and only if that has a leader for every partition.
             var metadata = cluster.Metadata;
             var usesCachedMetadata =
                 isFirstAttempt
@@ -125,10 +127,12 @@ internal static class LeaderCalls
                     .Refresh([.. pending.Select(p => p.Topic).Distinct()], autoCreate: false, token)
                     .ConfigureAwait(false);
             hasMetadata = true;
+
             // Use one task per leader, so that the other leaders' results are kept if one of them times out.
             var byLeader = pending.GroupBy(partition => metadata.Partition(partition)?.Leader);
             await Task.WhenAll(byLeader.Select(group => SendAndStoreResults(group, metadata, token)))
                 .ConfigureAwait(false);
+
             // A cached leader may be stale, so its failure is retried with fresh metadata even if the caller does not
             // wait for leaders.
             var retriesUnreachableLeaders = waitsForLeaders || usesCachedMetadata;

@@ -47,9 +47,9 @@ internal sealed class ClassicMembership(Cluster cluster, ConsumerOptions options
     private IReadOnlyDictionary<string, int> _partitionCountsAtJoin = new Dictionary<string, int>();
     private List<TopicPartition> _lastAssignment = [];
 
-    // The generation and member ID of the last assignment, which commits use. They are kept when the membership is
-    // lost, so that the coordinator rejects a late commit. With generation -1, it would look like that of a consumer
-    // outside the group.
+    // The generation and member ID of the last assignment, which commits use. Unlike _generation and _memberId, they
+    // are kept when the membership is lost. The coordinator then rejects a late commit as stale. With generation -1, it
+    // could accept the commit as that of a consumer outside the group.
     private int _assignmentGeneration = -1;
     private string _assignmentMemberId = "";
 

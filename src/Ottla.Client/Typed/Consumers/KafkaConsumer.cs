@@ -15,8 +15,13 @@ namespace Ottla.Client;
 /// delays a rebalance by one record, not by a whole poll, and <c>max.poll.interval.ms</c> applies to a single record.
 /// </para>
 /// <para>The underlying consumer is not thread-safe, so each operation on it takes exclusive access
-/// (<see cref="ConsumerState.EnterExclusive"/>). The rebalance listener methods run inside a poll or close, which holds
-/// that access.</para>
+/// (<see cref="ConsumerState.EnterExclusive"/>). It calls the rebalance listener methods from inside a poll or close,
+/// so they begin with that access. They release it while application code runs (a rebalance callback, or the parallel
+/// handlers of <see cref="ProcessAsync"/>), because that code may call this consumer.</para>
+/// <para>Closing has two levels. <c>_lifetime.IsClosing</c> means that the application has closed this consumer for
+/// good. <see cref="_isClosingUnderlyingConsumer"/> lasts only while the underlying consumer leaves its group. That
+/// also happens in an unsubscribe, after which a new underlying consumer takes over. Leaving revokes all partitions,
+/// and the application's callback for that final revocation may still commit.</para>
 /// </remarks>
 internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>, IRebalanceListener, IConsumerPoller
 {
@@ -94,7 +99,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
 
     public GroupMetadata GroupMetadata => _state.Consumer.Group;
 
-    /// <summary>Keeps the consumer in its group while a record waits for a deserializer or a retry.</summary>
+    /// <summary>The consume loop's current records, for code that must wait while it handles one.</summary>
     public CurrentRecords Current => _loops.Current;
 
     bool IConsumerPoller.IsPollDue => TimeProvider.System.GetTimestamp() - _lastPolledAt >= _pollIntervalTicks;
@@ -290,20 +295,20 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     async ValueTask IRebalanceListener.Revoked(IReadOnlyCollection<TopicPartition> partitions)
     {
         var isLost = _state.Consumer.HasLostPartitions;
-        var cancellation = _exclusiveOperationToken;
+        var operationToken = _exclusiveOperationToken;
         if (isLost)
             ClientLog.MembershipLost(_context.Log, _groupId);
         await DrainParallelHandlers(partitions, isLost).ConfigureAwait(false);
 
-        // During a poll, the token is the one that stops the consume loop. A stop must not abort the commit below at
-        // once, so the commit uses a token that is cancelled a grace period later. A closing consumer gets no grace
-        // period.
+        // The commit below is limited by the operation that this revocation is part of:
+        // - In an unsubscribe or close, the operation's token is its timeout, which applies directly.
+        // - In a poll, the token stops the consume loop. The commit may then continue for a grace period, unless the
+        //   loop was stopped because the consumer is closing.
         using var gracePeriod = new CancellationTokenSource();
-        using var stopped = cancellation.Register(() =>
+        using var startsGracePeriod = operationToken.Register(() =>
             gracePeriod.CancelAfter(_lifetime.IsClosing ? TimeSpan.Zero : _context.LoopCommitTimeLeft)
         );
-        // During an unsubscribe or close, the token is that call's timeout, which applies directly.
-        var commitToken = _isClosingUnderlyingConsumer ? cancellation : gracePeriod.Token;
+        var commitToken = _isClosingUnderlyingConsumer ? operationToken : gracePeriod.Token;
 
         // Lost partitions go to OnPartitionsRevoked too, unless the application has set OnPartitionsLost.
         var callback = _callbacks.OnPartitionsRevoked;
@@ -384,8 +389,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     }
 
     /// <summary>
-    /// Commits if that is due, and then polls for records. If <paramref name="minBufferedRecords"/> are already queued,
-    /// it only takes part in the group.
+    /// Commits if that is due, and then polls for records. If at least <paramref name="minBufferedRecords"/> records
+    /// are already queued, it fetches none and only keeps the consumer in its group.
     /// </summary>
     private async Task PollOnce(int minBufferedRecords, int timeoutMs, CancellationToken stop)
     {
@@ -395,6 +400,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             if (_isClosingUnderlyingConsumer || !_state.HasSubscriptionOrAssignment)
                 return;
             _exclusiveOperationToken = stop;
+            // The parallel handlers, if any, decide for which partitions they can take more records.
             _state.Consumer.Backpressure = _state.ParallelHandlers;
             await _committer.CommitIfDue(stop).ConfigureAwait(false);
             if (_state.UnfinishedCount >= minBufferedRecords)
@@ -433,9 +439,10 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     private async Task Commit(Func<Dictionary<TopicPartition, Offset>> getOffsets, CancellationToken cancellationToken)
     {
         ThrowIfNoGroup();
-        // The revocation callback of a closing consumer may still commit, within the close timeout.
-        if (!_isClosingUnderlyingConsumer)
-            ThrowIfClosing();
+        ThrowIfClosingExceptInFinalRevocation();
+
+        // A commit in the final revocation is limited by the timeout of the unsubscribe or close. Any other commit is
+        // cancelled when a close begins.
         using var cancellation = _isClosingUnderlyingConsumer
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _exclusiveOperationToken)
             : _lifetime.LinkWithClosing(cancellationToken);
@@ -516,8 +523,8 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
             return;
         // The group removes a member that delays a rebalance for its whole poll interval.
         var timeoutMax = TimeSpan.FromMilliseconds(_options.MaxPollIntervalMs / 2);
-        // If the handler of offset 7 has finished and that of 6 has not started, 6 was overtaken. It must still run
-        // before 7 can be committed. That is pointless for lost partitions, which cannot be committed anyway.
+        // Handlers finish out of order. If offset 7 has finished and 6 has not started, 6 was "overtaken", and must
+        // still run before 7 can be committed. That is pointless for lost partitions, which cannot be committed anyway.
         var draining = handlers
             .Drain([.. partitions], runsOvertaken: !isLost, timeoutMax)
             .WaitAsync(_isClosingUnderlyingConsumer ? _exclusiveOperationToken : CancellationToken.None);
@@ -569,9 +576,7 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     private List<TopicPartition> ValidatePartitions(IEnumerable<KafkaPartition> partitions)
     {
         ArgumentNullException.ThrowIfNull(partitions);
-        // The revocation callback of a closing consumer may still call it.
-        if (!_isClosingUnderlyingConsumer)
-            ThrowIfClosing();
+        ThrowIfClosingExceptInFinalRevocation();
         return [.. partitions.Select(partition => partition.ToProtocol()).Distinct()];
     }
 
@@ -585,6 +590,12 @@ internal sealed class KafkaConsumer<TKey, TValue> : IKafkaConsumer<TKey, TValue>
     }
 
     private void ThrowIfNoGroup() => _ = RequiredGroupId;
+
+    private void ThrowIfClosingExceptInFinalRevocation()
+    {
+        if (!_isClosingUnderlyingConsumer)
+            ThrowIfClosing();
+    }
 
     private void ThrowIfClosing() => ObjectDisposedException.ThrowIf(_lifetime.IsClosing, this);
 }

@@ -13,8 +13,9 @@ namespace Ottla.Client;
 /// runnable, while 6 waits until 5 has ended. Runnable jobs get the <c>MaxConcurrency</c> slots, oldest first.
 /// </para>
 /// <para>
-/// A <see cref="PartitionWindow"/> blocks a runnable job while its partition is paused, or while the job is too far
-/// ahead of the first unfinished offset. A blocked job takes no slot, so a slow key stalls no other partition.
+/// Each partition has a <see cref="PartitionWindow"/>, which tracks its jobs from the first unfinished offset on. A
+/// runnable job is "blocked" if it is too far ahead of that offset or its partition is paused. It then waits in the
+/// window and takes no slot, so a slow key stalls no other partition.
 /// </para>
 /// </remarks>
 internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
@@ -27,7 +28,7 @@ internal sealed class KeyOrderedScheduler(KafkaParallelOptions options)
     /// </summary>
     private readonly Dictionary<PartitionAndKey, ParallelJob> _lastJobByKey = [];
 
-    /// <summary>The jobs that are first for their key and have not started, oldest first.</summary>
+    /// <summary>The jobs that are first for their key, have not started and are not blocked, oldest first.</summary>
     private readonly PriorityQueue<ParallelJob, long> _runnable = new();
     private readonly Dictionary<ConsumedRecord, ParallelJob> _running = new(ReferenceEqualityComparer.Instance);
     private HashSet<TopicPartition> _paused = [];

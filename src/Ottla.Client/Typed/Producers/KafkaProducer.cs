@@ -173,6 +173,8 @@ internal sealed class KafkaProducer<TKey, TValue> : IKafkaProducer<TKey, TValue>
                 telemetry: null,
                 cancellationToken
             );
+
+        // If the send has to wait, register it, so that the topic's next send waits behind it.
         var enqueuing = PrepareAndEnqueue(message, result, previousSend, cancellationToken);
         return enqueuing.IsCompleted ? enqueuing : _sendsInPreparation.Track(message.Topic, enqueuing);
     }

@@ -10,7 +10,10 @@ namespace Ottla.Client;
 /// next call sends the commit again. The same holds for an abort. Before the next transaction begins,
 /// <see cref="AwaitCommitOrAbort"/> finishes this one.
 /// </remarks>
-/// <param name="sendsInPreparation">The records that have not reached the producer yet.</param>
+/// <param name="sendsInPreparation">
+/// The sends that still wait for a serializer, a partitioner or buffer space. A commit or abort waits for them first.
+/// </param>
+/// <param name="failures">Collects the delivery failures that no caller awaits, for the next flush to throw.</param>
 /// <param name="isProducerClosed">
 /// Returns whether the producer is closed. It then cannot abort, and the broker does that after the transaction's
 /// timeout.
@@ -160,10 +163,10 @@ internal sealed class KafkaTransaction(
 
     private async Task SendAbort()
     {
-        // The abort fails the records that are still pending. Those failures are not reported, and Take discards the
-        // earlier ones.
+        // The abort fails the pending records on purpose, so do not collect those failures. Discard the earlier ones
+        // too, because their records are being aborted anyway.
         failures.AreExpected = true;
-        failures.Take();
+        _ = failures.Take();
         await sendsInPreparation.AllAppended.ConfigureAwait(false);
         await producer.AbortTransaction().ConfigureAwait(false);
         failures.AreExpected = false;
