@@ -199,8 +199,9 @@ internal sealed class AvroEncoder(long stepsMax)
                 return null;
         }
 
-        // Otherwise, try it with each branch. The search continues to a second match only to detect an ambiguous value.
-        // That match is written too, but the output is never used then.
+        // Otherwise, try it with each branch. A default takes the first that fits. For any other value, a second match
+        // is an ambiguity. The output then holds both matches, but is never used, because the encoding fails or an
+        // enclosing branch is discarded.
         List<string> fittingBranches = [];
         var matchesMax = _isInDefault ? 1 : 2;
         for (var index = 0; index < type.Branches.Count && fittingBranches.Count < matchesMax; index++)

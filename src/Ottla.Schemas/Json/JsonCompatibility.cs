@@ -9,11 +9,15 @@ namespace Ottla.Schemas.Json;
 /// </summary>
 /// <remarks>
 /// <para>
-/// A shape is a parsed schema or subschema. The writer's values are described by constraints: shapes that all those
-/// values satisfy. For example, `allOf: [A, B]` gives the constraints A and B. A choice is a constraint that splits the
-/// values into cases (`anyOf`, `oneOf` or `if`), and the reader must accept every case. A union is an `anyOf` or
-/// `oneOf`, and its alternatives are in <c>Branches</c>. A value must match at least one alternative of an `anyOf`, but
-/// exactly one of a `oneOf`.
+/// A shape is a parsed schema or subschema. The reader is one shape. The writer is a <see cref="WriterValueSet"/>: the
+/// values that satisfy a list of shapes, called its constraints. For example, `allOf: [A, B]` gives the constraints A
+/// and B.
+/// </para>
+/// <para>
+/// A union is an `anyOf` or `oneOf`, and its alternatives are in <c>Branches</c>. A value must match at least one
+/// alternative of an `anyOf`, but exactly one of a `oneOf`. A choice is a constraint of the writer that splits its
+/// values into cases: a union or an `if`. For example, the reader accepts `anyOf: [A, B]` if it accepts the case A and
+/// the case B.
 /// </para>
 /// <para>
 /// This class handles the keywords that combine schemas. <see cref="KeywordCompatibility"/> handles the plain keywords,
@@ -86,6 +90,7 @@ internal sealed class JsonCompatibility
         if (writerHasSameConstraint)
             return;
 
+        // Use the most specific form that the writer has: a list of values, cases, or only its keywords.
         if (writer.PlainConstraints.Find(constraint => constraint.AllowedValues is not null) is { } enumConstraint)
             CompareEnumValues(reader, writer, enumConstraint, path);
         else if (writer.Choices.Count > 0)
@@ -109,15 +114,16 @@ internal sealed class JsonCompatibility
     private void CompareEnumValues(JsonShape reader, WriterValueSet writer, JsonShape enumConstraint, string path)
     {
         // The writer allows only a fixed list of values, so each value is validated against the reader directly. The
-        // first value that may be written but is not proven valid decides the result.
+        // first value that may be written but is not proven valid decides the result. IsValid returns null if it cannot
+        // tell, because a pattern cannot be evaluated.
         foreach (var value in enumConstraint.AllowedValues!.Values)
         {
             var isProvenValid = _validator.IsValid(reader, value) == true;
             if (isProvenValid || !MayBeWritten(value))
                 continue;
 
-            // The validity is unknown if a pattern cannot be evaluated. Comparing keywords still succeeds if the writer
-            // has the same pattern.
+            // If the validity is unknown, comparing keywords can still succeed, because the writer may have the same
+            // pattern. That proof covers all remaining values too.
             var isValidityUnknown = _validator.IsValid(reader, value) is null;
             if (isValidityUnknown && _comparison.RunTrial(() => CompareWithoutCases(reader, writer, path)))
                 return;
@@ -141,10 +147,12 @@ internal sealed class JsonCompatibility
     private void CompareByAnyChoice(JsonShape reader, WriterValueSet writer, string path)
     {
         var proofs = writer.Choices.ConvertAll<Action>(choice => () => CompareCases(reader, writer, choice, path));
-        // The proof without cases goes last if the reader is a union, or if the writer has no plain keywords to compare
-        // with the reader's.
+
+        // The order is by how promising a proof is. The cases go first if they can be paired with the reader's
+        // alternatives, or if the writer has no plain keywords outside them to compare with the reader's.
         var isReaderUnion = reader.Branches is [_, ..];
-        var prefersCases = isReaderUnion || (reader.IsPlain && writer.PlainConstraints.Count == 0);
+        var hasNoKeywordsToCompare = reader.IsPlain && writer.PlainConstraints.Count == 0;
+        var prefersCases = isReaderUnion || hasNoKeywordsToCompare;
         Action proofWithoutCases = () => CompareWithoutCases(reader, writer, path);
         if (prefersCases)
             proofs.Add(proofWithoutCases);
@@ -166,6 +174,7 @@ internal sealed class JsonCompatibility
     /// </summary>
     private void CompareCases(JsonShape reader, WriterValueSet writer, JsonShape choice, string path)
     {
+        // Each case consists of the constraints that all cases have in common, and those of the case itself.
         var common = _valueSets.Satisfying(writer.WithoutChoices);
         if (choice.Condition is var (test, then, otherwise))
         {
@@ -186,9 +195,12 @@ internal sealed class JsonCompatibility
 
     private void CompareCase(JsonShape reader, WriterValueSet values, string path)
     {
-        // The last call repeats the failed trial to report its reasons.
-        if (!Accepts(reader, values) && !AllowsNoValue(values))
-            Compare(reader, values, path);
+        var isProven = Accepts(reader, values) || AllowsNoValue(values);
+        if (isProven)
+            return;
+
+        // Repeat the failed trial to report its reasons.
+        Compare(reader, values, path);
     }
 
     /// <summary>
@@ -205,23 +217,30 @@ internal sealed class JsonCompatibility
         // For each of the writer's alternatives, the index of an equal one of the reader, or -1.
         var equalIndexes = _equality.FindEqualIndexes(writerBranches, readerBranches);
         var changedReaderIndexes = Enumerable.Range(0, readerBranches.Count).Except(equalIndexes).ToList();
-        var changesSeen = 0;
-        for (var at = 0; at < writerBranches.Count && !_comparison.HasTrialFailed; at++)
+        var changedWriterBranchCount = 0;
+        for (var writerIndex = 0; writerIndex < writerBranches.Count && !_comparison.HasTrialFailed; writerIndex++)
         {
-            var values = WithConstraint(common, writerBranches[at]);
-            var acceptingIndex = equalIndexes[at];
+            var values = WithConstraint(common, writerBranches[writerIndex]);
+            var acceptingIndex = equalIndexes[writerIndex];
             if (acceptingIndex < 0)
             {
-                // The writer's n-th changed alternative most likely became the reader's n-th changed one, so try that
-                // first, and then all changed ones.
-                var candidates = changedReaderIndexes.Skip(changesSeen).Take(1).Concat(changedReaderIndexes);
-                changesSeen++;
-                acceptingIndex = candidates.FirstOrDefault(index => Accepts(readerBranches[index], values), -1);
+                acceptingIndex = FindAcceptingChangedAlternative(values, changedWriterBranchCount);
+                changedWriterBranchCount++;
             }
 
-            var isProven = acceptingIndex >= 0 && MatchesNoOtherAlternative(values, at, acceptingIndex);
+            // If the pairing gives no proof, compare this case with the reader's whole union.
+            var isProven = acceptingIndex >= 0 && MatchesNoOtherAlternative(values, writerIndex, acceptingIndex);
             if (!isProven)
                 CompareCase(reader, values, path);
+        }
+
+        // Returns the index of a changed alternative of the reader that accepts the values, or -1. The writer's n-th
+        // changed alternative most likely became the reader's n-th changed one, so that is tried first.
+        int FindAcceptingChangedAlternative(WriterValueSet values, int n)
+        {
+            var mostLikely = changedReaderIndexes.Skip(n).Take(1);
+            var candidates = mostLikely.Concat(changedReaderIndexes);
+            return candidates.FirstOrDefault(index => Accepts(readerBranches[index], values), -1);
         }
 
         // A reader's `oneOf` rejects a value that matches a second alternative, whereas an `anyOf` accepts it.
@@ -234,7 +253,8 @@ internal sealed class JsonCompatibility
             IEnumerable<JsonShape> knownDisjoint = [];
             if (writerUnion.IsOneOf)
             {
-                // The values match none of the writer's other alternatives, and so none of the reader's unchanged ones.
+                // A value of the writer's `oneOf` matches only its own alternative. So it cannot match another one that
+                // the reader has unchanged, and only the changed ones need a check.
                 indexesToCheck = changedReaderIndexes;
                 knownDisjoint = writerBranches.Where((_, index) => index != writerIndex);
             }
@@ -246,14 +266,14 @@ internal sealed class JsonCompatibility
     }
 
     /// <summary>
-    /// Whether none of the values can satisfy a shape. They are known to satisfy none of the
-    /// <paramref name="knownDisjoint"/> shapes.
+    /// Whether none of the values can satisfy a shape. The caller knows that they satisfy none of the
+    /// <paramref name="knownDisjoint"/> shapes, so it is also a proof if every overlapping value would satisfy one.
     /// </summary>
     private bool AreDisjoint(WriterValueSet values, JsonShape shape, IEnumerable<JsonShape> knownDisjoint)
     {
-        var both = WithConstraint(values, shape);
+        var overlap = WithConstraint(values, shape);
         _comparison.CountSteps();
-        return AllowsNoValue(both) || knownDisjoint.Any(other => Accepts(other, both));
+        return AllowsNoValue(overlap) || knownDisjoint.Any(other => Accepts(other, overlap));
     }
 
     /// <summary>

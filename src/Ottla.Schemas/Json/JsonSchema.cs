@@ -36,13 +36,11 @@ internal sealed class JsonSchema : Schema
     {
         get
         {
-            // The properties under the root's `allOf` and `$ref` count too. The compatibility checker's cache is reused
-            // here to flatten those into a list of subschemas (PlainConstraints). No schemas are compared: the
-            // Comparison only counts steps, so its two labels are empty.
-            var valueSets = new WriterValueSetCache(
-                new KeywordInterpretation(skipsIgnoredKeywords: false),
-                new Comparison("", "")
-            );
+            // The properties under the root's `allOf` and `$ref` count too. WriterValueSetCache, a part of the
+            // compatibility check, flattens those into a list of subschemas (PlainConstraints).
+            var interpretation = new KeywordInterpretation(skipsIgnoredKeywords: false);
+            var stepCounter = new Comparison("", "");
+            var valueSets = new WriterValueSetCache(interpretation, stepCounter);
             return valueSets.Satisfying(_root).PlainConstraints.SelectMany(shape => shape.Properties.Keys);
         }
     }
@@ -94,15 +92,13 @@ internal sealed class JsonSchema : Schema
             new JsonCompatibility(comparison, interpretation).Compare(_root, writerSchema._root);
             if (!interpretation.HasSeenIgnoredKeywords || comparison.Reasons.Count > 0)
                 return;
-            var strictComparison = new Comparison(
+            var secondComparison = new Comparison(
                 comparison.ReaderLabel,
                 $"{comparison.WriterLabel} (without the keywords that its draft ignores)"
             );
-            new JsonCompatibility(strictComparison, new KeywordInterpretation(skipsIgnoredKeywords: true)).Compare(
-                _root,
-                writerSchema._root
-            );
-            comparison.Reasons.AddRange(strictComparison.Reasons);
+            var withoutIgnoredKeywords = new KeywordInterpretation(skipsIgnoredKeywords: true);
+            new JsonCompatibility(secondComparison, withoutIgnoredKeywords).Compare(_root, writerSchema._root);
+            comparison.Reasons.AddRange(secondComparison.Reasons);
         }
         catch (InvalidDataException failure)
         {

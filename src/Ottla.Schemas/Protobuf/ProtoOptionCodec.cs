@@ -63,6 +63,7 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
     /// Encodes options as a binary options message. Options that are unknown, too deeply nested or of the wrong type
     /// are omitted.
     /// </summary>
+    /// <param name="scope">The full name of the package or type from which extension names are resolved.</param>
     public BinaryOutput Encode(string kind, List<ProtoOption> options, string scope)
     {
         var output = new BinaryOutput();
@@ -128,7 +129,10 @@ internal sealed class ProtoOptionCodec(ProtoSymbols symbols)
         return type?.Fields.Find(field => field.Name == name || (field.IsGroupEncoded && field.Message!.Name == name));
     }
 
-    /// <summary>A copy of the options message and of all types in it, with their extensions as fields.</summary>
+    /// <summary>
+    /// Returns a copy of the options message and of all types in it, in which each extension is an ordinary field named
+    /// `[full.name]`. That lets the encoder and decoder handle custom options like built-in ones.
+    /// </summary>
     private ProtoMessage OptionsTypeWithExtensions(string kind)
     {
         // CopyOf creates an empty copy and queues the original. This loop adds the fields later, so that recursive
