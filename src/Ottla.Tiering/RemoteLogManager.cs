@@ -163,8 +163,8 @@ public sealed class RemoteLogManager : IAsyncDisposable
         foreach (var partition in partitions)
             partition.AttachToLogAndTrimReader();
 
-        // Read the leader epochs and configs first: the metadata that is read afterwards must be at least as new as
-        // they are.
+        // Capture the leader epochs and configs before the segment metadata is read, so that the metadata is at least
+        // as new as they are. Both arrays are indexed like the partitions.
         var epochsIfLeader = Array.ConvertAll(partitions, static partition => partition.Replica.LeadingEpoch);
         var settings = Array.ConvertAll(partitions, static partition => partition.Replica.Log?.Settings);
 
@@ -182,7 +182,8 @@ public sealed class RemoteLogManager : IAsyncDisposable
 
         var wasAllMetadataRead = true;
 
-        // The returned predicate tells for each partition whether its metadata was read to the end.
+        // The returned predicate tells whether the catalog has all of a partition's metadata up to this read. It is
+        // passed on and tested again later, because it turns false if the metadata topic loses records.
         var isSynced = await _metadata.SyncAll(topic, OnSyncFailure, _stopping.Token).ConfigureAwait(false);
         RemoveCompleted(_copyTasks);
         RemoveCompleted(_deleteTasks);
