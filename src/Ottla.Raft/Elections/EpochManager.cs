@@ -113,12 +113,13 @@ internal sealed class EpochManager(QuorumCore core)
             core.BecomeUnattached(hint.Epoch);
         if (hint.Id == BrokerId.None || core.IsInvalidLeader(hint.Id, hint.Epoch))
             return;
-        var isKnownLeader = core.Leader == hint.Id;
+
         // In these roles the epoch's leader is already known.
         if (core.Role is QuorumRole.Leader or QuorumRole.Follower or QuorumRole.Resigned)
             return;
 
         // A hint from a node that has not noticed the leader's failure yet must not end this node's campaign.
+        var isKnownLeader = core.Leader == hint.Id;
         var considersLeaderUnreachable = core.Role == QuorumRole.Prospective || core.LeaderIsGone;
         if (isKnownLeader && considersLeaderUnreachable)
             return;
