@@ -54,7 +54,8 @@ internal sealed class BackupSelector(
     }
 
     /// <summary>
-    /// The partitions of an older backup's topic that have records, each with its start offset in a newer backup.
+    /// Pairs each non-empty partition of an older backup's topic with that partition's start offset in a newer backup.
+    /// The newer backup lacks the records below that offset.
     /// </summary>
     /// <remarks>The start offset is <see cref="long.MaxValue"/> if the newer backup lacks the partition.</remarks>
     private static IEnumerable<(SavedPartition Old, long NewStart)> PairWithNewerStartOffsets(
@@ -74,7 +75,10 @@ internal sealed class BackupSelector(
     private static bool HasOlderRecords(SavedTopic older, Manifest newer) =>
         PairWithNewerStartOffsets(older, newer).Any(pair => pair.NewStart > pair.Old.Start);
 
-    /// <summary>Whether the newer backup may lack records that these topics of an older backup have.</summary>
+    /// <summary>
+    /// Whether the newer backup may lack records that these topics of an older backup have: because it is partial, or
+    /// because compaction or retention has removed records in between.
+    /// </summary>
     private static bool MayLackRecordsOf(List<SavedTopic> olderTopics, Manifest newer) =>
         newer.IsPartial || olderTopics.Exists(topic => topic.IsCompacted || HasOlderRecords(topic, newer));
 
@@ -99,43 +103,40 @@ internal sealed class BackupSelector(
     private void ReportUnreadable(RunObject stored, BackupException unreadable) =>
         notes.Add(new Note(Note.NotRestored, $"Any topics that only backup {stored.Id} has. {unreadable.Message}"));
 
-    /// <summary>Chooses the backup for a point-in-time restore (`--until`).</summary>
+    /// <summary>Chooses the backup for a point-in-time restore (`--until`). Null if no backup matches.</summary>
     /// <remarks>
-    /// Suppose that there are backups from 09:00, 11:00 and 13:00, and `--until` is 10:00. The last two both reach that
-    /// time. The one from 11:00 is preferred if it may have records that retention or compaction had removed by 13:00.
-    /// The one from 09:00 lacks the last hour, so it is chosen only if the later backup has no record up to 10:00.
+    /// Suppose that there are backups from 09:00, 11:00 and 13:00, and `--until` is 10:00. The search goes back in time
+    /// within the series of the newest backup:
+    /// 1. It starts with the backup from 13:00.
+    /// 2. The one from 11:00 also reaches 10:00. It is preferred if it may have records that were removed by 13:00.
+    /// 3. The one from 09:00 lacks the last hour, so it is only a last resort (see <see cref="ChooseBetween"/>). Still
+    ///    older backups are not considered.
     /// </remarks>
     private async Task<Manifest?> ChooseForTime(long untilMs)
     {
         Manifest? chosen = null;
         await foreach (var candidate in ReadMatchingBackups())
         {
-            // The backups come newest first, so the newest one is the initial choice.
             chosen ??= candidate;
 
             var isLessComplete = candidate.IsPartial && !chosen.IsPartial;
             if (candidate.Series != chosen.Series || isLessComplete)
                 continue;
             var topics = options.SelectTopics(candidate);
-            if (candidate.Started.ToUnixTimeMilliseconds() >= untilMs)
-            {
-                // This backup also reaches the requested time. It may have records that retention or compaction removed
-                // later.
-                if (MayLackRecordsOf(topics, chosen))
-                    chosen = candidate;
-                continue;
-            }
-
-            // This is the newest backup from before the requested time, so the search ends here.
-            return await ChooseBetween(candidate, topics, chosen, untilMs);
+            var reachesRequestedTime = candidate.Started.ToUnixTimeMilliseconds() >= untilMs;
+            if (!reachesRequestedTime)
+                return await ChooseBetween(earlier: candidate, topics, later: chosen, untilMs);
+            if (MayLackRecordsOf(topics, chosen))
+                chosen = candidate;
         }
 
         return chosen;
     }
 
     /// <summary>
-    /// Decides between a backup from before the requested time and the best later one. If the later backup is kept
-    /// although it lacks old records, a note names the earlier backup.
+    /// Decides between a backup from before the requested time and the best later one. The earlier one wins only if the
+    /// later one has none of its records, and no other record up to that time either. If the later one wins although it
+    /// lacks some old records, a note names the earlier backup.
     /// </summary>
     private async Task<Manifest> ChooseBetween(
         Manifest earlier,
@@ -173,8 +174,8 @@ internal sealed class BackupSelector(
         {
             foreach (var (index, saved) in topic.Partitions.Index())
             {
-                // The cut is the offset of the first record after the requested time. Only the first file is searched,
-                // because if it has no cut, all of its records would be restored.
+                // The cut is where the restore would stop: at the first record after the requested time. Searching the
+                // first file is enough, because if the cut is not in it, that file's records would be restored.
                 var firstFileCut = await cutFinder.FindCut([.. topic.FilesOf(index).Take(1)], saved.Start);
                 var end = firstFileCut?.End ?? saved.End;
                 if (end > saved.Start)

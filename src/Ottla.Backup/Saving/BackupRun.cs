@@ -272,14 +272,14 @@ internal sealed class BackupRun(
     }
 
     /// <summary>
-    /// Stores the manifest. The lease is checked before and after, because pruning may revoke it at any time and delete
-    /// this run's files.
+    /// Stores the manifest, which completes the backup. Pruning may revoke the lease at any time and then delete this
+    /// run's files, so the lease is checked both before and after the manifest is stored.
     /// </summary>
     private async Task Publish(Manifest manifest, Manifest? previous, RunLease lease)
     {
         const string revoked = "Pruning has revoked this run's lease, because the run seemed to have stopped.";
         var key = BackupStore.KeyOf(BackupStore.ManifestsFolder, manifest.Id);
-        // A large manifest goes into separate index files, and the bytes then only list those files.
+        // The contents of a large manifest go into separate index files. The stored bytes then only list those files.
         var (bytes, index) = await store.IndexFiles.Write(manifest, previous, cancellation);
         manifest = manifest with { Index = index };
         var listing = await DataListing.Read(store, cancellation);
@@ -289,8 +289,8 @@ internal sealed class BackupRun(
         await store.Put(key, bytes, cancellation);
         if (!await lease.IsHeld(cancellation))
         {
-            // Pruning may already have counted this backup among those to keep, and deleted older backups as a result.
-            // So the manifest is deleted only if some of its files are missing.
+            // The lease was revoked while the manifest was being stored. Pruning may already have counted this backup
+            // among those to keep, and deleted older ones. So the manifest stays unless some of its files are missing.
             var currentListing = await DataListing.Read(store, cancellation);
             if (currentListing.FindFileProblems(manifest).Count == 0)
                 throw new BackupException(

@@ -15,10 +15,16 @@ namespace Ottla.Backup.Saving;
 /// produced for the records below 100.
 /// </para>
 /// <para>
-/// Topics are copied in stages, by kind. The copy of a compacted partition may have to continue beyond its planned end,
-/// to reach the records that replaced compacted ones. So each stage is finished before the end offsets of the next are
-/// read. The pass over all stages is repeated if the source has meanwhile advanced a log start offset or gained
-/// partitions.
+/// A transaction's offsets can become visible before its commit markers reach the output partitions. If the backup had
+/// the offsets but not the markers, a restore would abort the output and still skip the input. So once any progress has
+/// been read, open transactions get time to end before end offsets are read. If one does not end in time,
+/// <see cref="PartitionWithOpenTransaction"/> reports it.
+/// </para>
+/// <para>
+/// A pass reads the group offsets, and then copies the topics in stages (see <see cref="Stage"/>). Each stage is copied
+/// completely before the end offsets of the next are read, because its own end is not final until then: the copy of a
+/// compacted partition may have to continue, to reach the records that replaced compacted ones. The pass is repeated if
+/// the source has meanwhile advanced a log start offset or gained partitions.
 /// </para>
 /// </remarks>
 /// <param name="copies">The backup state of each partition.</param>
@@ -50,10 +56,7 @@ internal sealed class FinalCut(
         Schemas,
     }
 
-    /// <summary>
-    /// A partition in which the wait for a possibly committing transaction timed out, or null. The backup may then lack
-    /// the commit marker for output that the group offsets already count as done.
-    /// </summary>
+    /// <summary>A partition in which the last pass waited in vain for a transaction to end, or null.</summary>
     public TopicPartition? PartitionWithOpenTransaction { get; private set; }
 
     /// <summary>Copies up to the cut, and returns the log start offsets and group offsets that belong to it.</summary>
@@ -66,9 +69,8 @@ internal sealed class FinalCut(
             var progress = await source.ReadProgress(partitions, () => groups.Read(partitions));
             var hasNewPartitions = await copies.RefreshTopics(includes);
             PartitionWithOpenTransaction = null;
-            // A transaction's offsets can become visible before its commit markers reach the output partitions. If the
-            // backup had the offsets but not the markers, a restore would abort the output and still skip the input. So
-            // once offsets or positions have been read, each later stage waits for the markers.
+
+            // Progress has been read if there are groups, and otherwise from the end of the Positions stage on.
             var needsCommitMarkers = progress.Groups.Count > 0 || groups.HasShareGroups;
             var stages = copies.All.Where(copy => !copy.HasFailed).GroupBy(StageOf).OrderBy(stage => stage.Key);
             foreach (var stage in stages)
@@ -113,13 +115,14 @@ internal sealed class FinalCut(
     )
     {
         var nowMs = copies.NowMs;
-        // Wait for open transactions to end, unless an earlier stage has already waited in vain.
+
+        // After one wait has timed out, the group offsets are unsafe anyway, so later stages do not wait again.
         var shouldWait = needsCommitMarkers && PartitionWithOpenTransaction is null;
         var waitMs = shouldWait ? copies.OffsetReader.Admin.Calls.Options.ApiTimeoutMs : 0;
         var ends = await source.ReadEndOffsets(stage.ConvertAll(copy => copy.Partition), waitMs);
-        // The transactions of these partitions were still open when the wait ended.
         if (needsCommitMarkers && ends.PartitionsAwaitingMarkers.Count > 0)
             PartitionWithOpenTransaction ??= ends.PartitionsAwaitingMarkers.First();
+
         foreach (var copy in stage)
         {
             var start = Math.Max(progress.LogStartOffsets.GetValueOrDefault(copy.Partition), copy.LogStartOffset);

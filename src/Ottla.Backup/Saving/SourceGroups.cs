@@ -11,8 +11,17 @@ namespace Ottla.Backup.Saving;
 /// but skips none. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The offsets are read near the end of the backup, before the final end offsets (see <see cref="FinalCut"/>). If a
-/// group's current offsets are unknown or unsafe, those of the previous backup are saved.
+/// <para>
+/// The offsets are read near the end of the backup, before the final end offsets (see <see cref="FinalCut"/>). For each
+/// group and partition, two offsets are then known:
+/// - The latest offset is the one just read, or that of the previous backup if the group could not be read.
+/// - The safe offset is one up to which the backup has all of the group's output. It is normally the latest offset. If
+///   a transaction did not end in time, it is that of the previous backup, if there is one.
+/// </para>
+/// <para>
+/// The saved offset is the safe one, raised to the backup's log start offset if necessary, but never beyond the latest.
+/// With safe offset 50 and log start offset 70, it is 70 if the group is at 90, and 60 if the group is at 60.
+/// </para>
 /// </remarks>
 internal sealed class SourceGroups(
     AdminClient admin,
@@ -70,35 +79,44 @@ internal sealed class SourceGroups(
         {
             var previousOffsets = previousGroups.GetValueOrDefault(group.Id)?.Offsets ?? [];
             var safeOffsets = partitionWithOpenTransaction is null ? group.Offsets : previousOffsets;
-            var safeOffsetByPartition = safeOffsets
-                .Select(ToGroupOffset)
-                .ToDictionary(offset => offset.Partition, GroupOffset? (offset) => offset);
-            List<SavedOffset> offsets = [];
-            foreach (var latest in group.Offsets.Select(ToGroupOffset))
-            {
-                var savedLogStart = savedLogStartOffsets.GetValueOrDefault(latest.Partition);
-                var safe = safeOffsetByPartition.GetValueOrDefault(latest.Partition);
-
-                // Save the safe offset, raised to the log start offset if necessary, but never beyond the latest
-                // offset. With safe offset 50 and log start offset 70, this is 70 if the group is at 90, and 60 if it
-                // is at 60.
-                var offsetToSave = SafePosition.Of(latest, safe, savedLogStart);
-
-                // The group still needs records that existed when its offsets were read, but are not in the backup.
-                var wasDeletedDuringBackup =
-                    offsetToSave.Offset < savedLogStart
-                    && savedLogStart > progress.LogStartOffsets.GetValueOrDefault(latest.Partition);
-                if (wasDeletedDuringBackup)
-                    groupsWithDeletedInput.Add(group.Id);
-                offsets.Add(ToSavedOffset(offsetToSave));
-            }
+            var offsets = OffsetsToSave(group.Offsets, safeOffsets, savedLogStartOffsets);
+            if (offsets.Exists(WasDeletedDuringBackup))
+                groupsWithDeletedInput.Add(group.Id);
 
             if (offsets.Count > 0)
-                chosen.Add(group with { Offsets = offsets });
+                chosen.Add(group with { Offsets = offsets.ConvertAll(ToSavedOffset) });
         }
 
         notes.AddRange(Note.GroupsAtRisk(groupsWithDeletedInput, "their input was deleted faster than it was copied"));
         return chosen;
+
+        // Whether the group still needs records that existed when its offsets were read, but are not in the backup.
+        bool WasDeletedDuringBackup(GroupOffset saved)
+        {
+            var savedLogStart = savedLogStartOffsets.GetValueOrDefault(saved.Partition);
+            var logStartWhenRead = progress.LogStartOffsets.GetValueOrDefault(saved.Partition);
+            return saved.Offset < savedLogStart && savedLogStart > logStartWhenRead;
+        }
+    }
+
+    /// <summary>Returns the offset to save for each partition in which a group has a latest offset.</summary>
+    private static List<GroupOffset> OffsetsToSave(
+        IEnumerable<SavedOffset> latestOffsets,
+        IEnumerable<SavedOffset> safeOffsets,
+        Dictionary<TopicPartition, long> savedLogStartOffsets
+    )
+    {
+        var safeOffsetByPartition = safeOffsets
+            .Select(ToGroupOffset)
+            .ToDictionary(offset => offset.Partition, GroupOffset? (offset) => offset);
+        List<GroupOffset> offsets = [];
+        foreach (var latest in latestOffsets.Select(ToGroupOffset))
+        {
+            var safe = safeOffsetByPartition.GetValueOrDefault(latest.Partition);
+            offsets.Add(SafePosition.Of(latest, safe, savedLogStartOffsets.GetValueOrDefault(latest.Partition)));
+        }
+
+        return offsets;
     }
 
     private static Dictionary<TopicPartition, long> LogStartOffsetsOf(List<SavedTopic> topics)

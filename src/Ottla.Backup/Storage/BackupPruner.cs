@@ -115,8 +115,9 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
     }
 
     /// <summary>
-    /// The last backup of a deleted topic is kept for some days, counted from the start of the next backup. That next
-    /// backup must stay too, because nothing else records the time.
+    /// Keeps the backups that date the deletion of a topic. If Monday's backup has a topic and Tuesday's does not,
+    /// Monday's is kept for some days, counted from Tuesday's. Tuesday's must stay too, because nothing else records
+    /// that time.
     /// </summary>
     private async Task MarkFirstBackupsAfterTopicDeletions(
         List<RunObject> manifests,
