@@ -19,8 +19,8 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     private static readonly TimeSpan EvictAfter = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// A periodic scan of all partitions finds the changes that wake no fetch, such as retention moving the log start
-    /// offset.
+    /// An incremental fetch reads only the session's active partitions: those that are known to have changed. At this
+    /// interval it reads all, to find changes that wake no fetch, such as retention moving the log start offset.
     /// </summary>
     private static readonly TimeSpan FullScanInterval = TimeSpan.FromSeconds(5);
 
@@ -64,7 +64,6 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     /// </summary>
     public ErrorCode PlanFetch(FetchRequest request, short version, out FetchPlan plan)
     {
-        plan = FetchPlan.None;
         if (request is { SessionEpoch: FinalEpoch, SessionId: 0 })
         {
             plan = FetchPlan.Sessionless(request);
@@ -87,11 +86,12 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
             }
         }
 
-        return PlanIncrementalFetch(request, version, ref plan);
+        return PlanIncrementalFetch(request, version, out plan);
     }
 
-    private ErrorCode PlanIncrementalFetch(FetchRequest request, short version, ref FetchPlan plan)
+    private ErrorCode PlanIncrementalFetch(FetchRequest request, short version, out FetchPlan plan)
     {
+        plan = FetchPlan.None;
         if (!_sessions.TryGetValue(request.SessionId, out var session))
             return ErrorCode.FetchSessionIdNotFound;
         lock (session)
@@ -179,7 +179,7 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         var leastRecentlyUsed = _sessions.Values.MinBy(s => s.LastUsedTimestamp);
         if (leastRecentlyUsed is not null && time.GetElapsedTime(leastRecentlyUsed.LastUsedTimestamp) > EvictAfter)
             return Remove(leastRecentlyUsed.Id);
-        // A follower may evict a consumer, but not the reverse: without a session, it would list thousands of
+        // A follower may evict a consumer, but not the reverse. A follower without a session would list thousands of
         // partitions in every request.
         if (forFollower)
         {

@@ -40,11 +40,13 @@ internal sealed class UpdateFeatures : IControllerApi<UpdateFeaturesRequest, Upd
 /// kraft.version is upgraded first, because it cannot be downgraded and a voter may not support it.
 /// </para>
 /// <para>
-/// Only the quorum leader can upgrade kraft.version. So a broker forwards the whole of such a request to the active
-/// controller's listener, even in its own process, where another instance of this class splits it.
-/// <paramref name="forwarder"/> is null in that instance, and on a node that is the only voter.
+/// Only the quorum leader can upgrade kraft.version, so the split happens on the active controller's listener. A broker
+/// forwards such a request there as a whole, even if that controller runs in the same process.
 /// </para>
 /// </remarks>
+/// <param name="forwarder">
+/// Null if this instance splits the request itself: on a controller listener, and on a node that is the only voter.
+/// </param>
 internal sealed class UpdateFeaturesAtNode(
     ControllerLink controller,
     QuorumRequests quorum,

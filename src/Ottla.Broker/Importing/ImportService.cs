@@ -17,8 +17,8 @@ namespace Ottla.Broker.Importing;
 /// <list type="number">
 /// <item>The tool appends batches, in as many requests as it needs.</item>
 /// <item>
-/// The tool seals the import through a topic config, so that no more batches are accepted. It then closes each
-/// partition, and optionally aborts its open transactions.
+/// The tool seals the import through a topic config, so that no more batches are accepted. It then has each leader
+/// confirm the seal, and optionally abort the partition's open transactions.
 /// </item>
 /// <item>The tool ends the import in the topic's config, and confirms that each leader accepts normal writes.</item>
 /// </list>
@@ -61,7 +61,7 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
 
         // The owner identifies the restore or mirror, and must match the topic's config.
         var import = new PartitionImport(partition, request.Owner, time);
-        var result = AppendOrClose(import, request.Step, chunk, out var committed);
+        var result = AppendOrConfirmSeal(import, request.Step, chunk, out var committed);
         if (result.Error != ErrorCode.None)
             return result;
 
@@ -71,13 +71,13 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         if (error == ErrorCode.None)
             error = await deadline.AwaitOrTimeOut(partition.Leader.WhenCommitted(import.Epoch)).ConfigureAwait(false);
 
-        // Before an import is closed, wait for the followers to fetch again, which a leadership confirmation does. A
-        // follower may still have batches of an earlier leader beyond this log's end, and truncates them before it
-        // fetches.
+        // A seal is confirmed only if no follower has a longer log, with batches of an earlier leader. A follower
+        // truncates those before it fetches, so wait for a leadership check, which needs a new fetch from each.
         if (error == ErrorCode.None && request.Step != ImportStep.Append)
             error = await deadline
                 .AwaitOrTimeOut(partition.Leader.LeadershipChecks.Confirm(import.Epoch))
                 .ConfigureAwait(false);
+
         // Adopt the source's log start offset. This comes after the commit, because the start cannot pass the high
         // watermark.
         if (error == ErrorCode.None && chunk.Start > Offset.Zero)
@@ -97,7 +97,7 @@ internal sealed class ImportService(PartitionFinder finder, Func<Task<ErrorCode>
         return new(partition.CheckLeader(LeaderEpoch.None));
     }
 
-    private static ImportResult AppendOrClose(
+    private static ImportResult AppendOrConfirmSeal(
         PartitionImport import,
         ImportStep step,
         ImportChunk chunk,

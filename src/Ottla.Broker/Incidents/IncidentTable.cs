@@ -15,8 +15,9 @@ internal readonly record struct IncidentSource(string Principal, string Host, st
 /// Counts how often each client runs into each incident, such as an error for a topic. It is thread-safe.
 /// </summary>
 /// <remarks>
-/// The table has a fixed capacity. While it is full, an incident is admitted only once it repeats, and displaces the
-/// entries that were active least often. So a flood of clients that each fail once cannot hide a steady fault.
+/// The table has a fixed capacity. While it is full, the first occurrence of a new incident is only noted as a
+/// sighting: its hash and time. If the incident repeats, it is admitted, and displaces the entries that were active
+/// least often. So a flood of clients that each fail once cannot hide a steady fault.
 /// </remarks>
 internal sealed class IncidentTable(TimeProvider time)
 {
@@ -35,8 +36,8 @@ internal sealed class IncidentTable(TimeProvider time)
     private const int InterruptionGapMs = 12_000;
 
     /// <summary>
-    /// The size of the hash table that remembers incidents which were not admitted (sightings). With 10,000 new clients
-    /// per second, a sighting is overwritten after three seconds on average.
+    /// The size of the hash table of sightings. With 10,000 new clients per second, a sighting is overwritten after
+    /// three seconds on average.
     /// </summary>
     private const int SightingSlots = 1 << 15;
 

@@ -63,24 +63,30 @@ internal sealed class EndOffsetCollector(PartitionLookups lookups, PublishedMeta
     public async ValueTask Refresh(IReadOnlyList<CommittedOffset> offsets, CancellationToken cancellation)
     {
         var topics = cluster.Image.Topics;
-        // This set starts with all partitions of interest. Each is removed when its end offset arrives, so the rest
-        // have failed.
-        var withoutNewEndOffset = offsets
+        var partitions = offsets
             .Select(static committed => new TopicPartition(committed.Topic, committed.Partition))
             .Where(partition => topics.Find(partition) is not null)
             .ToHashSet();
-        _partitionsByLeader = withoutNewEndOffset.ToLookup(partition => topics.Find(partition)!.Leader);
-
-        RemoveUnusedState(withoutNewEndOffset, _partitionsByLeader);
+        _partitionsByLeader = partitions.ToLookup(partition => topics.Find(partition)!.Leader);
+        RemoveUnusedState(partitions, _partitionsByLeader);
 
         var responses = await Task.WhenAll(_partitionsByLeader.Select(led => CollectNewResponse(led.Key, cancellation)))
             .ConfigureAwait(false);
+        _partitionsNotRefreshed = AddToHistories(responses, partitions);
+    }
+
+    /// <summary>
+    /// Records one new end offset for each awaited partition, and removes that partition from the set. Returns the set,
+    /// which then holds the partitions that no response contains.
+    /// </summary>
+    private HashSet<TopicPartition> AddToHistories(Response[] responses, HashSet<TopicPartition> awaited)
+    {
         // After a leader change, two responses can contain the same partition. The newer one wins.
         foreach (var response in responses.OrderByDescending(static response => response.AtMs))
         {
             foreach (var (partition, end) in response.EndOffsetsByPartition)
             {
-                if (!withoutNewEndOffset.Remove(partition))
+                if (!awaited.Remove(partition))
                     continue;
                 if (!_histories.TryGetValue(partition, out var history))
                     _histories.Add(partition, history = new());
@@ -88,7 +94,7 @@ internal sealed class EndOffsetCollector(PartitionLookups lookups, PublishedMeta
             }
         }
 
-        _partitionsNotRefreshed = withoutNewEndOffset;
+        return awaited;
     }
 
     /// <summary>Drops the state of the partitions and leaders that no committed offset refers to anymore.</summary>

@@ -21,9 +21,15 @@ namespace Ottla.Broker.Net;
 /// <remarks>
 /// <para>
 /// The connection first calls <see cref="Begin"/> for the TLS handshake. It then shows each frame to
-/// <see cref="AdmitToHandler"/>, and passes the frames that are not admitted to <see cref="HandleLoginFrame"/>. A SASL
-/// login is an optional ApiVersions request, a SaslHandshake, and an exchange of SaslAuthenticate requests. A
-/// re-authentication repeats the last two steps.
+/// <see cref="AdmitToHandler"/>, and passes the frames that are not admitted to <see cref="HandleLoginFrame"/>.
+/// </para>
+/// <para>
+/// A SASL login goes through these stages:
+/// 1. The client may send an ApiVersions request, which goes to its ordinary API handler.
+/// 2. A SaslHandshake request chooses the mechanism.
+/// 3. SaslAuthenticate requests carry the mechanism's exchange, until it yields a principal.
+/// 4. The session begins, and requests go to their API handlers. If the session has a limited lifetime, the client
+///    must re-authenticate in time, by repeating stages 2 and 3.
 /// </para>
 /// <para>
 /// Until the peer has authenticated, its frames must be small, it has a deadline, and it may send only one ApiVersions
@@ -66,6 +72,7 @@ internal sealed class Authentication(
     /// <summary>The SASL step that the connection expects next. A listener without SASL starts at Done.</summary>
     private enum Stage
     {
+        /// <summary>Either ApiVersions or SaslHandshake may come next.</summary>
         ApiVersions,
         Handshake,
         Exchange,
@@ -140,8 +147,10 @@ internal sealed class Authentication(
     /// </summary>
     public bool AdmitToHandler(ReadOnlySpan<byte> frame)
     {
+        // A session without a lifetime neither expires nor is re-authenticated, so its frames need no inspection.
         if (_stage == Stage.Done && _sessionLifetimeMs == 0)
             return true;
+
         // A request begins with its API key and version.
         if (frame.Length < 2 * sizeof(short))
             return false;
@@ -149,6 +158,7 @@ internal sealed class Authentication(
         if (_stage == Stage.Done)
             return AdmitDuringSession(key);
 
+        // Of the requests of a login, only the initial ApiVersions goes to an API handler.
         if (_stage != Stage.ApiVersions || key != ApiKey.ApiVersions)
             return false;
 
@@ -160,13 +170,17 @@ internal sealed class Authentication(
         return true;
     }
 
+    /// <summary>
+    /// Decides for a session with a limited lifetime. Two kinds of request are kept from the API handlers: a handshake
+    /// that starts a re-authentication, and any other request after the session has expired.
+    /// </summary>
     private bool AdmitDuringSession(ApiKey key)
     {
         if (key == ApiKey.SaslHandshake)
         {
-            // A handshake normally starts a re-authentication. If it comes too soon after the previous one, it goes to
-            // the API handler instead, which rejects it.
-            return _reauthenticatedAt is { } last && _time.GetElapsedTime(last) < _reauthenticationIntervalMin;
+            // The API handler for SaslHandshake rejects the request, so admitting it refuses the re-authentication.
+            var isTooSoon = _reauthenticatedAt is { } last && _time.GetElapsedTime(last) < _reauthenticationIntervalMin;
+            return isTooSoon;
         }
 
         var sessionAgeMs = _time.GetElapsedTime(_loggedInAt).TotalMilliseconds;
@@ -279,10 +293,13 @@ internal sealed class Authentication(
 
         _saslServer = _mechanism.CreateServer();
         _stage = header.ApiVersion == 0 ? Stage.HeaderlessExchange : Stage.Exchange;
-        if (!_hasLoggedIn)
-            return true;
-        _reauthenticatedAt = _time.GetTimestamp();
-        StartDeadline();
+        if (_hasLoggedIn)
+        {
+            // A re-authentication gets a deadline of its own. That of the first login was started in Begin.
+            _reauthenticatedAt = _time.GetTimestamp();
+            StartDeadline();
+        }
+
         return true;
     }
 

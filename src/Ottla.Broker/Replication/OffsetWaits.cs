@@ -4,15 +4,17 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Replication;
 
 /// <summary>
-/// A queue of requests that wait for a partition's high or low watermark to reach an offset, in offset order.
+/// A first-in, first-out queue of requests that wait for a partition's high or low watermark to reach an offset.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Thread-safe. Without waiters, no queue is allocated. Waiters continue on the thread pool or at the end of a polling
-/// round, never inside the call that moved the watermark.
-/// A polling round, or turn, is one pass of a network thread over its ready sockets.</para>
-/// <para>Each connection adds up to five waiters, one per pipelined Produce request. If a stalled partition has
-/// <see cref="WaitingMax"/> of them, further requests get REQUEST_TIMED_OUT immediately instead of later.</para>
+/// Thread-safe. A waiter never continues inside the call that moved the watermark. It continues on the thread pool, or
+/// at the end of the current turn, which is one pass of a network thread over its ready sockets.
+/// </para>
+/// <para>
+/// Each connection adds up to five waiters, one per pipelined Produce request. If a stalled partition has
+/// <see cref="WaitingMax"/> of them, further requests get REQUEST_TIMED_OUT immediately instead of later.
+/// </para>
 /// </remarks>
 internal sealed class OffsetWaits
 {
@@ -33,8 +35,8 @@ internal sealed class OffsetWaits
     private readonly Lock _gate = new();
 
     /// <summary>
-    /// Null while there are no waiters. The queue is first in, first out and is not sorted, so a waiter completes only
-    /// after those that were added before it.
+    /// Null while there are no waiters. It is not sorted by offset, so a waiter completes only after those that were
+    /// added before it.
     /// </summary>
     private Queue<Waiter>? _waiting;
 
@@ -45,8 +47,8 @@ internal sealed class OffsetWaits
     /// <see cref="CompleteUpTo"/>, because it may have moved before the waiter was added.
     /// </summary>
     /// <param name="resumesInTurn">
-    /// Whether the waiter continues at the end of the current polling round, because the little that it has left to do
-    /// is not worth waking another thread.
+    /// Whether the waiter continues at the end of the current turn, because the little that it has left to do is not
+    /// worth waking another thread.
     /// </param>
     public Task<ErrorCode> WaitUntil(Offset upTo, bool resumesInTurn = false)
     {
@@ -104,7 +106,7 @@ internal sealed class OffsetWaits
         {
             _outcome = outcome;
             // The caller holds locks, so the continuation must not run here. Either the completion is deferred to the
-            // end of the polling round, or the task runs its continuation on the thread pool.
+            // end of the turn, or the task runs its continuation on the thread pool.
             if (resumesInTurn)
                 Turn.ResumeSoon(SetOutcome);
             else

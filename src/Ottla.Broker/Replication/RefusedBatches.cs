@@ -4,16 +4,21 @@ using Ottla.Protocol.Primitives;
 namespace Ottla.Broker.Replication;
 
 /// <summary>
-/// Remembers each idempotent producer's first batch that a partition rejected for a transient reason, so that the
-/// producer's later batches cannot overtake it. The reasons are a full disk, too few replicas, not being leader yet,
-/// and a missing predecessor: an empty log expects sequence 0, so a batch with a higher sequence may have overtaken an
-/// earlier batch.
+/// Remembers, for one partition, each idempotent producer's first batch that was refused for a transient reason, such
+/// as a full disk, too few replicas, or not being leader yet. The entry lasts until the batch is retried or expires.
 /// </summary>
 /// <remarks>
-/// <para>For example, if sequence 10 gets NOT_ENOUGH_REPLICAS, the in-flight batches 11 and 12 get the same error.
-/// OUT_OF_ORDER_SEQUENCE_NUMBER would also be accurate, but librdkafka then bumps its epoch and resends batches that
-/// other partitions may have written. Also, a log that does not know the producer would accept batch 11 as the
-/// producer's first.
+/// <para>
+/// An entry keeps the producer's later batches from overtaking the refused one. If sequence 10 gets
+/// NOT_ENOUGH_REPLICAS, the in-flight batches 11 and 12 get the same error. Otherwise a log that does not know the
+/// producer would accept 11 as its first batch. A log that knows it would return OUT_OF_ORDER_SEQUENCE_NUMBER, after
+/// which librdkafka bumps its epoch and resends batches that other partitions may have written.
+/// </para>
+/// <para>
+/// An entry also identifies the retry of the refused batch. An empty log needs that: it refuses a first batch whose
+/// sequence is not 0, because a predecessor may still be on its way (<c>MayLackPredecessor</c>). Some clients, such as
+/// librdkafka, cannot restart at sequence 0 (<c>IsSequenceErrorFatal</c>). Producers retry in order, so when such a
+/// client retries its first refused batch, no predecessor is left, and the log accepts the batch.
 /// </para>
 /// <para>Thread-safe, because a former leader rejects batches while a stalled write still holds the writer lock.</para>
 /// </remarks>
@@ -95,9 +100,10 @@ internal sealed class RefusedBatches
 
         // This batch's result supersedes the producer's entry. A transient refusal adds a new one below.
         _firstRefusalByProducer.Remove(header.ProducerId);
-        var isRetriable =
-            error is ErrorCode.KafkaStorageError or ErrorCode.NotEnoughReplicas or ErrorCode.NotLeaderOrFollower;
-        if (!isRetriable && !batch.MayLackPredecessor)
+        var isTransient =
+            error is ErrorCode.KafkaStorageError or ErrorCode.NotEnoughReplicas or ErrorCode.NotLeaderOrFollower
+            || batch.MayLackPredecessor;
+        if (!isTransient)
             return;
         if (!TryMakeRoomFor(batch, nowMs))
             return;
@@ -115,8 +121,7 @@ internal sealed class RefusedBatches
         if (_firstRefusalByProducer.Count != ProducersMax)
             return true;
 
-        // Some clients, such as librdkafka, cannot restart at sequence 0 after a sequence error. An empty log accepts
-        // such a client's batch only as the retry of a refusal in this table. If these producers evicted each other's
+        // An empty log accepts such a batch only as the retry of an entry. If these producers evicted each other's
         // entries before their retries arrived, none would ever succeed. So the existing entries stay.
         var needsEntryToSucceed = batch.IsSequenceErrorFatal && batch.MayLackPredecessor;
         if (needsEntryToSucceed && HasNoExpiredEntry(nowMs))

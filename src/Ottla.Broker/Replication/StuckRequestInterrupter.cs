@@ -25,6 +25,8 @@ internal sealed class StuckRequestInterrupter(IHostedTopics topics, TimeProvider
 
     private readonly Lock _gate = new();
     private bool _isRunning;
+
+    // What was lost since the current pass of the background check began.
     private bool _hasLostPartition;
     private bool _hasLostCoordinator;
 
@@ -67,7 +69,8 @@ internal sealed class StuckRequestInterrupter(IHostedTopics topics, TimeProvider
     }
 
     /// <summary>
-    /// Returns whether a partition was lost since the last call, and resets that. If none was, the loop must end.
+    /// Begins a pass by taking and resetting what was lost. Returns false if nothing was, and then marks the check as
+    /// stopped under the same lock, so that the next loss starts it again.
     /// </summary>
     private bool TakeLostLeadershipsOrStop(out bool hasLostCoordinator)
     {

@@ -13,6 +13,8 @@ namespace Ottla.Broker.Cluster.Health;
 /// therefore stops serving the partitions that another replica could lead. The leaderships are only suspended: if the
 /// other nodes were all down, no election took place, and the broker resumes when they return. A broker that reaches a
 /// peer has only lost its controllers, and keeps serving.
+/// The broker is "cut off" while it reaches no node. It is "isolated" from then until it resumes serving, which is up
+/// to <see cref="CatchUpMs"/> after the network has returned.
 /// </remarks>
 internal sealed class IsolationDetector(BrokerId self, StaticConfig staticConfig, int sessionTimeoutMs)
 {
@@ -24,9 +26,7 @@ internal sealed class IsolationDetector(BrokerId self, StaticConfig staticConfig
 
     private long? _lastControllerResponseMs;
 
-    /// <summary>
-    /// The last time at which no other node was reachable. The isolation lasts up to <see cref="CatchUpMs"/> longer.
-    /// </summary>
+    /// <summary>The last time at which the broker was cut off.</summary>
     private long _lastCutOffMs;
 
     /// <summary>
@@ -49,16 +49,14 @@ internal sealed class IsolationDetector(BrokerId self, StaticConfig staticConfig
         var isCutOff = isControllerSilent && peers.TrueForAll(peer => peer.WaitingMs >= sessionTimeoutMs);
         if (isCutOff)
             _lastCutOffMs = now;
-        if (_isolatedAtOffset is { } isolatedAtOffset)
-        {
-            if (isCutOff)
-                return null;
-            var hasNewMetadata = appliedOffset > isolatedAtOffset;
-            var hasWaitedLongEnough = now - _lastCutOffMs >= CatchUpMs;
-            return hasNewMetadata || hasWaitedLongEnough ? EndIsolation() : null;
-        }
+        if (_isolatedAtOffset is not { } isolatedAtOffset)
+            return isCutOff ? BeginIsolation(appliedOffset, view) : null;
+        if (isCutOff)
+            return null;
 
-        return isCutOff ? BeginIsolation(appliedOffset, view) : null;
+        var hasNewMetadata = appliedOffset > isolatedAtOffset;
+        var hasWaitedLongEnough = now - _lastCutOffMs >= CatchUpMs;
+        return hasNewMetadata || hasWaitedLongEnough ? EndIsolation() : null;
     }
 
     private HealthAction.SuspendLeadership BeginIsolation(Offset appliedOffset, HealthView view)

@@ -112,6 +112,8 @@ internal sealed class LatencyTracker(LatencyLimits limits)
         var carriedOverBytes = hasLongPendingOperation ? _recentBytes : _recentBytes * 3 / 4;
         _recentBytes = Math.Max(sample.Bytes, carriedOverBytes);
         IsHung = false;
+
+        // A sample says nothing about the latency if no operation has completed and none has been pending for long.
         var isIdle = sample.CompletedMs is null && !hasLongPendingOperation;
         if (isIdle)
         {

@@ -12,9 +12,17 @@ namespace Ottla.Broker.Replication.Following;
 /// A replica fetcher's connection to its leader, on which a pending fetch can be abandoned. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A fetch can wait at the leader for half a second, and another request on the same connection would queue behind
-/// it. So a fetch that is outdated or hung is abandoned by replacing the connection.
+/// <para>
+/// Another request on the same connection would queue behind a pending fetch. So the fetch is abandoned, by replacing
+/// the connection, in two cases:
+/// - It is outdated: there are new partitions to fetch, and it could wait at the leader for another half second.
+/// - It is hung: its response is long overdue. A response is overdue once the fetch's maximum wait has passed.
+/// </para>
+/// <para>
 /// For each fetch, the fetch loop calls <see cref="BeginFetch"/>, <see cref="SendFetch"/> and <see cref="EndFetch"/>.
+/// <see cref="AbandonFetch"/> may be called at any point in between. It starts a short grace period as soon as the
+/// fetch is sent, and the connection is replaced only if the fetch is still pending at the end of that period.
+/// </para>
 /// </remarks>
 internal sealed class LeaderLink : IDisposable
 {
@@ -34,7 +42,11 @@ internal sealed class LeaderLink : IDisposable
     /// <summary>When the pending fetch was sent; null if there is none, or if it has been abandoned.</summary>
     private long? _pendingFetchSentMs;
 
-    /// <summary>How long a fetch may be overdue, beyond its maximum wait, before it counts as hung.</summary>
+    /// <summary>
+    /// How long a fetch may be overdue before it counts as hung. The limit adapts to a slow network, whose fetches
+    /// would otherwise all be abandoned: it doubles whenever a fetch exceeds it, and each response sets it to twice the
+    /// time by which that response was overdue, but no lower than its initial value.
+    /// </summary>
     private long _hungAfterMs = PendingCall.RequestLimitMs;
 
     public LeaderLink(NodeAddress address, FetcherContext context)
@@ -84,7 +96,6 @@ internal sealed class LeaderLink : IDisposable
         lock (_gate)
         {
             wasAbandoned = _pendingFetchSentMs is null;
-            // Adapt to a slow network, so that its fetches are not all abandoned and sent twice.
             if (hasResponse && _pendingFetchSentMs is { } sentMs)
                 _hungAfterMs = Math.Max(PendingCall.RequestLimitMs, 2 * OverdueMs(sentMs));
             _pendingFetchSentMs = null;
@@ -117,7 +128,6 @@ internal sealed class LeaderLink : IDisposable
                 return;
             var overdueMs = OverdueMs(sentMs);
             var seemsHung = overdueMs > _hungAfterMs;
-            // The response may be merely slow, so the next attempt gets more time.
             if (seemsHung)
                 _hungAfterMs *= 2;
             var mayHangOnUnfollowedPartition =

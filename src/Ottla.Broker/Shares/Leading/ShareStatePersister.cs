@@ -16,6 +16,9 @@ namespace Ottla.Broker.Shares.Leading;
 internal sealed class ShareStatePersister(SharePartitionKey key, Partition partition, SharePartitionServices services)
 {
     private int _stateEpoch;
+
+    // Callers wait for one of two writes: the one in flight, or the next, which will take the newer changes. Each
+    // completion is null until a caller waits for it.
     private TaskCompletionSource<ErrorCode>? _currentWriteCompletion;
     private TaskCompletionSource<ErrorCode>? _nextWriteCompletion;
 
