@@ -118,7 +118,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
     )
     {
         var positions = await SendStepToLeaders(ImportStep.Append, chunks, cancellation).ConfigureAwait(false);
-        // A start offset of zero means that the chunk does not set one.
+        // A chunk can also advance its partition's log start offset (zero leaves it unchanged).
         if (chunks.Any(chunk => chunk.Start > Offset.Zero))
             await PersistLogStartOffsets(cancellation).ConfigureAwait(false);
         return positions;
