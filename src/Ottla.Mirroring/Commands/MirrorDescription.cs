@@ -101,10 +101,10 @@ internal static class MirrorDescription
 
         long CountUncopied(MirroredTopic topic)
         {
-            // For a topic with very many partitions, PromotedEnds has a single element: the sum of the end offsets.
-            var storesOnlySum = EndOffsetAtPromotion(topic, partition: 0) is null;
+            // A topic with very many partitions stores only the sum of its end offsets, so compare the sums.
+            var hasEndPerPartition = EndOffsetAtPromotion(topic, partition: 0) is not null;
             var sourceEnds = sourceEndsByTopic[topic.Name];
-            if (storesOnlySum)
+            if (!hasEndPerPartition)
                 return Math.Max(sourceEnds.Sum(end => end.Value) - topic.State.PromotedEnds!.Sum(), 0);
             return sourceEnds.Sum(end =>
                 Math.Max(end.Value - (EndOffsetAtPromotion(topic, end.Key.Partition) ?? 0), 0)

@@ -60,9 +60,10 @@ internal sealed class SourceFetchSession
         Invariant.That(_nextEpoch == 0 && request.SessionEpoch >= 0);
         _sessionId = response.SessionId;
 
-        // Session ID 0 means that the source has created no session. A throttled response omits even changed
-        // partitions. In all these cases _nextEpoch stays 0, so the next fetch starts a new session.
-        if (_sessionId == 0 || response.ErrorCode != ErrorCode.None || response.ThrottleTimeMs > 0)
+        // Returning early leaves _nextEpoch at 0, so that the next fetch starts a new session. A throttled response
+        // needs that too, because it omits even the partitions that have changed.
+        var hasSession = _sessionId != 0;
+        if (!hasSession || response.ErrorCode != ErrorCode.None || response.ThrottleTimeMs > 0)
             return;
 
         var hasErrorOrDivergence = partitions.Values.Any(data =>

@@ -10,9 +10,9 @@ namespace Ottla.Mirroring.Syncing;
 /// topics' log start offsets. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The destination is the cluster that a mirror copies into. The mirror commits offsets without a leader epoch, and
-/// brokers add a leader epoch to every client's commit for a mirrored topic. So an offset without a leader epoch is
-/// known to be copied from the source cluster.
+/// The destination is the cluster that a mirror copies into. An offset there was committed either by the mirror or by
+/// a local consumer, and its leader epoch tells which: the mirror commits without one, while the brokers add one to
+/// every client's commit for a mirrored topic.
 /// </remarks>
 internal sealed class DestinationGroups(Destination destination)
 {
@@ -30,6 +30,7 @@ internal sealed class DestinationGroups(Destination destination)
     /// <summary>The log start offsets. Partitions without a leader are left out.</summary>
     public Dictionary<TopicPartition, long> LogStartOffsets { get; private set; } = [];
 
+    /// <summary>The offsets that the mirror has committed, as opposed to local consumers.</summary>
     public IEnumerable<(string Group, GroupOffset Offset)> CopiedOffsets =>
         Offsets.Where(one => !one.Value.HasLeaderEpoch).Select(one => (one.Key.Group, one.Value));
 
