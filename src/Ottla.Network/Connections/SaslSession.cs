@@ -89,24 +89,21 @@ internal sealed class SaslSession(Connection connection, ClientSecurity security
     private void ThrowOnError(SaslAuthenticateResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
-            ThrowIfRefused(response.ErrorMessage ?? response.ErrorCode.ProtocolName());
+            throw AbortConnection(new SaslException(response.ErrorMessage ?? response.ErrorCode.ProtocolName()));
     }
 
-    private void ThrowOnError(SaslHandshakeResponse response) =>
-        ThrowIfRefused(
-            response.ErrorCode switch
-            {
-                ErrorCode.None => null,
-                ErrorCode.UnsupportedSaslMechanism =>
-                    $"the listener does not enable this mechanism. Set sasl.mechanism to one of: {string.Join(", ", response.Mechanisms)}",
-                ErrorCode.IllegalSaslState => "the listener does not use SASL. Set security.protocol=PLAINTEXT or SSL",
-                var other => other.ProtocolName(),
-            }
-        );
-
-    private void ThrowIfRefused(string? reason)
+    private void ThrowOnError(SaslHandshakeResponse response)
     {
-        if (reason is not null)
-            throw AbortConnection(new(reason));
+        if (response.ErrorCode == ErrorCode.None)
+            return;
+
+        var reason = response.ErrorCode switch
+        {
+            ErrorCode.UnsupportedSaslMechanism =>
+                $"the listener does not enable this mechanism. Set sasl.mechanism to one of: {string.Join(", ", response.Mechanisms)}",
+            ErrorCode.IllegalSaslState => "the listener does not use SASL. Set security.protocol=PLAINTEXT or SSL",
+            var other => other.ProtocolName(),
+        };
+        throw AbortConnection(new SaslException(reason));
     }
 }
