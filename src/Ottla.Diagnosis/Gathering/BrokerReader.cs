@@ -144,7 +144,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         if (NodeSite.Of(broker.Configs.Text(OwnConfig.HttpListenerName), broker.Node.Host) is not { } httpListener)
             return;
         var tls = httpListener.IsHttps ? scope.Platform.Security?.Tls?.Invoke() : null;
-        // Without TLS settings, the access token for the metrics would be sent unencrypted.
+        // An HTTPS listener cannot be read without TLS settings: the access token would be sent unencrypted.
         if (httpListener.IsHttps && tls is null)
             return;
 
@@ -189,7 +189,8 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
 
     private async Task RequestActivity()
     {
-        // The request names this coordinator's lagging groups, so that the report includes their commit history.
+        // The request names this coordinator's lagging groups, so that the report includes their commit history. The
+        // limits on their number and on the length of an ID bound the size of the request.
         var lagging = scope.Cluster.Groups.Values.Where(group =>
             group.Coordinator == broker.Id && group.Id.Length <= Quote.CharsMax && HasLag(group)
         );
@@ -209,7 +210,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         }
         catch (BrokerException failed) when (ServiceEnvelope.WasClosed(failed) || failed.Code.IsDenial())
         {
-            // An older Ottla requires ClusterAction for any request that it does not know.
+            // A denial also means that the request is unknown, because an older Ottla requires ClusterAction for those.
             scope.SkipCheck(
                 ActivityCheckName,
                 "a broker runs Apache Kafka or an older Ottla, which do not record them"

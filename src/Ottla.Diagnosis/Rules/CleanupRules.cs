@@ -299,8 +299,6 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
                 Remedy = "Wait, or lower that config.",
             };
 
-        var spanMs = log.NewestTimestampMs - log.OldestTimestampMs;
-        var hasOneSegment = PartitionBytes < _configs.Number("segment.bytes") && spanMs < _configs.Number("segment.ms");
         var hasShortMaxLag = _configs.Number("max.compaction.lag.ms") <= DayMs;
         if (hasShortMaxLag && IsTopicRequestedByUser)
             return finding with
@@ -308,8 +306,12 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
                 Cause = $"Compaction may wait for {_configs.NameAndValue("max.compaction.lag.ms")}.",
                 Remedy = "Wait, or lower that config.",
             };
-        // The cleaner gets to the log by itself if it has a closed segment, or when the short maximum lag expires.
-        if (!hasOneSegment || hasShortMaxLag)
+
+        // The cleaner gets to the log by itself when the short maximum lag expires, or if the log has a closed segment.
+        var spanMs = log.NewestTimestampMs - log.OldestTimestampMs;
+        var hasOnlyActiveSegment =
+            PartitionBytes < _configs.Number("segment.bytes") && spanMs < _configs.Number("segment.ms");
+        if (hasShortMaxLag || !hasOnlyActiveSegment)
             return null;
 
         return finding with

@@ -42,6 +42,8 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     public void AddTo(List<Finding> findings)
     {
         var unhealthy = FindLeaderlessOrUnderReplicated();
+
+        // Cause 1: offline brokers.
         var offlineBrokers = FindOfflineBrokers(unhealthy);
         var withOfflineReplica = unhealthy.FindAll(partition =>
             StateOf(partition).Replicas.Any(offlineBrokers.Contains)
@@ -49,19 +51,22 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         if (offlineBrokers.Count > 0)
             findings.Add(OfflineBrokersFinding(offlineBrokers, withOfflineReplica));
 
+        // Cause 2: reassignments whose new replicas have not caught up.
         var withAllBrokersRunning = unhealthy.Except(withOfflineReplica).ToList();
         var moving = withAllBrokersRunning.Where(IsOnlyBeingMoved).ToList();
         if (moving.Count > 0)
             findings.Add(ReassignmentFinding(moving));
 
+        // Cause 3: running brokers that are out of sync. A partition can have this cause in addition to the first.
         AddForRunningBrokers(findings, unhealthy.Except(moving));
 
-        // If no broker is offline or out of sync, the partition can only be unhealthy because it has no leader.
+        // Cause 4: no broker is offline or out of sync, so the partition can only lack an eligible leader.
         var withoutEligibleLeader = withAllBrokersRunning
             .Where(partition => !RunningBrokersOutOfSync(partition).Any())
             .ToList();
         if (withoutEligibleLeader.Count > 0)
             findings.Add(LeaderlessFinding(withoutEligibleLeader));
+
         if (unhealthy.Count == 0)
             findings.Add(AllInSync());
         // An offline broker also holds back the removal of tombstones, but it has already been reported.

@@ -22,6 +22,11 @@ namespace Ottla.Diagnosis.Rules.Groups;
 /// shows how much was consumed and produced in between.
 /// </para>
 /// <para>
+/// A partition is stuck if a record has waited there for longer than the group's commit interval can explain, and the
+/// second sample confirms that the offset does not move. Its group is then reported as stuck if it is running, and as
+/// abandoned if it is not. A group is slow if it does move, but consumes clearly less than is produced.
+/// </para>
+/// <para>
 /// Evidence that is unavailable is null, as the commit history is with Apache Kafka. A comparison with null is false.
 /// </para>
 /// </remarks>
@@ -74,14 +79,15 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     private bool ExceedsDefaultLagLimit =>
         cluster.Options.LagMax is null && lags.Sum(lag => lag.Lag) > DiagnosisOptions.DefaultLagMax;
 
+    /// <summary>Without the age of any next record, only two samples show whether a backlog is a problem.</summary>
     private bool HasBacklogOfUnknownAge =>
         RelevantLags.Any(lag => lag.Lag >= BacklogMin) && lags.TrueForAll(lag => lag.NextRecordAgeMs is null);
 
     private bool IsRequestedByUser => group.Id == cluster.Options.Group;
 
     /// <summary>
-    /// Leaves out the offsets of topics that the group's members no longer subscribe to. The throwaway group of a
-    /// console consumer is ignored entirely, unless the user has named it.
+    /// Leaves out the partitions that are assigned to no member, such as those of a topic that the group no longer
+    /// subscribes to. The throwaway group of a console consumer is ignored entirely, unless the user has named it.
     /// </summary>
     private IEnumerable<PartitionLag> RelevantLags
     {
@@ -97,15 +103,8 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// <summary>For how long a record has waited without the offset changing; 0 if nothing is known to wait.</summary>
     private static long StuckForMs(PartitionLag lag)
     {
-        var readableRecords = lag.LogOffsets.LastStable - lag.Position.Offset;
-
-        // If the next record was not fetched, judge by the lag. If it was, a null offset means that only markers and
-        // aborted records remain.
-        var isRecordWaiting = lag.NextRecord is null
-            ? readableRecords >= UnverifiedLagMin
-            : lag.NextRecord.Offset is not null;
         var hasOffsetMoved = lag.ConsumedBetweenSamples is not null && lag.ConsumedBetweenSamples != 0;
-        if (!isRecordWaiting || hasOffsetMoved)
+        if (!IsRecordWaiting(lag) || hasOffsetMoved)
             return 0;
 
         // The wait began when the record arrived or when the offset last moved, whichever was later. Min ignores a
@@ -114,20 +113,34 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
         return upperBounds.Min() ?? 0;
     }
 
+    /// <summary>Whether the lag contains a record for the consumer, and not only markers and aborted records.</summary>
+    private static bool IsRecordWaiting(PartitionLag lag)
+    {
+        // The lookup of the next record yields no offset if it finds nothing that a consumer would receive.
+        if (lag.NextRecord is { } next)
+            return next.Offset is not null;
+
+        return ReadableRecords(lag) >= UnverifiedLagMin;
+    }
+
+    /// <summary>The part of the lag that no open transaction holds back.</summary>
+    private static long ReadableRecords(PartitionLag lag) => lag.LogOffsets.LastStable - lag.Position.Offset;
+
     private bool IsStuck(PartitionLag lag)
     {
         if (!ExceedsStuckThreshold(lag))
             return false;
 
-        var lagsAtSameOffsetInBothSamples =
-            lag.ConsumedBetweenSamples == 0 && lag.EarlierLogOffsets?.End > lag.Committed;
-        if (lagsAtSameOffsetInBothSamples)
-            return true;
+        var hasTwoSamples = lag.ConsumedBetweenSamples is not null;
+        if (hasTwoSamples)
+        {
+            var hadLagInFirstSample = lag.EarlierLogOffsets?.End > lag.Committed;
+            return hadLagInFirstSample && lag.ConsumedBetweenSamples == 0;
+        }
 
         // A slow cluster may have left no time for a second sample. The coordinator's history then suffices, unless the
         // diagnosis runs repeatedly and can wait for its next sample.
-        var lacksSecondSample = lag.ConsumedBetweenSamples is null;
-        return lacksSecondSample && lag.CommitHistory is not null && !cluster.Options.IsRepeated;
+        return lag.CommitHistory is not null && !cluster.Options.IsRepeated;
     }
 
     /// <summary>
@@ -218,8 +231,10 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     /// </summary>
     private bool IsBelowLogStart(PartitionLag lag)
     {
-        // A transactional topic ends with a marker, which a consumer need not commit before it expires.
+        // The log start of the first sample is compared with the offset of the second, so the group was really behind.
+        // A difference of 1 is normal: a transactional topic ends with a marker, which a consumer need not commit.
         var isBelowStart = lag.Committed + 1 < lag.EarlierLogOffsets?.Start;
+
         // A running consumer that commits rarely may have read the deleted records.
         var mayHaveReadThem = group.HasMembers && lag.CommitHistory?.UnchangedMs < StuckMsMin;
         return isBelowStart && (!mayHaveReadThem || WasFetchedOutOfRange(lag.Partition));
@@ -402,9 +417,9 @@ internal sealed class ProgressRules(ClusterSnapshot cluster, GroupSnapshot group
     {
         var producedPerSecond = ProducedPerSecond(lag);
         var consumedPerSecond = ConsumedPerSecond(lag);
-        var readableRecords = lag.LogOffsets.LastStable - lag.Position.Offset;
+
         // The backlog must have built up over some time. Otherwise a short burst would count.
-        var backlogMs = 1000 * readableRecords / producedPerSecond;
+        var backlogMs = 1000 * ReadableRecords(lag) / producedPerSecond;
         return consumedPerSecond > 0
             && consumedPerSecond < SlowRateFraction * producedPerSecond
             && backlogMs >= LateMsMin + (lag.CommitHistory?.IntervalMs ?? 0);

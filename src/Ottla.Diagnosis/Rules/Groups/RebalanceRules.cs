@@ -230,6 +230,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
         };
     }
 
+    /// <summary>Whether the rebalance has been running for long enough to report.</summary>
     private bool HasRebalanceLasted(int awaitedMemberCount)
     {
         // The coordinator reports the duration only for classic groups. For others, use the age of the last membership
