@@ -96,37 +96,24 @@ internal sealed record SearchRange(
         var resumesLiveSearch = from == "end" && offsetOrTimestamp > 0;
         var isByTime = from == "time" || resumesLiveSearch;
         var startsTask = ListOffsets(ListOffsetsTimestamp.Earliest);
-        // Without a time, byTime is not used, and the start offsets are only a placeholder.
-        var byTimeTask = isByTime ? ListOffsets(Math.Max(0, offsetOrTimestamp)) : startsTask;
+        var byTimeTask = isByTime ? ListOffsets(Math.Max(0, offsetOrTimestamp)) : null;
         var ends = await ListOffsets(ListOffsetsTimestamp.Latest).ConfigureAwait(false);
         var starts = await startsTask.ConfigureAwait(false);
-        var byTime = await byTimeTask.ConfigureAwait(false);
+        var byTime = byTimeTask is null ? null : await byTimeTask.ConfigureAwait(false);
 
         var ranges = new Dictionary<TopicPartition, (Offset, Offset)>();
         foreach (var partition in partitionsByLeader.SelectMany(partitions => partitions))
         {
-            if (
-                !starts.TryGetValue(partition, out var logStartOffset)
-                || !ends.TryGetValue(partition, out var logEndOffset)
-            )
+            var hasAllOffsets =
+                starts.ContainsKey(partition)
+                && ends.ContainsKey(partition)
+                && (byTime is null || byTime.ContainsKey(partition));
+            if (!hasAllOffsets)
                 continue;
-            if (isByTime && !byTime.ContainsKey(partition))
-                continue;
-            var (start, end) = (logStartOffset.Value, logEndOffset.Value);
 
-            // A lookup by time returns -1 if no record is at or after the timestamp.
-            var isFoundByTime = isByTime && byTime[partition].Value >= 0;
-            var offsetAtTimeOrEnd = isFoundByTime ? byTime[partition].Value : end;
-            var startOffset = from switch
-            {
-                // A resumed live search continues where it stopped, but catches up on a limited number of records.
-                "end" => Math.Max(offsetAtTimeOrEnd, end - ResultsMax / selected.Count),
-                "offset" => offsetOrTimestamp,
-                "time" => offsetAtTimeOrEnd,
-                // A search for the latest records reads backward, and may also need the whole log.
-                _ => start,
-            };
-            ranges.Add(partition, (new Offset(Math.Clamp(startOffset, start, end)), logEndOffset));
+            var (logStart, logEnd) = (starts[partition], ends[partition]);
+            var requestedStart = RequestedStart(logStart.Value, logEnd.Value, byTime?[partition].Value);
+            ranges.Add(partition, (new Offset(Math.Clamp(requestedStart, logStart.Value, logEnd.Value)), logEnd));
         }
 
         var unavailable = selected.Where(partition => !ranges.ContainsKey(new TopicPartition(topic, partition.Index)));
@@ -134,6 +121,20 @@ internal sealed record SearchRange(
 
         Task<Dictionary<TopicPartition, Offset>> ListOffsets(long timestamp) =>
             ListOffsetsByLeader(cluster, partitionsByLeader, timestamp, isolation, cancellation);
+
+        long RequestedStart(long logStart, long logEnd, long? offsetAtTime)
+        {
+            // The offset is null without a lookup by time, and -1 if no record is at or after the timestamp.
+            var offsetAtTimeOrEnd = offsetAtTime >= 0 ? offsetAtTime.Value : logEnd;
+            return from switch
+            {
+                // A resumed live search continues where it stopped, but catches up on a limited number of records.
+                "end" => Math.Max(offsetAtTimeOrEnd, logEnd - ResultsMax / selected.Count),
+                "offset" => offsetOrTimestamp,
+                "time" => offsetAtTimeOrEnd,
+                _ => logStart,
+            };
+        }
     }
 
     private static Dictionary<int, long> ParseCursor(string cursor)
