@@ -12,10 +12,18 @@ namespace Ottla.Testing;
 /// one client connection. It sits between the socket or TLS stream and the broker.
 /// </summary>
 /// <remarks>
+/// <para>
 /// The broker receives one request frame at a time from this stream, and sends the response before it reads the next
 /// frame. So everything that the broker sends between two frames is the response to the first frame, and an error
 /// response injected at a frame boundary keeps the responses in order. A whole frame is buffered only while a fault
 /// exists for its API.
+/// </para>
+/// <para>
+/// A fault applies either before or after the broker has processed the request:
+/// - Before: a delay holds the request back. An error or a drop takes its place, so the broker never sees it.
+/// - After: the fault stays pending while the broker processes the request. A delay then holds the response back. An
+///   error or a drop discards the response, and is applied when the broker begins to read the next frame.
+/// </para>
 /// </remarks>
 internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, RequestFaults faults)
     : ForwardingStream(inner),
@@ -41,7 +49,7 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
     /// </summary>
     private long _frameBytesLeft;
 
-    /// <summary>The fault for the response to the current request, and the error response that replaces it.</summary>
+    /// <summary>The fault that is yet to be applied to the current request, with its error response, if any.</summary>
     private (RequestFault Fault, byte[]? Response)? _pendingFault;
 
     public override async ValueTask<int> Receive(Memory<byte> buffer)
@@ -84,12 +92,13 @@ internal sealed class InterceptedStream(IByteStream inner, EmbeddedNode node, Re
     }
 
     /// <summary>
-    /// Whether the broker's response goes to the client. A pending delay is applied first. Any other pending fault
-    /// discards the response, and is applied before the next frame is read.
+    /// Waits for a pending delay, and returns whether the broker's response goes to the client. It does not if an error
+    /// or a drop is pending.
     /// </summary>
     private async ValueTask<bool> ShouldForwardResponse()
     {
-        if (_pendingFault?.Fault.Action.Delay is not null)
+        var isDelayPending = _pendingFault?.Fault.Action.Delay is not null;
+        if (isDelayPending)
             await ApplyPendingFault().ConfigureAwait(false);
         return _pendingFault is null;
     }
