@@ -66,6 +66,7 @@ internal sealed class Jmx : OptionTool
         var beans = CreateSelector(options);
         var isOnce = options.Has(_oneTime);
         var format = options.Text(_reportFormat)!;
+        var needsHeader = true;
         for (var isFirst = true; ; isFirst = false)
         {
             var values = beans.SelectValues(await page.Read());
@@ -83,7 +84,8 @@ internal sealed class Jmx : OptionTool
             }
             else
             {
-                Print(values, format, isFirst, FormatCurrentTime(options, context), context.Out);
+                Print(values, format, needsHeader, FormatCurrentTime(options, context), context.Out);
+                needsHeader = false;
                 context.Flush();
                 if (isOnce)
                     return 0;
