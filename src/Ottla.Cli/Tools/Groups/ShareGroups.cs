@@ -309,7 +309,10 @@ internal sealed class ShareGroups : OptionTool
             return EarliestTimestamp;
         if (options.Has(_groupOptions.ToLatest))
             return LatestTimestamp;
-        return JavaTime.ParseDateTime(options.Text(_groupOptions.ToDatetime)!).ToUnixTimeMilliseconds();
+
+        // A time before 1970 is raised to 0, because ListOffsets gives negative timestamps special meanings.
+        var time = JavaTime.ParseDateTime(options.Text(_groupOptions.ToDatetime)!);
+        return Math.Max(0, time.ToUnixTimeMilliseconds());
     }
 
     private static async Task<List<TopicPartition>> ListPartitions(
