@@ -18,15 +18,16 @@ namespace Ottla.Log.Appending;
 /// </para>
 /// <para>
 /// So the original is among the producer's last five batches of some leader epoch, and each epoch is read backwards
-/// from its end. The search runs under the log's writer lock and reads a limited number of batch headers.
+/// from its end.
+/// </para>
+/// <para>
+/// The search runs under the log's writer lock, so it has a budget of batch headers to read. Three limits apply: one
+/// for each search, one for all searches of a producer, and half of the remaining budget for each epoch searched.
 /// </para>
 /// </remarks>
 internal sealed class DuplicateBatchSearch
 {
-    /// <summary>
-    /// The most batch headers that one search reads (its budget). Each leader epoch may use half of what is left, which
-    /// is far more than the number of uncommitted batches in a partition.
-    /// </summary>
+    /// <summary>The budget of one search, far more than the number of uncommitted batches in a partition.</summary>
     private const int HeadersPerSearchMax = 200_000;
 
     /// <summary>

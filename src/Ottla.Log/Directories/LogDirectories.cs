@@ -249,7 +249,7 @@ public sealed class LogDirectories
     /// <param name="topicId">The id of its topic.</param>
     /// <param name="settings">The configs of its topic.</param>
     /// <param name="wanted">
-    /// The id of the directory for a new log. If it is null or unknown, any directory may be chosen.
+    /// The id of the directory that a new log must use. If it is null or unknown, any directory may be chosen.
     /// </param>
     /// <param name="isNew">
     /// Whether the partition was just created, so that no offline directory can have its log. Otherwise no log is
@@ -661,14 +661,15 @@ public sealed class LogDirectories
     }
 
     /// <summary>
-    /// The directories in which a new log may be created, in order of preference. It consumes the partition's entry in
-    /// <see cref="_preferredDirectories"/>.
+    /// The directories to try for a new log, in order. The <paramref name="wanted"/> directory takes precedence, then
+    /// the one that AlterReplicaLogDirs requested (the preferred one), and then those with the fewest partitions. It
+    /// consumes the partition's entry in <see cref="_preferredDirectories"/>.
     /// </summary>
-    private IEnumerable<LogDirectory> CandidateDirectories(TopicPartition partition, Uuid? requested, bool isNew)
+    private IEnumerable<LogDirectory> CandidateDirectories(TopicPartition partition, Uuid? wanted, bool isNew)
     {
         var hasPreferredDirectory = _preferredDirectories.TryRemove(partition, out var preferred);
-        if (requested is { } id && FindDirectory(id) is { } assigned)
-            return assigned.IsOnline ? [assigned] : [];
+        if (wanted is { } id && FindDirectory(id) is { } wantedDirectory)
+            return wantedDirectory.IsOnline ? [wantedDirectory] : [];
         // The log may be in an offline directory, and a new empty one would hide its records.
         if (!isNew && !_directories.All.TrueForAll(d => d.IsOnline))
             return [];

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Ottla.Log.Checkpoints;
 using Ottla.Log.Recovery;
 using Ottla.Protocol.Primitives;
@@ -30,10 +29,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
     /// <summary>The high watermarks of the partitions that are in a checkpoint but have no log.</summary>
     public Dictionary<TopicPartition, Offset> MissingLogHighWatermarks { get; } = [];
 
-    /// <summary>
-    /// The directories whose segment lists can be trusted. A segment list is Ottla's record of the segments that a log
-    /// should have.
-    /// </summary>
+    /// <summary>The directories whose owner marker exists, so that their segment lists can be trusted.</summary>
     private readonly HashSet<LogDirectory> _directoriesWithCurrentSegmentLists = [];
 
     private const string MetadataTopic = "__cluster_metadata";
@@ -117,9 +113,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
 
     private void PrepareDirectoriesForWrites()
     {
-        // A directory that was restored from an old copy is recognized only by the old epoch in its clean
-        // shutdown marker. So before the marker is removed, write the high watermark checkpoint, which now marks
-        // its logs as possibly lacking records.
+        // A directory that was restored from an old copy may lack records. So far, the only evidence is the old epoch
+        // in its clean shutdown marker, which is removed below. Its high watermark checkpoint must record that first.
         foreach (var directory in directories.All.Where(directory => directory.IsRestoredFromOldCopy))
             HostedDirectories.TryRun(directory, "writing its high watermarks", checkpoints.WriteHighWatermarks);
         foreach (var directory in directories.All)
@@ -451,11 +446,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
     /// </summary>
     private void AttachFutureReplica(OpenedLog opened)
     {
-        if (
-            TryFindCurrentLog(opened, out var currentLog)
-            && currentLog.Future is null
-            && currentLog.Directory != opened.Place.Directory
-        )
+        var currentLog = FindCurrentLog(opened, out var hasMatchingName);
+        if (currentLog is { Future: null } && hasMatchingName && currentLog.Directory != opened.Place.Directory)
         {
             ResumeMove(currentLog, opened.Place);
             return;
@@ -481,11 +473,16 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         future.Directory.AdjustPartitionCount(+1);
     }
 
-    private bool TryFindCurrentLog(OpenedLog opened, [NotNullWhen(true)] out HostedLog? currentLog)
+    /// <summary>
+    /// Finds a future replica's current log by topic id, because a long topic name is truncated in the folder's name.
+    /// </summary>
+    /// <param name="hasMatchingName">Whether that log's topic name begins with the one in the folder's name.</param>
+    private HostedLog? FindCurrentLog(OpenedLog future, out bool hasMatchingName)
     {
-        // A long topic name is truncated in the directory name, so look the log up by topic id.
-        var (topic, partition) = opened.Name.Partition;
-        currentLog = directories.Logs.Find(opened.Place.Log.TopicId, partition);
-        return currentLog is not null && currentLog.Partition.Topic.StartsWith(topic, StringComparison.Ordinal);
+        var (topic, partition) = future.Name.Partition;
+        var currentLog = directories.Logs.Find(future.Place.Log.TopicId, partition);
+        hasMatchingName =
+            currentLog is not null && currentLog.Partition.Topic.StartsWith(topic, StringComparison.Ordinal);
+        return currentLog;
     }
 }

@@ -135,9 +135,8 @@ internal sealed class WriteBehind(LogPlace place, EventLoop loop, Func<Offset> g
         var firstNeededOffset = _isWritebackSupported ? getFirstNeededOffset() : Offset.None;
         if (CursorAtOrBefore(segments, firstNeededOffset) is not { } firstNeeded)
         {
-            // Everything is to stay cached. Move the cursor past this range without evicting it. Otherwise the range
-            // would be evicted as soon as this broker becomes a follower, although leadership often returns and
-            // consumers then need it.
+            // Everything is to stay cached, as on a leader. The cursor skips this range, so that it also stays cached
+            // if this broker later becomes a follower: leadership often returns, and consumers then need the range.
             _evictedUpTo = evictUpTo;
             return;
         }

@@ -15,6 +15,11 @@ namespace Ottla.Log.Handles;
 /// <see cref="FileLease"/>.
 /// </para>
 /// <para>
+/// There are two limits. Files that are rarely opened fill the cache only up to <see cref="IdleHandlesMax"/>. Busy
+/// files, which keep being reopened, may grow it to <c>handlesMax</c>. A periodic sweep (<see cref="CloseIdle"/>)
+/// closes unused files, down to the first limit.
+/// </para>
+/// <para>
 /// A lease keeps its handle open even after eviction, so the limit can be exceeded by the number of handles in use.
 /// An <see cref="IOException"/> from opening propagates, and nothing is cached. If the process is out of file
 /// descriptors, half of the handles are evicted and the open is retried.
@@ -54,10 +59,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
         }
     }
 
-    /// <summary>
-    /// A soft limit. Only a busy file (<see cref="BusyOpenCount"/>) may grow the cache beyond it, and sweeps close idle
-    /// files down to it. By default there is no soft limit.
-    /// </summary>
+    /// <summary>The soft limit, which only busy files may exceed. By default there is none.</summary>
     internal int IdleHandlesMax { get; init; } = int.MaxValue;
 
     /// <summary>
@@ -204,8 +206,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     }
 
     /// <summary>
-    /// Picks the file to evict with the clock algorithm: a file that was used since the last sweep gets a second
-    /// chance.
+    /// Picks the file to evict with the clock algorithm: the oldest one, but a recently used file gets a second chance.
     /// </summary>
     private FileSlot SelectEvictionCandidate()
     {

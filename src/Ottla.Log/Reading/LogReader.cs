@@ -22,6 +22,10 @@ namespace Ottla.Log.Reading;
 /// The log caches the file positions of recently used offsets, which saves the index lookup.
 /// </para>
 /// <para>
+/// Compaction can replace segments during a read. The log's <c>ReplacementVersion</c> is incremented before and after
+/// each replacement, so it is odd in between. A read compares it before and after, to decide whether to retry.
+/// </para>
+/// <para>
 /// A segment's damaged ranges are offsets that are known to be corrupt or missing on this disk, and are repaired from
 /// another replica. A read that only suspects damage marks the segment for the scrubber, the background task that
 /// verifies segments.
@@ -92,7 +96,6 @@ internal static class LogReader
                 if (slice.Records is not null)
                     aborted = AbortedLookup.Find(log, slice.FirstOffset.Value, slice.NextOffset.Value);
 
-                // The version is incremented before and after compaction replaces segments, so it is odd in between.
                 var wasReplacementInProgress = replacementVersion % 2 != 0;
                 var areSegmentsUnchanged = !wasReplacementInProgress && replacementVersion == log.ReplacementVersion;
                 // A segment that retention deleted meanwhile can still be sent, but its aborted transactions are no
@@ -290,7 +293,7 @@ internal static class LogReader
             if (endPosition <= startPosition)
                 return LogSlice.EmptyAt(new Offset(request.From));
 
-            // The reader's next fetch probably starts where this one ends.
+            // The reader's next fetch probably starts where this one ends. A negative offset means that it is unknown.
             if (nextOffset >= 0)
                 log.PositionCache.AddAfterRead(
                     segment,

@@ -16,6 +16,11 @@ namespace Ottla.Log.Retention;
 /// start is 500. The log start offset is the lower of the two. A log without remote-only records has the remote start
 /// <see cref="LogState.NoRemoteStart"/>, which is above every offset.
 /// </para>
+/// <para>
+/// The log start offset can be "unconfirmed". For example, startup finds the log start offset 500, but leader epochs
+/// that begin at 200. The 500 may be wrong, so the records from the "earlier start" 200 on are kept. A deliberate
+/// deletion up to 300 raises the earlier start to 300. A deletion that reaches 500 confirms the log start offset.
+/// </para>
 /// </remarks>
 internal static class LogRetention
 {
@@ -35,23 +40,24 @@ internal static class LogRetention
         );
         if (expiredCount == 0)
             return default;
-        var closedCount = log.Segments.Length - 1;
         var deletableCount = settings.CopiesToRemote ? Math.Min(expiredCount, CountCopiedSegments(log)) : expiredCount;
 
-        // An expired active segment is rolled first. A tiered log rolls it so that it can be uploaded, but not while
-        // older segments still wait for their upload.
+        // Only closed segments can be deleted or uploaded, so an expired active segment is rolled first. A tiered log
+        // delays that roll while older segments still wait for their upload.
+        var closedCount = log.Segments.Length - 1;
         var isActiveSegmentExpired = expiredCount > closedCount;
-        var mustRoll = isActiveSegmentExpired && deletableCount >= closedCount;
-        if (!mustRoll)
-            return DeleteExpired(log, deletableCount, highWatermark);
-        try
+        var areAllClosedDeletable = deletableCount >= closedCount;
+        if (isActiveSegmentExpired && areAllClosedDeletable)
         {
-            WriteUsingDiskReserve(log, () => SegmentRolling.Roll(log, log.LogEndOffset));
-        }
-        catch (IOException fault) when (DiskFault.IsFull(fault) && closedCount > 0)
-        {
-            // Deleting the closed segments frees the space for the roll at the next check.
-            deletableCount = closedCount;
+            try
+            {
+                WriteUsingDiskReserve(log, () => SegmentRolling.Roll(log, log.LogEndOffset));
+            }
+            catch (IOException fault) when (DiskFault.IsFull(fault) && closedCount > 0)
+            {
+                // Deleting the closed segments frees the space for the roll at the next check.
+                deletableCount = closedCount;
+            }
         }
 
         return DeleteExpired(log, deletableCount, highWatermark);
@@ -98,22 +104,23 @@ internal static class LogRetention
     }
 
     /// <summary>Moves the start to the segment that will be the first one after a deletion.</summary>
-    /// <param name="isLocalOnly">If true, the log start offset stays, because remote storage has the records.</param>
-    private static void AdvanceStartToSegment(LogState log, int segmentIndex, long baseOffset, bool isLocalOnly)
+    /// <param name="areInRemoteStorage">
+    /// Whether remote storage has the deleted records. If so, only the local start moves.
+    /// </param>
+    private static void AdvanceStartToSegment(LogState log, int segmentIndex, long baseOffset, bool areInRemoteStorage)
     {
-        // DeleteRecords may have moved the start offset past the deleted segments already.
-        var mustAdvanceStart = baseOffset > log.LocalLogStartOffset;
-        if (isLocalOnly)
+        if (baseOffset > log.LocalLogStartOffset)
         {
-            if (mustAdvanceStart)
+            if (areInRemoteStorage)
                 WriteUsingDiskReserve(log, () => AdvanceLocalStartToSegment(log, segmentIndex));
-            return;
+            else
+                AdvanceLogStartOffset(log, baseOffset);
         }
-
-        if (mustAdvanceStart)
-            AdvanceLogStartOffset(log, baseOffset);
-        else
+        else if (!areInRemoteStorage)
+        {
+            // The start is already past the deleted segments, as after DeleteRecords, but it may be unconfirmed.
             ConfirmDeletedBelow(log, baseOffset);
+        }
     }
 
     private static void LogDeletedSegments(LogState log, int count, long bytes)
@@ -149,11 +156,6 @@ internal static class LogRetention
     /// Records that the offsets below this one were deleted on purpose. It matters only while the log start offset is
     /// unconfirmed.
     /// </summary>
-    /// <remarks>
-    /// For example, startup finds the log start offset 500, but leader epochs that begin at 200. The 500 may be wrong,
-    /// so it is "unconfirmed", and the records from the "earlier start" 200 on are kept. Confirming offset 300 raises
-    /// the earlier start to 300. Confirming 500 or more confirms the log start offset.
-    /// </remarks>
     public static void ConfirmDeletedBelow(LogState log, long offset)
     {
         if (!log.IsStartUnconfirmed || offset <= log.ConfirmedLogStartOffset)
@@ -186,10 +188,11 @@ internal static class LogRetention
     }
 
     /// <summary>
-    /// Runs a write that may use the directory's reserved space, so that retention also works on a full disk.
+    /// Runs a write that may use the directory's reserved space, so that retention also works on a full disk. A log
+    /// that the node needs in order to free disk space (<c>UsesReserve</c>) may use all of it.
     /// </summary>
     private static void WriteUsingDiskReserve(LogState log, Action write) =>
-        DiskReserve.RunBorrowingIfDiskFull(log.Context.Reserve, log.Settings.UsesReserve, write);
+        DiskReserve.RunBorrowingIfDiskFull(log.Context.Reserve, isVital: log.Settings.UsesReserve, write);
 
     /// <summary>
     /// How many of the oldest segments hold only records that are deleted or have been copied to remote storage. Never

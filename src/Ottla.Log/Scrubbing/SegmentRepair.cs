@@ -18,7 +18,10 @@ internal enum RepairOutcome
     /// <summary>The segment was truncated, moved or deleted meanwhile, or has further damage.</summary>
     Changed,
 
-    /// <summary>The copied batches may differ from the lost ones, or do not fit into the segment.</summary>
+    /// <summary>
+    /// The new segment was rejected: the copied batches may differ from the lost ones, they do not fit into the
+    /// segment, or the result has failed its verification.
+    /// </summary>
     Unproven,
 }
 
@@ -38,9 +41,16 @@ internal enum RepairOutcome
 /// can continue later. A crash leaves either the old segment, still marked as damaged, or the new one.
 /// </para>
 /// <para>
-/// Replicas compact independently, so a donor's batches can differ from the lost ones. A copy is "proven" equal if
-/// compaction is ruled out, if it matches the surviving batch headers, or if the new segment has the old one's digest
-/// (a checksum over its batches' offsets and CRCs).
+/// Replicas compact independently, so a donor's batches can differ from the lost ones. Copies must therefore be
+/// "proven" equal, in one of two ways:
+/// </para>
+/// <list type="bullet">
+/// <item>Range by range: compaction is ruled out, or the copy matches the surviving batch headers.</item>
+/// <item>By digest: the new segment has the same checksum over its batches' offsets and CRCs as the old one.</item>
+/// </list>
+/// <para>
+/// No proof is required if no replica is healthy, or if some offsets are lost. Any surviving batch is then better than
+/// none.
 /// </para>
 /// <para>One thread at a time may use it, concurrently with the log's writer and readers.</para>
 /// </remarks>
@@ -182,10 +192,10 @@ internal sealed class SegmentRepair : IDisposable
 
         // After a loss, no replica has the whole segment to compare with.
         var needsProof = _mustProveEquality && _losses.Count == 0;
-        var canCompareDigest = needsProof && _damagedSegment.Digest.IsKnown && _rangeCopies.All(HasSizeOfOriginal);
 
-        // A digest that can be compared counts as proof for now. The comparison follows once the segment is assembled.
-        var isProven = canCompareDigest || _rangeCopies.All(IsCopyProven);
+        // Prefer the proof by digest. It is assumed here, and checked below once the segment is assembled.
+        var provesByDigest = needsProof && _damagedSegment.Digest.IsKnown && _rangeCopies.All(HasSizeOfOriginal);
+        var isProven = provesByDigest || _rangeCopies.All(IsCopyProven);
         if (needsProof && !isProven)
             return RepairOutcome.Unproven;
         if (!FitsIntoSegment())
@@ -200,7 +210,7 @@ internal sealed class SegmentRepair : IDisposable
             return RepairOutcome.Unproven;
         }
 
-        if (canCompareDigest && staged.Segment.Digest != _damagedSegment.Digest)
+        if (provesByDigest && staged.Segment.Digest != _damagedSegment.Digest)
             return RepairOutcome.Unproven;
 
         // An unproven copy may bring back superseded records, so compaction must start over.
@@ -220,12 +230,16 @@ internal sealed class SegmentRepair : IDisposable
             _log.Context.Files.DeleteFile(SpoolPath);
     }
 
+    /// <summary>
+    /// The proof for one range. It does not hold for filler batches in a log that may have legitimate offset gaps.
+    /// </summary>
     private bool IsCopyProven(RangeCopy copy)
     {
         var hasFillerInCompactedLog = copy.HasFillerBatches && _log.Integrity.MayHaveOffsetGaps;
         return copy.IsProvenEqual && !hasFillerInCompactedLog;
     }
 
+    /// <summary>Whether the copy replaces its whole range byte for byte, so that the digests can be compared.</summary>
     private bool HasSizeOfOriginal(RangeCopy copy) =>
         copy.CopiedBytes == copy.Range.Bytes && copy.Range.From >= _logStart && !copy.HasFillerBatches;
 
@@ -379,6 +393,7 @@ internal sealed class SegmentRepair : IDisposable
         return RepairOutcome.Repaired;
     }
 
+    /// <summary>Reports a range as repaired, unless all of its offsets were already reported as lost.</summary>
     private void ReportCopy(RangeCopy copy, string donors)
     {
         var (from, to) = (copy.Range.From, copy.Range.To);
@@ -389,17 +404,21 @@ internal sealed class SegmentRepair : IDisposable
         if (isEntirelyLost)
             return;
 
-        string text;
+        var text = DescribeRepair(copy.Range, donors, isPartlyLost: lostOffsetCount > 0);
+        _log.Integrity.Report(DamageEventKind.Repaired, text);
+    }
+
+    private string DescribeRepair(DamagedRange range, string donors, bool isPartlyLost)
+    {
+        var (from, to) = (range.From, range.To);
         var hasNoOffsets = to <= from;
         if (hasNoOffsets)
-            text =
-                $"{copy.Range.Bytes} bytes after the last batch of {_damagedSegment.PathOf(SegmentFiles.Log)} were removed";
-        else if (to <= _logStart)
-            text = $"offsets {from} to {to - 1} are below the log start offset, and were dropped";
-        else
-            text =
-                $"{(lostOffsetCount > 0 ? "the rest of " : "")}offsets {Math.Max(from, _logStart)} to {to - 1} were copied from {donors}";
-        _log.Integrity.Report(DamageEventKind.Repaired, text);
+            return $"{range.Bytes} bytes after the last batch of {_damagedSegment.PathOf(SegmentFiles.Log)} were removed";
+        if (to <= _logStart)
+            return $"offsets {from} to {to - 1} are below the log start offset, and were dropped";
+
+        var prefix = isPartlyLost ? "the rest of " : "";
+        return $"{prefix}offsets {Math.Max(from, _logStart)} to {to - 1} were copied from {donors}";
     }
 
     /// <summary>A byte range of the damaged file or of the spool file. The end is exclusive.</summary>

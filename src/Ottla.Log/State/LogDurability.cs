@@ -16,7 +16,8 @@ namespace Ottla.Log.State;
 /// Flushing the active segment does not flush its indexes. Crash recovery rebuilds them, because it begins with the
 /// segment that contains the recovery point. A roll could break that: if the log is flushed up to offset 100 and then
 /// rolls there, recovery would begin with the new segment. The recovery point is therefore held at 99 until the old
-/// segment's indexes are durable.
+/// segment's indexes are durable. The checkpoint needs the same care, because a roll does not rewrite it: it gets 99
+/// even before the roll. If it may already have 100 or more, the indexes are flushed before the roll.
 /// </para>
 /// <para>
 /// A failed fsync may lose everything written since the last successful one, even if the next succeeds. After such a
@@ -81,9 +82,9 @@ internal sealed class LogDurability(long nowMs)
     }
 
     /// <summary>
-    /// Flushes the records below <paramref name="upTo"/> and raises the recovery point to it. With
-    /// <paramref name="sealed"/>, it also flushes the indexes of the active segment.
+    /// Flushes the records below <paramref name="upTo"/> and raises the recovery point to it.
     /// </summary>
+    /// <param name="sealed">Also flushes the indexes of the active segment, which gets no more appends.</param>
     /// <exception cref="FlushFailedException">
     /// This or an earlier fsync failed. Data written since the last successful flush may be lost.
     /// </exception>
@@ -169,10 +170,6 @@ internal sealed class LogDurability(long nowMs)
     /// The recovery point to checkpoint. If it is at the end of a segment whose indexes are not durable, it is lowered
     /// by one. Otherwise a roll would make it the next segment's base offset, and recovery would skip those indexes.
     /// </summary>
-    /// <remarks>
-    /// Unlike <see cref="LimitToDurableIndexes"/>, this applies even before the roll, because a roll does not rewrite
-    /// the checkpoint.
-    /// </remarks>
     public long RecoveryPointForCheckpoint(LogState log)
     {
         var (point, segments) = (RecoveryPoint, log.Segments);
@@ -229,9 +226,9 @@ internal sealed class LogDurability(long nowMs)
         var firstIndex = LogState.FloorSegmentIndex(segments, from);
         for (var i = firstIndex; i < segments.Length && segments[i].BaseOffset < upTo; i++)
         {
-            // The indexes are flushed only for a sealed segment, which gets no more appends.
-            var isClosed = i + 1 < segments.Length;
-            segments[i].Flush(isSealed: @sealed || isClosed);
+            // Indexes are flushed only if their segment gets no more appends.
+            var isActive = i == segments.Length - 1;
+            segments[i].Flush(isSealed: @sealed || !isActive);
         }
     }
 

@@ -12,6 +12,11 @@ namespace Ottla.Log.State;
 /// A reader that meets invalid data requests a scrub of the segment. The scrubber, a background task, verifies the
 /// segment and records its damaged ranges. Reads of those ranges then fail with a retriable error until the records are
 /// fetched from another replica, or are declared lost because no replica has them.
+/// <para>
+/// It also tracks two related facts. Compaction leaves legitimate gaps in the offsets, which must not be taken for
+/// damage (<see cref="MayHaveOffsetGaps"/>). And damage can keep aborted transactions out of the transaction indexes,
+/// so that their records would look committed (<see cref="UnindexedAbortRange"/>).
+/// </para>
 /// </remarks>
 internal sealed class LogIntegrity(LogState log)
 {

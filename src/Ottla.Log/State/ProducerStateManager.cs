@@ -11,6 +11,10 @@ namespace Ottla.Log.State;
 /// Owned by the log's writer; readers use only <see cref="StateOrNull"/>. A snapshot is written at each roll and when
 /// the log is closed. A snapshot that a crash has torn fails its checksum and is skipped: the state is rebuilt from an
 /// older one and the batches.
+/// <para>
+/// Unlike Kafka, a node limits the memory for the producers of all its logs. So each log reports its producer count to
+/// the node, and producers can be evicted before they expire.
+/// </para>
 /// </remarks>
 internal sealed class ProducerStateManager
 {
@@ -248,10 +252,13 @@ internal sealed class ProducerStateManager
             log.Integrity.MarkUnindexedAbortRange(damaged, to: long.MaxValue);
     }
 
-    /// <summary>Applies a batch from the log. Returns the transaction that it completed, if any.</summary>
+    /// <summary>
+    /// Applies the scanner's batch to this log's producer state. Returns the transaction that it completed, if any.
+    /// </summary>
     public CompletedTransaction? Replay(LogState log, BatchScanner scanner) =>
         scanner.Header.HasProducerId ? Replay(scanner, State, log.Context.NowMs) : null;
 
+    /// <summary>Applies the scanner's batch, which must have a producer ID, to the given state.</summary>
     public static CompletedTransaction? Replay(BatchScanner scanner, ProducerState into, long nowMs)
     {
         ref readonly var header = ref scanner.Header;
