@@ -11,12 +11,14 @@ namespace Ottla.Client.Clusters;
 /// Without this, requests to a frozen broker would wait for the request timeout although their partitions have new
 /// leaders. An overdue response alone closes nothing, because a slow leader is still the right one. One check runs at a
 /// time, on a timer.
+/// <para>
+/// A response is "due" as soon as its request is sent, or for a long-polling fetch, when its maximum wait has ended. It
+/// is "overdue" once it has been due for <see cref="_overdueThreshold"/>.
+/// </para>
 /// </remarks>
 internal sealed class UnresponsiveBrokerMonitor : IDisposable
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(400);
-
-    /// <summary>A response is overdue once it has been due (see <see cref="IsResponseDue"/>) for this long.</summary>
     private static readonly TimeSpan _overdueThreshold = TimeSpan.FromSeconds(1);
 
     private readonly Cluster _cluster;
@@ -154,9 +156,6 @@ internal sealed class UnresponsiveBrokerMonitor : IDisposable
         return metadata;
     }
 
-    /// <summary>
-    /// A response is due as soon as its request is sent, or for a long-polling fetch, when its maximum wait has ended.
-    /// </summary>
     private bool IsResponseDue(NodeLink link) => link.ResponseDueAt <= _time.GetTimestamp();
 
     /// <summary>A request that is waiting for its response.</summary>

@@ -54,8 +54,9 @@ public sealed class Consumer : IAsyncDisposable
 
     /// <summary>
     /// The result of the last poll, which counts the records that the application has read. If a <c>foreach</c> over
-    /// five records is left at the third, an explicit commit covers three, and the next poll returns the last two
-    /// again. Closing commits only two, because the third may have failed.
+    /// five records is left at the third, an explicit commit covers three (<c>CountForCommit</c>), and the next poll
+    /// continues after those three (<c>CountForNextPoll</c>). Closing commits only two (<c>CountForClose</c>), because
+    /// the third may have failed.
     /// </summary>
     private PolledRecords _lastPoll = new([]);
 

@@ -373,10 +373,9 @@ internal sealed class ShareSession(Cluster cluster, ShareConsumerOptions options
         }
 
         var records = new List<ConsumedRecord>();
-        var acquired = new ShareFetchedRecords(this, topic, partition, records, acquisitionLock);
         if (partitionData.ErrorCode == ErrorCode.None && partitionData.AcquiredRecords.Count > 0)
             DecodeAcquiredRanges(topic, partition, partitionData, records);
-        return acquired;
+        return new ShareFetchedRecords(this, topic, partition, records, acquisitionLock);
     }
 
     /// <summary>

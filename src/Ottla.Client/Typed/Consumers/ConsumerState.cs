@@ -11,7 +11,8 @@ namespace Ottla.Client;
 /// <remarks>
 /// <para>
 /// If a poll has returned offsets 10 to 19 and the application is processing 12 (the current record), the queue holds
-/// 12 to 19. The offset to commit is then 12, although the consumer's position is 20.
+/// 12 to 19. The offset to commit is then 12, although the consumer's position is 20. A loop over batches has a current
+/// batch instead. The application "holds" the current record or batch, which stays queued until it is finished.
 /// </para>
 /// <para>
 /// The consumer is not thread-safe, so asynchronous operations such as a poll run between <see cref="EnterExclusive"/>

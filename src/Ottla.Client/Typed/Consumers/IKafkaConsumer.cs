@@ -106,8 +106,8 @@ public interface IKafkaConsumer<TKey, TValue> : IAsyncDisposable
     /// Records without a key run in any order. A partition is committed up to its first unfinished record.
     /// A rebalance and the end of this call wait for the running handlers, so a handler must not wait for the consumer
     /// to close. If a handler throws, no further record starts, and this call throws that exception.
-    /// A seek waits for its partition's records up to the last one that has started. Of several waiting seeks, the
-    /// earliest position applies.
+    /// A seek takes effect once its partition's records have finished, up to the last one that has started. If several
+    /// seeks are waiting for that, the earliest position applies.
     /// </remarks>
     /// <param name="handler">
     /// Its token is cancelled when a stop has waited for <see cref="KafkaParallelOptions.DrainTimeout"/>.

@@ -14,8 +14,19 @@ namespace Ottla.Client;
 /// after that one still count toward its size, because they are uncommitted and a restart would repeat them.
 /// </para>
 /// <para>
-/// Records with the same key run in order, so 12 can overtake 11 while 11 still waits for 10. A seek waits for running
-/// and overtaken records, because it could otherwise skip them. After the seek, a new window replaces this one.
+/// Records with the same key run in order, so 12 can "overtake" 11: it starts while 11 still waits for 10.
+/// </para>
+/// <para>
+/// A stop, a seek or a failed handler sets a "cutoff": the window accepts no more records, and those after the cutoff
+/// never start. A seek then proceeds in three steps:
+/// </para>
+/// <list type="number">
+/// <item>The cutoff moves to the last started record, here 12, so that the seek cannot skip the overtaken 11.</item>
+/// <item>The records up to the cutoff finish. Meanwhile the commit position does not advance.</item>
+/// <item>The consumer applies <see cref="ReadySeek"/>, and a new window replaces this one.</item>
+/// </list>
+/// <para>
+/// A seek back to offset 11 delivers 11 and 12 again anyway, so its cutoff is 10.
 /// </para>
 /// </remarks>
 /// <param name="runningMax">
@@ -32,8 +43,7 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     private long _highestStartedIndex = BeforeFirstIndex;
 
     /// <summary>
-    /// The highest index that may still start. It is lowered when the partition is stopped, a seek is requested, or a
-    /// handler leaves its record unfinished. It never rises, because a record could then run although an earlier one
+    /// The highest index that may still start. It never rises, because a record could then run although an earlier one
     /// with its key was skipped.
     /// </summary>
     private long _cutoffIndex = NoCutoff;
@@ -134,12 +144,11 @@ internal sealed class PartitionWindow(TopicPartition partition, long windowSize,
     public void RequestSeek(StartAt target)
     {
         // Concurrent handlers may each seek back to their own record, say to 11 and to 13. The earlier target wins, so
-        // that both are delivered again.
-        // A previous seek that no longer waits for any handler is simply replaced.
+        // that both are delivered again. A previous seek that is already ready is simply replaced.
         if (_pendingSeek is not null && ReadySeek is null)
             target = EarlierTarget(_pendingSeek.Target, target);
 
-        // Wait for the records up to the last started one.
+        // Wait for the records up to the last one that had started at the first seek.
         var lastIndexToFinish = _pendingSeek?.LastIndexToFinish ?? _highestStartedIndex;
         var commitPosition = CommitPosition;
 
