@@ -249,8 +249,8 @@ internal sealed class GroupShard : IShard
     }
 
     /// <summary>
-    /// Whether the operation writes more than offsets, which do not count toward a group's size. Only its first record
-    /// is examined.
+    /// Whether the operation writes records that can change a group's size. Offsets do not count toward that size, and
+    /// an operation that begins with an offset record is assumed to write only offsets.
     /// </summary>
     private static bool WritesGroupRecords(Decision decision) =>
         decision.Records is [var firstWrite, ..] && firstWrite.Record.Key is not OffsetCommitKey;

@@ -22,6 +22,11 @@ namespace Ottla.Broker.Coordination.Share;
 /// </list>
 /// A partition is assignable only after the share coordinators have initialized its delivery state
 /// (<see cref="SharePartitionLifecycle"/>).
+/// <para>
+/// Stages 1 and 2 read all members, so most heartbeats skip them. When they find nothing to do, they store the version
+/// of the topic metadata in <see cref="ShareGroup.UpToDateAtImageVersion"/>. They are skipped until that version
+/// changes, or a change to the group clears the stored one.
+/// </para>
 /// </remarks>
 internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycle partitionLifecycle)
 {
@@ -216,8 +221,6 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         var hasNewSubscription =
             existing is null || !member.SubscribedTopicNames.AsSpan().SequenceEqual(existing.SubscribedTopicNames);
 
-        // The target was last checked against a certain version of the topic metadata. Skip the expensive check unless
-        // that version or the subscription has changed.
         var mayBeOutdated = group.UpToDateAtImageVersion != table.Topics.Version;
         var (epoch, target) =
             hasNewSubscription || mayBeOutdated
@@ -276,7 +279,7 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         var isTargetCurrent = group.AssignmentEpoch >= epoch;
         if (isTargetCurrent)
         {
-            // With nothing left to do, later heartbeats skip this method until the topics or the group change.
+            // Nothing is left to do, so later heartbeats may skip this method.
             if (!decision.HasWrites && fitsMemoryLimit)
                 group.UpToDateAtImageVersion = imageVersion;
             return (group.AssignmentEpoch, group.TargetOf(member.Id));

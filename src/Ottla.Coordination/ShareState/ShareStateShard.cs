@@ -40,8 +40,8 @@ internal sealed class ShareStateShard(
     private Offset _logEndOffset = Offset.Zero;
 
     /// <summary>
-    /// The offset of the last record that was not a cold snapshot. A share partition whose snapshot is after it holds
-    /// back no pruning, and needs no cold snapshot.
+    /// The offset of the last record that was not a cold snapshot. Only snapshots before it are repeated. Otherwise an
+    /// idle log would keep writing cold snapshots just to prune its earlier cold snapshots.
     /// </summary>
     private Offset _lastChangeOffset = Offset.None;
     private Offset _prunedBeforeOffset = Offset.Zero;
