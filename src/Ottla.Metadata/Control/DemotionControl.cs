@@ -13,8 +13,16 @@ namespace Ottla.Metadata.Control;
 /// </summary>
 /// <remarks>
 /// Owned by the metadata loop; see <see cref="Controller"/>. The failure detector can be wrong, so a demotion never
-/// leaves a partition without a leader, never elects outside the ISR, and never ends a broker's session. Only a
-/// demotion for a full disk, which a failed write proves, may shrink an ISR below two members.
+/// leaves a partition without a leader, never elects outside the ISR, and never ends a broker's session.
+/// <para>
+/// The broker gives up a leadership if the ISR has another healthy member. It leaves an ISR only if the healthy members
+/// that remain reach the "ISR floor": `min.insync.replicas`, and at least two. Each fault adds a rule:
+/// </para>
+/// <list type="bullet">
+/// <item>Unreachable: the broker is also fenced, if all of its partitions reach the ISR floor without it.</item>
+/// <item>Slow disk: the broker leaves ISRs only if the caller allows that.</item>
+/// <item>Full disk: a failed write proves this fault, so `min.insync.replicas` suffices even if it is one.</item>
+/// </list>
 /// </remarks>
 internal sealed class DemotionControl(ControlState state, ElectionControl elections)
 {
@@ -34,16 +42,14 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
         var isNewDemotion = state.Demotions.Of(broker.Id.Value)?.ConfigValue != demotion.ConfigValue;
         if (isNewDemotion)
             records.Add(RecordOf(demotion));
-        // No partition needs to change in two cases. Either the fault is gone, and the demotion only remains for a
-        // while as a precaution (it is not IsUnhealthy), or the broker is already fenced or shutting down.
-        if (!demotion.IsUnhealthy || !broker.IsActive)
+
+        // A demotion outlasts its fault for a while, as a precaution, but then it changes no partition. A broker that
+        // is fenced or shutting down has already given up what it can.
+        var isFaultGone = !demotion.IsUnhealthy;
+        if (isFaultGone || !broker.IsActive)
             return MetadataDecision.NonAtomic(records, Done.Instance);
 
-        var id = broker.Id.Value;
-
-        // An unreachable broker is also fenced, unless one of its partitions needs it. A broker with a slow disk leaves
-        // ISRs only if the caller allows that.
-        var shouldFence = demotion.State == DemotionState.Unreachable && !IsNeededForAvailability(id);
+        var shouldFence = demotion.State == DemotionState.Unreachable && !IsNeededForAvailability(broker.Id.Value);
         var mayShrinkIsr = shrinksIsr || demotion.State != DemotionState.SlowDisk;
         AddPartitionChanges(demotion, isNewDemotion, shouldFence, mayShrinkIsr, records);
 
@@ -80,10 +86,12 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
             if (!demotion.AppliesToDirectory(partition.DirectoryOf(id)))
                 continue;
 
-            // Remove the broker as a follower only when the demotion is new. A leader on an older version, which
-            // ignores demotions, adds the follower to the ISR again, so repeated removals would make the ISR flap.
+            // Remove the broker as a follower only when the demotion is new, or when fencing requires it. A leader on
+            // an older version ignores demotions and adds the follower again, so repeated removals would make the ISR
+            // flap.
             var isLeader = partition.Leader == id;
-            if (!isLeader && !isNewDemotion && !shouldFence)
+            var removesFollowers = isNewDemotion || shouldFence;
+            if (!isLeader && !removesFollowers)
                 continue;
 
             var otherHealthyCount = CountHealthyIsrMembers(partition, except: id);
@@ -98,8 +106,7 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
     }
 
     /// <summary>
-    /// Whether one of the broker's partitions would, without it, have fewer healthy ISR members than the ISR floor:
-    /// `min.insync.replicas`, and at least two.
+    /// Whether one of the broker's partitions would, without it, have fewer healthy ISR members than the ISR floor.
     /// </summary>
     /// <remarks>
     /// A fenced broker cannot be in an ISR, so a demotion neither fences such a broker nor keeps it fenced.
@@ -130,10 +137,7 @@ internal sealed class DemotionControl(ControlState state, ElectionControl electi
     private static VersionedRecord RecordOf(BrokerId broker, string? text) =>
         BalancerState.ConfigRecordOf(ConfigResource.DefaultBroker, Demotions.ConfigNameOf(broker), text);
 
-    /// <summary>
-    /// How many healthy members must remain in an ISR for the demoted broker to leave it: `min.insync.replicas`, and at
-    /// least two (the ISR floor) unless the broker's disk is full.
-    /// </summary>
+    /// <summary>How many healthy members must remain in an ISR for the demoted broker to leave it.</summary>
     private static int RequiredIsrSize(Demotion demotion, int minIsr) =>
         demotion.State == DemotionState.FullDisk ? minIsr : Demotions.IsrFloor(minIsr);
 

@@ -67,6 +67,7 @@ public sealed class ControllerService
     // started.
     private LoadedMetadata? _loadedAtOpen;
     private IReadOnlySet<Uuid>? _mentionedTopicIds;
+
     private bool _isStarted;
     private bool _isStopping;
     private bool _isClosingLog;
@@ -202,7 +203,8 @@ public sealed class ControllerService
     public void Subscribe(IMetadataSubscriber subscriber) => _loop.Post(() => _metadata.Subscribe(subscriber));
 
     /// <summary>
-    /// Starts as the only voter: becomes leader, bootstraps a new cluster and registers this node, all with one flush.
+    /// Starts a single-node cluster, instead of <see cref="Start()"/>: becomes leader, bootstraps the cluster if it is
+    /// new and registers this node, all with one flush.
     /// </summary>
     /// <returns>The broker epoch, or the registration error.</returns>
     public Task<ControllerAnswer<BrokerRegistrationResponse>> Start(SelfRegistration self)
