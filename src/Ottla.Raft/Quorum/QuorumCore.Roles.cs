@@ -68,6 +68,7 @@ internal sealed partial class QuorumCore
     /// <summary>The voters that have not yet acknowledged this node's EndQuorumEpoch.</summary>
     public SortedSet<int> VotersAwaitingEndEpoch { get; } = [];
 
+    /// <summary>The voters that this node's EndQuorumEpoch names as successors, the most preferred first.</summary>
     public IReadOnlyList<ReplicaKey> PreferredSuccessors { get; private set; } = [];
 
     /// <summary>
@@ -191,9 +192,9 @@ internal sealed partial class QuorumCore
         LeaderState = new LeaderState(Settings, Local.Key, Epoch, Log.EndOffset, Voters, NowMs);
 
         // With dynamic voters (KIP-853), the first leader writes the initial voter set to the log.
-        var mustRecordVoters =
-            Voters.KRaftVersion >= 1 && !VotersAreRecorded && VoterHistory.LatestChangeOffset == Offset.None;
-        var votersToWrite = mustRecordVoters ? Voters : null;
+        var hasDynamicVoters = Voters.KRaftVersion >= 1;
+        var areVotersInLogOrSnapshot = VotersAreRecorded || VoterHistory.LatestChangeOffset != Offset.None;
+        var votersToWrite = hasDynamicVoters && !areVotersInLogOrSnapshot ? Voters : null;
         Outbox.Add(
             new QuorumOutput.OpenEpoch(
                 Epoch,
