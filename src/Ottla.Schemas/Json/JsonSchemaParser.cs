@@ -11,7 +11,8 @@ namespace Ottla.Schemas.Json;
 /// <remarks>
 /// <para>
 /// A schema object becomes a shape whose `Parts` must all hold. One part holds the plain keywords, such as `type` and
-/// `properties`. Combinators (`$ref`, `allOf`, `anyOf`, `oneOf`, `not` and `if`) add further parts.
+/// `properties`. Combinators (`$ref`, `allOf`, `anyOf`, `oneOf`, `not` and `if`) add further parts. A schema that
+/// restricts only the type, such as `{"type": "string"}`, is the exception: it uses a shared shape with null `Parts`.
 /// </para>
 /// <para>
 /// Parsing has two passes, because a `$ref` may point to a later or an enclosing subschema. The first pass builds the
@@ -104,22 +105,28 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
 
     /// <summary>
     /// Some validators apply keywords that the declared draft (the specification's version) ignores, and others do not.
-    /// If the schema has such keywords, the shape gets a second variant without them.
+    /// If the schema has such keywords, the shape gets a second variant without them. For example, in draft 7,
+    /// `{"$ref": "#/a", "minimum": 1}` has the variant `{"$ref": "#/a"}`.
     /// </summary>
     private void AddVariantWithoutIgnoredKeywords(JsonShape shape, JsonElement json, Uri baseUri, Uri outerBaseUri)
     {
-        // Drafts up to 7 ignore everything next to a `$ref`, so the variant consists of the `$ref` alone.
-        var hasOwnKeywordsOrId = shape.Parts is not [] || baseUri != outerBaseUri;
-        if (Draft.IgnoresSiblingsOfRef && json.TryGetProperty("$ref", out var reference) && hasOwnKeywordsOrId)
+        // Drafts up to 7 ignore everything next to a `$ref`. The `$ref` itself is not among the parts yet, so any part
+        // comes from another keyword.
+        var hasOtherKeywords = shape.Parts is not [];
+        var hasId = baseUri != outerBaseUri;
+        if (Draft.IgnoresSiblingsOfRef && json.TryGetProperty("$ref", out var reference) && (hasOtherKeywords || hasId))
         {
             shape.WithoutIgnoredKeywords = new JsonShape { Parts = [] };
             // An `$id` next to the `$ref` is ignored too, so the outer base URI is tried first.
-            _unresolvedRefs.Enqueue(new UnresolvedRef(shape.WithoutIgnoredKeywords, reference, outerBaseUri, baseUri));
+            _unresolvedRefs.Enqueue(
+                new UnresolvedRef(shape.WithoutIgnoredKeywords, reference, Base: outerBaseUri, Fallback: baseUri)
+            );
             return;
         }
 
-        // A shape without parts is a shared one that has only a `type`, which every draft defines.
-        if (shape.Parts is null)
+        // Every draft defines `type`, so a shared shape needs no variant.
+        var isSharedTypeShape = shape.Parts is null;
+        if (isSharedTypeShape)
             return;
 
         var hasKeywordOfOtherDraft = json.EnumerateObject().Any(member => !Draft.DefinesKeyword(member.Name));
@@ -137,17 +144,8 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
     private JsonShape Build(JsonElement json, IEnumerable<JsonProperty> members, Uri baseUri)
     {
         var shape = new JsonShape { Parts = [] };
-        var plain = new JsonShape();
-        var plainKeywordCount = 0;
-        foreach (var member in members)
-        {
-            if (TryReadPlainKeyword(plain, member.Name, member.Value, json, baseUri))
-                plainKeywordCount++;
-        }
-
-        var hasOnlyType = plainKeywordCount == 1 && plain.Types != JsonTypes.All;
-        if (plainKeywordCount > 0)
-            shape.Parts.Add(hasOnlyType ? JsonShape.OfTypes(plain.Types) : plain);
+        if (ReadPlainPart(json, members, baseUri, out var hasOnlyType) is { } plainPart)
+            shape.Parts.Add(plainPart);
 
         var refCountBefore = _unresolvedRefs.Count;
         foreach (var member in members)
@@ -171,6 +169,29 @@ internal sealed class JsonSchemaParser(JsonSource source, IReadOnlyDictionary<st
             var isSchema = value.ValueKind is JsonValueKind.Object or JsonValueKind.True or JsonValueKind.False;
             return isSchema ? Read(value, baseUri) : null;
         }
+    }
+
+    /// <summary>Returns the part that holds a schema's plain keywords, or null if it has none.</summary>
+    /// <param name="hasOnlyType">Whether they restrict only the type, so that the part is a shared shape.</param>
+    private JsonShape? ReadPlainPart(
+        JsonElement json,
+        IEnumerable<JsonProperty> members,
+        Uri baseUri,
+        out bool hasOnlyType
+    )
+    {
+        var plain = new JsonShape();
+        var keywordCount = 0;
+        foreach (var member in members)
+        {
+            if (TryReadPlainKeyword(plain, member.Name, member.Value, json, baseUri))
+                keywordCount++;
+        }
+
+        hasOnlyType = keywordCount == 1 && plain.Types != JsonTypes.All;
+        if (keywordCount == 0)
+            return null;
+        return hasOnlyType ? JsonShape.OfTypes(plain.Types) : plain;
     }
 
     /// <summary>
