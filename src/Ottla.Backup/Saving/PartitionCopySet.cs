@@ -9,6 +9,11 @@ namespace Ottla.Backup.Saving;
 /// Holds a <see cref="PartitionCopy"/>, the progress of one partition's backup, for every partition in a backup run. It
 /// follows topics that are created, expanded or deleted during the run. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// A copy finishes, fails, or is abandoned. It is abandoned when a broker's metadata shows its topic as deleted or
+/// recreated: the run then stops working on it, but does not mark it as failed. <see cref="DropDeletedTopics"/> later
+/// confirms the deletion with fresh metadata, and removes the topic from the backup.
+/// </remarks>
 internal sealed class PartitionCopySet(
     PartitionOffsets offsets,
     EarlierRuns earlier,
@@ -47,14 +52,13 @@ internal sealed class PartitionCopySet(
         {
             var copy = new PartitionCopy(topic, name.Partition, ranges.GetValueOrDefault(name), random, notes);
             var hasOffsets = ranges.ContainsKey(name);
-            if (!hasOffsets)
-                FailForUnreadableOffsets(copy);
-            // FailForUnreadableOffsets fails the copy unless its topic was deleted.
-            var isTopicDeleted = !hasOffsets && !copy.HasFailed;
+            var isAbandoned = !hasOffsets && SeemsDeleted(topic);
+            if (!hasOffsets && !isAbandoned)
+                FailWithOffsetError(copy);
 
             // Backups are incremental, so the copy continues after the files of an earlier run. A failed copy needs
             // those files too, because the backup falls back to them.
-            if (!isTopicDeleted)
+            if (!isAbandoned)
                 earlier.ReuseFilesFor(copy, NowMs, notes);
             _copiesByTopic.TryAdd(topic.Name, []);
             _copiesByTopic[topic.Name].Add(copy);
@@ -87,8 +91,9 @@ internal sealed class PartitionCopySet(
     }
 
     /// <summary>
-    /// Drops the topics that were recreated, or deleted before they were copied, and returns the current metadata.
-    /// Offsets are requested by topic name, so those of a recreated topic cannot be trusted.
+    /// Drops the topics that have an abandoned copy or were recreated, and returns the current metadata. A recreated
+    /// topic is dropped even if its copies have finished: offsets are requested by topic name, so they may belong to
+    /// the new topic.
     /// </summary>
     public async Task<ClusterMetadata> DropDeletedTopics()
     {
@@ -97,11 +102,10 @@ internal sealed class PartitionCopySet(
         {
             var topic = copies[0].Topic;
             var wasRecreated = SourceTopics.IsRecreated(topic, metadata);
-            if (copies.TrueForAll(HasFailedOrFinished) && !wasRecreated)
+            if (!copies.Exists(IsAbandoned) && !wasRecreated)
                 continue;
 
-            // The run abandons a copy only when a broker reports that the topic is gone. The fresh metadata must
-            // confirm that.
+            // The fresh metadata must confirm what made the run abandon the copy.
             if (!SourceTopics.IsDeletedOrRecreated(topic, metadata))
                 throw new BackupException($"The brokers disagree whether topic {name} exists.");
             _copiesByTopic.Remove(name);
@@ -124,12 +128,11 @@ internal sealed class PartitionCopySet(
         );
     }
 
-    /// <summary>Fails a copy whose offsets cannot be read, unless its topic was deleted.</summary>
+    /// <summary>Fails a copy whose offsets cannot be read. If its topic was deleted, it is abandoned instead.</summary>
     public void FailForUnreadableOffsets(PartitionCopy copy)
     {
-        if (SourceTopics.IsDeletedOrRecreated(copy.Topic, offsets.Admin.Calls.Cluster.Metadata))
-            return;
-        copy.Fail($"Cannot read the offsets of {copy.Partition}: {offsets.Failures[copy.Partition].ProtocolName()}.");
+        if (!SeemsDeleted(copy.Topic))
+            FailWithOffsetError(copy);
     }
 
     /// <summary>The topics with what has been copied of each partition so far, for a manifest or checkpoint.</summary>
@@ -143,14 +146,19 @@ internal sealed class PartitionCopySet(
             ),
         ];
 
-    /// <summary>
-    /// Whether the copy has failed or finished, rather than been abandoned because its topic seemed to be deleted.
-    /// </summary>
-    private bool HasFailedOrFinished(PartitionCopy copy)
+    /// <summary>Whether the client's cached metadata shows the topic as deleted or recreated.</summary>
+    private bool SeemsDeleted(SavedTopic topic) =>
+        SourceTopics.IsDeletedOrRecreated(topic, offsets.Admin.Calls.Cluster.Metadata);
+
+    private void FailWithOffsetError(PartitionCopy copy) =>
+        copy.Fail($"Cannot read the offsets of {copy.Partition}: {offsets.Failures[copy.Partition].ProtocolName()}.");
+
+    /// <summary>Whether the copy has not failed, although it is unfinished or its offsets could not be read.</summary>
+    private bool IsAbandoned(PartitionCopy copy)
     {
         if (copy.HasFailed)
-            return true;
+            return false;
 
-        return copy.IsDone && !offsets.Failures.ContainsKey(copy.Partition);
+        return !copy.IsDone || offsets.Failures.ContainsKey(copy.Partition);
     }
 }

@@ -26,16 +26,17 @@ internal sealed record KeepPolicy(int Last, int Daily = 0, int Weekly = 0, int M
 /// The policy applies to each series: the backups with the same cluster and selection of topics. A backup is partial if
 /// its run could not read everything. The policy is applied once to all backups and once to the complete ones. So with
 /// `Last` = 1, a partial backup from today and the complete one from yesterday are both kept.
+/// <para>
+/// No deletion time is recorded for a topic. If Monday's backup has a topic that no newer backup has, the topic counts
+/// as deleted when the next backup began, say on Tuesday. Monday's backup is then kept for `DeletedDays` from Tuesday.
+/// Tuesday's must be kept as long, or the next pruning would take Wednesday for the time of the deletion.
+/// </para>
 /// </para>
 /// </remarks>
 internal sealed class BackupRetention(KeepPolicy policy, DateTimeOffset now)
 {
-    /// <summary>
-    /// The periods (days, weeks and so on) for which a backup is already kept. The key tells the series, whether only
-    /// complete backups count, and the index of the rule in <see cref="TryClaimPeriod"/>.
-    /// </summary>
-    private readonly Dictionary<(Series Series, bool AmongCompleteBackups, int Rule), HashSet<long>> _claimedPeriods =
-    [];
+    /// <summary>For each rule, the periods (days, weeks and so on) for which a backup is already kept.</summary>
+    private readonly Dictionary<RuleScope, HashSet<long>> _claimedPeriods = [];
 
     /// <summary>For each series, the backup that was seen last, which is the next newer one.</summary>
     private readonly Dictionary<Series, (string Id, DateTimeOffset Started)> _nextNewerBySeries = [];
@@ -45,11 +46,19 @@ internal sealed class BackupRetention(KeepPolicy policy, DateTimeOffset now)
     private string? _lastId;
     private int _backupsSeen;
 
+    private enum Rule
+    {
+        Last,
+        Daily,
+        Weekly,
+        Monthly,
+    }
+
     public List<Note> Notes { get; } = [];
 
     /// <summary>
-    /// The first backups taken after a topic was deleted, whose times serve as the deletion time. They must be kept
-    /// too, or each pruning would move that time forward.
+    /// The backups whose start serves as the deletion time of a topic (Tuesday's in the example above). The caller must
+    /// keep them, even if <see cref="DecideToKeep"/> has returned false for them.
     /// </summary>
     public HashSet<string> FirstBackupIdsAfterTopicDeletions { get; } = [];
 
@@ -65,9 +74,9 @@ internal sealed class BackupRetention(KeepPolicy policy, DateTimeOffset now)
         if (isNewestOfSeries)
             _backupsBeingRestored.UnionWith(backup.Restoring ?? []);
 
-        var isKeptByPolicy = TryClaimPeriod(backup, amongCompleteBackups: false);
+        var isKeptByPolicy = TryClaimPeriods(backup, amongCompleteBackups: false);
         if (!backup.IsPartial)
-            isKeptByPolicy |= TryClaimPeriod(backup, amongCompleteBackups: true);
+            isKeptByPolicy |= TryClaimPeriods(backup, amongCompleteBackups: true);
         Invariant.That(isKeptByPolicy || !isNewestOfSeries);
 
         // This comes before the first return, because the topics of every backup must be recorded as seen.
@@ -114,7 +123,7 @@ internal sealed class BackupRetention(KeepPolicy policy, DateTimeOffset now)
 
     /// <summary>
     /// Returns the topics that no newer backup has, and records them as seen. For a complete backup, only newer
-    /// complete ones count.
+    /// complete ones count, because a partial one may have the topic without all its records.
     /// </summary>
     private List<string> FindAndRememberUnseenTopics(Manifest backup)
     {
@@ -133,33 +142,30 @@ internal sealed class BackupRetention(KeepPolicy policy, DateTimeOffset now)
     }
 
     /// <summary>
-    /// Claims the backup's day, week and month, unless a newer backup has claimed them or the policy's limit is
-    /// reached. Returns whether it claimed any, and so is kept. Periods are in UTC. Weeks begin on Monday, because day
-    /// number 0 is a Monday.
+    /// Claims the backup's period under every rule of the policy. Returns whether it claimed any, and so is kept.
     /// </summary>
-    private bool TryClaimPeriod(Manifest backup, bool amongCompleteBackups)
+    private bool TryClaimPeriods(Manifest backup, bool amongCompleteBackups)
     {
+        // Periods are in UTC. Weeks begin on Monday, because day number 0 is a Monday.
         var day = DateOnly.FromDateTime(backup.Started.UtcDateTime);
-        // For the rule of the last N backups, each backup is a period of its own.
-        (int Limit, long Period)[] rules =
-        [
-            (policy.Last, _backupsSeen),
-            (policy.Daily, day.DayNumber),
-            (policy.Weekly, day.DayNumber / 7),
-            (policy.Monthly, (day.Year * 12) + day.Month),
-        ];
-        var hasClaimed = false;
-        foreach (var (rule, (limit, period)) in rules.Index())
-        {
-            var key = (backup.Series, amongCompleteBackups, rule);
-            if (!_claimedPeriods.TryGetValue(key, out var taken))
-                _claimedPeriods[key] = taken = [];
-            if (taken.Count >= limit)
-                continue;
-            if (taken.Add(period))
-                hasClaimed = true;
-        }
 
-        return hasClaimed;
+        // For the rule of the last N backups, each backup is a period of its own.
+        var isAmongLast = TryClaim(Rule.Last, policy.Last, period: _backupsSeen);
+        var hasClaimedDay = TryClaim(Rule.Daily, policy.Daily, period: day.DayNumber);
+        var hasClaimedWeek = TryClaim(Rule.Weekly, policy.Weekly, period: day.DayNumber / 7);
+        var hasClaimedMonth = TryClaim(Rule.Monthly, policy.Monthly, period: (day.Year * 12) + day.Month);
+        return isAmongLast || hasClaimedDay || hasClaimedWeek || hasClaimedMonth;
+
+        // A claim fails if the rule's limit is reached, or a newer backup has claimed the same period.
+        bool TryClaim(Rule rule, int limit, long period)
+        {
+            var scope = new RuleScope(rule, backup.Series, amongCompleteBackups);
+            if (!_claimedPeriods.TryGetValue(scope, out var claimed))
+                _claimedPeriods[scope] = claimed = [];
+            return claimed.Count < limit && claimed.Add(period);
+        }
     }
+
+    /// <summary>A rule as applied to one series: to all its backups, or only to the complete ones.</summary>
+    private readonly record struct RuleScope(Rule Rule, Series Series, bool AmongCompleteBackups);
 }

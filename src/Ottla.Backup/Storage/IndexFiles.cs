@@ -8,9 +8,9 @@ namespace Ottla.Backup.Storage;
 /// rebuilds it when it is read. Thread-safe.
 /// </summary>
 /// <remarks>
-/// An <see cref="IndexPart"/> identifies one stored delta. A manifest's index is the chain of parts that, applied in
-/// order to an empty text, gives the manifest. All later backups of the chain depend on a part, so each part is stored
-/// in two copies.
+/// Each stored delta is a part (<see cref="IndexPart"/>). A manifest's chain is the list of parts that, applied in
+/// order to an empty text, gives the manifest. The backup stores that list, called its index, in place of the manifest.
+/// All later backups of the chain depend on a part, so each part is stored in two copies.
 /// </remarks>
 internal sealed class IndexFiles(BackupStore store)
 {
