@@ -16,11 +16,15 @@ public readonly record struct MoveProgress(int Completed, int Total, long Copied
 /// Kafka's admin API.
 /// </summary>
 /// <remarks>
+/// <para>
 /// It keeps no state outside of the cluster. If its process ends, the current batch continues with its throttle, and
-/// the next executor finishes it with <see cref="Resume"/> and removes the throttle. One caller at a time; a failed
-/// request throws <see cref="BrokerException"/>.
+/// the next executor finishes it with <see cref="Resume"/> and removes the throttle.
+/// </para>
+/// <para>
 /// Executors and the controller's automatic balancer mark their entries in a topic's throttled replicas config. That
 /// mark (<c>IsThrottledByBalancer</c>) distinguishes their moves from an operator's reassignments.
+/// </para>
+/// <para>One caller at a time. A failed request throws <see cref="BrokerException"/>.</para>
 /// </remarks>
 public sealed class PlanExecutor
 {
