@@ -50,12 +50,16 @@ internal sealed class RequiredMoves(Assignment assignment)
             return null;
         if (replicas.Length > assignment.OpenNodes.Length)
             return BlockReason.ReplicationFactor;
-        // If only some nodes have a rack, choose by load alone, unless that would reduce the number of racks.
+
+        // Prefer other racks if every node has a rack. If only some have one, choose by load alone, unless that would
+        // reduce the partition's number of racks.
+        var racksBefore = assignment.CountRacks(replicas);
         var target = ReplaceDrainingNodes(partition, prefersOtherRacks: assignment.AreRacksComplete);
-        if (!assignment.AreRacksComplete && assignment.CountRacks(target) < assignment.CountRacks(replicas))
+        if (!assignment.AreRacksComplete && assignment.CountRacks(target) < racksBefore)
             target = ReplaceDrainingNodes(partition, prefersOtherRacks: true);
-        if (assignment.CountRacks(target) < assignment.CountRacks(replicas))
+        if (assignment.CountRacks(target) < racksBefore)
             return BlockReason.RackSpread;
+
         for (var slot = 0; slot < target.Length; slot++)
         {
             if (replicas[slot] != target[slot])
