@@ -79,6 +79,11 @@ internal sealed class Envelope(Func<Offset> committedEnd, NodeAuthorizer? author
         };
     }
 
+    /// <summary>
+    /// Parses the inner request and starts its handler. Returns the error for the envelope if the request cannot be
+    /// started. The out parameters are valid only with NONE.
+    /// </summary>
+    /// <exception cref="MalformedMessageException">The inner request cannot be parsed.</exception>
     private ErrorCode StartInnerRequest(
         ReadOnlyMemory<byte> data,
         ReadOnlyMemory<byte> principal,

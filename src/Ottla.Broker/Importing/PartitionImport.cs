@@ -53,12 +53,15 @@ internal sealed class PartitionImport(Partition partition, string owner, TimePro
                 $"The log ends at offset {logEndOffset}, although {chunk.From} had been imported. Run the command again."
             );
         var plan = new ImportPlan(logEndOffset);
-        // The source no longer has the offsets below firstAvailable, because they are below its log start or were lost.
-        // The log skips them.
+
+        // The source no longer has the offsets below its log start (`Start`), nor those that it has lost (up to
+        // `LostUpTo`). If this log ends at 100 and the source's first available offset is 150, it skips 100 to 149.
         var firstToCopy = ImportBatches.FirstOffsetToCopy(chunk.Batches.Span, chunk.Start);
         var firstAvailable = Offset.Max(firstToCopy, chunk.LostUpTo);
         if (firstAvailable > logEndOffset)
             plan.SkipLostRecordsTo(firstAvailable, OpenTransactions(), NowMs);
+
+        // Copy the batches. If they end before the chunk's `End`, empty batches fill the remaining offsets.
         plan.Add(MemoryMarshal.AsMemory(chunk.Batches));
         plan.PadTo(chunk.End, sourceEpoch);
         return AppendPlan(plan, logEndOffset, AppendOrigin.Import, out committed);

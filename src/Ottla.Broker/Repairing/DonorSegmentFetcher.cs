@@ -15,10 +15,14 @@ namespace Ottla.Broker.Repairing;
 /// copy takes several attempts. A blocked attempt returns an obstacle, which is the reason to show to the operator.
 /// </para>
 /// <para>
-/// The copy must begin again if the donor's compaction removes a tombstone or transaction marker meanwhile. For
-/// example, the copy already holds a key's value at offset 10, and the donor removes the key's tombstone at offset 90
-/// before it is fetched. The finished copy would bring the deleted key back. To detect that, each reply has a removal
-/// notice: the offset up to which the donor has removed such records, and a version that changes with each removal.
+/// The copy must begin again if the donor's compaction removes a tombstone or transaction marker that is not fetched
+/// yet. For example, the copy already holds a key's value at offset 10, and the donor removes the key's tombstone at
+/// offset 90 while the copy is at 50. The finished copy would bring the deleted key back.
+/// </para>
+/// <para>
+/// To detect that, each reply has a removal notice: the offset below which the donor has removed such records, and a
+/// version that changes with each removal. The copy is outdated if a notice differs from the first one, and its offset
+/// is beyond the fetch offset.
 /// </para>
 /// </remarks>
 internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch copy, int donor)
@@ -65,9 +69,10 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
         }
 
         IsFinished = true;
-        var removedUpTo = _firstRemovalNotice?.RemovedBelowOffset.Value ?? 0;
+        // The new segments lack the tombstones and markers that the donor had removed before the copy began.
+        var tombstonesRemovedUpTo = _firstRemovalNotice?.RemovedBelowOffset.Value ?? 0;
         await context
-            .DiskLoop.Call(() => copy.Finish($"broker {donor}", removedUpTo, context.Cleaner))
+            .DiskLoop.Call(() => copy.Finish($"broker {donor}", tombstonesRemovedUpTo, context.Cleaner))
             .ConfigureAwait(false);
         return RepairResult.AttemptFinished;
     }
@@ -86,16 +91,17 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
             return ReplyOutcome.Unusable;
 
         _firstRemovalNotice ??= reply.RemovalNotice;
-        if (HasDonorRemovedTombstonesSinceFirstFetch(reply.RemovalNotice, offset))
+        if (MayHaveLostUnfetchedTombstones(reply.RemovalNotice, offset))
             return ReplyOutcome.CopyOutdated;
 
         var hasSpace = await context.DiskLoop.Call(() => copy.HasSpace(reply.Records.Length)).ConfigureAwait(false);
         if (!hasSpace)
             return ReplyOutcome.NoSpace;
 
-        // Two replicas share their history if both are in sync and the copied offsets are committed. Their records are
-        // then known to match.
-        var records = reply.AsRecords(context.SharesHistory(donor, copy.EndOffset));
+        // If both replicas are in sync and the copied offsets are committed, the donor cannot have diverged. Its
+        // batches are then accepted even if the local leader epoch cache, which may be damaged too, disagrees.
+        var sharesHistory = context.SharesHistory(donor, copy.EndOffset);
+        var records = reply.AsRecords(sharesHistory);
         var isAppended = await context.DiskLoop.Call(() => copy.AppendFromDonor(records)).ConfigureAwait(false);
         if (isAppended)
             return ReplyOutcome.Appended;
@@ -134,15 +140,15 @@ internal sealed class DonorSegmentFetcher(RepairContext context, SegmentRefetch 
     }
 
     /// <summary>
-    /// Whether the donor has removed tombstones or markers that the copy may still need. Removals below the offset do
-    /// not matter, because those records are already copied.
+    /// Whether the donor may have removed tombstones or markers from the fetch offset on, since the copy began.
     /// </summary>
-    private bool HasDonorRemovedTombstonesSinceFirstFetch(TombstoneRemovalNotice removals, long offset)
+    private bool MayHaveLostUnfetchedTombstones(TombstoneRemovalNotice notice, long fetchOffset)
     {
-        if (removals.RemovedBelowOffset.Value <= offset)
+        // The offsets below the fetch offset were copied together with their tombstones.
+        if (notice.RemovedBelowOffset.Value <= fetchOffset)
             return false;
         var first = _firstRemovalNotice!.Value;
-        return removals.RemovedBelowOffset != first.RemovedBelowOffset || removals.Version != first.Version;
+        return notice.RemovedBelowOffset != first.RemovedBelowOffset || notice.Version != first.Version;
     }
 
     /// <summary>

@@ -20,9 +20,13 @@ internal readonly record struct FollowerFetch(
 
 /// <summary>What the leader knows of one follower, from its fetches alone.</summary>
 /// <remarks>
-/// Owned by <see cref="InSyncReplicas"/>, and guarded by its owner's lock. Times are monotonic, in ms. A leadership
-/// check is a numbered round in which the leader proves that it still leads, by waiting for a new fetch from each ISR
-/// member.
+/// <para>Owned by <see cref="InSyncReplicas"/>, and guarded by its owner's lock. Times are monotonic, in ms.</para>
+/// <para>
+/// A leadership check is a numbered round in which the leader proves that it still leads, by waiting for a fetch that
+/// each ISR member has sent after the check began. The first fetch that arrives proves nothing, because the follower
+/// may have sent it earlier. The follower sends the next fetch only after the response to that one, so the second fetch
+/// confirms the check.
+/// </para>
 /// </remarks>
 internal sealed class FollowerState(int broker, long lastCaughtUpMs)
 {
@@ -124,12 +128,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
             CheckPendingSinceMs = nowMs;
     }
 
-    /// <summary>Records a fetch for the leadership checks.</summary>
-    /// <remarks>
-    /// The first fetch that arrives after a check has begun proves nothing, because the follower may have sent it
-    /// earlier. The follower sends the next fetch only after the response to that one, so the second fetch confirms the
-    /// check.
-    /// </remarks>
+    /// <summary>Records a fetch, which confirms the check that had begun when the previous fetch arrived.</summary>
     /// <param name="check">The number of the latest check.</param>
     public void RecordFetchDuringCheck(long check, long nowMs)
     {

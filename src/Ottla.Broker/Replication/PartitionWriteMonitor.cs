@@ -10,6 +10,10 @@ namespace Ottla.Broker.Replication;
 /// other clients too. After a stall, the log counts as slow, and its work moves to the disk threads of its log
 /// directory. Any thread.
 /// </summary>
+/// <remarks>
+/// Every change to a log holds its writer lock. That lock belongs to the <see cref="HostedLog"/>, the partition's log
+/// on this node, which stays the same object when the log moves to another directory.
+/// </remarks>
 internal sealed class PartitionWriteMonitor(Partition partition, ReplicaContext context)
 {
     private EventLoop? _diskLoop;

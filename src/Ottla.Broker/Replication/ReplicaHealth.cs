@@ -117,8 +117,9 @@ internal sealed class ReplicaHealth(
         if (partition.Registration is not { } registration)
             return;
 
-        // A follower's latency counts only if the ISR could do without it, and this leader is not the cause. The bytes
-        // always count. IsrFloor is min.insync.replicas, but at least 2.
+        // A slow follower can be removed from the ISR, which must keep IsrFloor members: min.insync.replicas, but at
+        // least 2. So its latency counts only if the partition has more replicas than that, and this leader is not the
+        // cause of the delay. The bytes always count.
         var canShrink = isrState.ReplicaCount > partition.Leader.IsrFloor;
         foreach (var (broker, sample) in isrState.TakeFetchSamples(nowMs))
         {

@@ -8,14 +8,18 @@ namespace Ottla.Broker.Cluster.Health;
 /// </summary>
 /// <remarks>
 /// This happens when its disk hangs. The controller then moves the broker's leaderships away, but the broker cannot
-/// read that from its metadata log. The broker reacts in up to three steps:
+/// read that from its metadata log. In each tick, <see cref="ObserveProgress"/> runs first, and then
+/// <see cref="UpdateStallAndSearch"/>. The broker reacts in up to three steps:
 /// <list type="number">
-/// <item>After 0.5 s, the metadata is stalled. The broker requests the new leaders in its heartbeat responses.</item>
 /// <item>
-/// If the metadata log is blocked for 1.5 s, the broker could miss a new active controller too. While its heartbeats
-/// get no response, it searches for that controller by trying each one in turn.
+/// Stalled: a log directory is faulty, and for 0.5 s a call on the metadata log has been blocked or committed metadata
+/// has not been applied. The broker requests the new leaders in its heartbeat responses.
 /// </item>
-/// <item>After a stall of 15 s, the metadata is stale. The broker makes clients use other brokers.</item>
+/// <item>
+/// Searching: the metadata log is blocked for 1.5 s, so the broker could miss a new active controller too. While its
+/// heartbeats get no response, it searches for that controller by trying each one in turn.
+/// </item>
+/// <item>Stale: the stall has lasted 15 s. The broker makes clients use other brokers.</item>
 /// </list>
 /// </remarks>
 internal sealed class MetadataStallDetector
@@ -45,12 +49,14 @@ internal sealed class MetadataStallDetector
     /// <summary>The last time at which the broker applied metadata or had none to apply.</summary>
     private long _lastProgressMs;
 
+    /// <summary>When the current stall began. Meaningless without a stall.</summary>
+    private long _stalledSinceMs;
+
     /// <summary>
     /// When the wait for the current controller began. Each response restarts it, so the search stays with a controller
     /// that responds.
     /// </summary>
     private long _attemptStartedMs;
-    private long _stalledSinceMs;
     private bool _isSearching;
 
     /// <summary>
@@ -58,12 +64,14 @@ internal sealed class MetadataStallDetector
     /// </summary>
     public Offset? NeedsLeadersAfterOffset { get; private set; }
 
+    private bool IsStalled => NeedsLeadersAfterOffset is not null;
+
     /// <summary>Whether clients should get their metadata from other brokers.</summary>
     /// <param name="isFencedByKafka">
     /// Whether the broker requested fencing from an Apache Kafka controller, which does not send the new leaders.
     /// </param>
     public bool IsStale(bool isFencedByKafka, long now) =>
-        NeedsLeadersAfterOffset is not null && (isFencedByKafka || now - _stalledSinceMs >= StaleAfterMs);
+        IsStalled && (isFencedByKafka || now - _stalledSinceMs >= StaleAfterMs);
 
     public void OnControllerResponse(LeaderUpdate? update, long now)
     {
@@ -91,23 +99,28 @@ internal sealed class MetadataStallDetector
     /// Whether a log directory is faulty. If none is, the broker has lost no leaderships and can wait for its metadata
     /// log.
     /// </param>
-    public HealthAction? Observe(HealthSamples samples, bool hasSickDisk, long now)
+    public HealthAction? UpdateStallAndSearch(HealthSamples samples, bool hasSickDisk, long now)
     {
-        // A stall has two forms: a call on the metadata log is blocked, or committed metadata is not being applied.
         var logBlockedMs = Math.Max(samples.MetadataLog.PendingMs, samples.MetadataCall.AgeMs);
         var applyBlockedMs = now - _lastProgressMs;
-        var isStalled = hasSickDisk && Math.Max(logBlockedMs, applyBlockedMs) >= StalledAfterMs;
-        var wasStalled = NeedsLeadersAfterOffset is not null;
-        // Until a stall begins, both timestamps follow the current time. During a stall, they start from its beginning.
-        if (!wasStalled)
+        var isStalledNow = hasSickDisk && Math.Max(logBlockedMs, applyBlockedMs) >= StalledAfterMs;
+        if (!isStalledNow)
+        {
+            NeedsLeadersAfterOffset = null;
+            return EndSearch();
+        }
+
+        var isNewStall = !IsStalled;
+        if (isNewStall)
         {
             _stalledSinceMs = now;
             _attemptStartedMs = now;
         }
-        NeedsLeadersAfterOffset = isStalled ? Offset.Max(_appliedOffset, _leaderUpdateOffset) : null;
+
+        NeedsLeadersAfterOffset = Offset.Max(_appliedOffset, _leaderUpdateOffset);
 
         // While the metadata log works, the broker still learns of a new active controller and need not search for it.
-        var needsSearch = isStalled && logBlockedMs >= SearchAfterMs;
+        var needsSearch = logBlockedMs >= SearchAfterMs;
         return needsSearch ? TryNextControllerIfDue(now) : EndSearch();
     }
 

@@ -17,6 +17,13 @@ internal sealed class FetchEntry(FetchKey key)
 {
     private const long NotSent = -1;
 
+    private LinkedListNode<FetchEntry>? _activeNode;
+    private volatile bool _hasUnreadChange;
+
+    // The values in the last response, or NotSent before the first response and after an error.
+    private long _sentHighWatermark = NotSent;
+    private long _sentLogStartOffset = NotSent;
+
     public FetchKey Key => key;
 
     /// <summary>
@@ -69,13 +76,6 @@ internal sealed class FetchEntry(FetchKey key)
     /// </summary>
     public ObservedPartitionState StateWhenUpToDate { get; set; }
 
-    private LinkedListNode<FetchEntry>? _activeNode;
-    private volatile bool _hasUnreadChange;
-
-    // The values in the last response, or NotSent before the first response and after an error.
-    private long _sentHighWatermark = NotSent;
-    private long _sentLogStartOffset = NotSent;
-
     /// <summary>Makes the next fetch read the partition, even if the partition has not changed.</summary>
     public void MarkForReread() => StateWhenUpToDate = default;
 
@@ -88,7 +88,8 @@ internal sealed class FetchEntry(FetchKey key)
         FollowerLogStartOffset = new(requested.LogStartOffset);
         MaxBytes = requested.PartitionMaxBytes;
         FollowerHighWatermark = new(requested.HighWatermark);
-        // Trust the high watermark that the follower reports, because it may never have processed the last response.
+        // If the follower reports a lower high watermark than it was sent, it never processed that response. Count only
+        // the reported value as sent, so that the higher one is sent again.
         if (requested.HighWatermark != long.MaxValue)
             _sentHighWatermark = Math.Min(_sentHighWatermark, requested.HighWatermark);
     }

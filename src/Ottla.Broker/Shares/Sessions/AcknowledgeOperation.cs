@@ -59,7 +59,8 @@ internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSetti
 
         if (pendingWrites is not null)
         {
-            // The records are already available in memory, so other fetches need not wait for the write.
+            // This request must wait for the write before it acquires anything. The records are already available in
+            // memory, so wake the other fetches now, and not only when the handler does it.
             WakeWaiters();
             foreach (var (partition, stored) in pendingWrites)
                 partition.Error = await stored.ConfigureAwait(false);
@@ -72,8 +73,9 @@ internal sealed class AcknowledgeOperation(ShareSession session, ShareGroupSetti
     }
 
     /// <summary>
-    /// Wakes the fetches that wait for the records that these acknowledgements have made available. A ShareFetch calls
-    /// this after it has acquired its own records, so that no other fetch is woken for records that are already taken.
+    /// Wakes the fetches that wait for the records that these acknowledgements have made available. The handler calls
+    /// this after <see cref="ApplyAndStore"/>. A ShareFetch first acquires its own records, so that no other fetch is
+    /// woken for records that are already taken.
     /// </summary>
     public void WakeWaiters()
     {

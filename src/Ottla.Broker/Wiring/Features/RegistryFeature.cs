@@ -31,7 +31,7 @@ internal sealed partial class RegistryFeature(
 
     /// <summary>
     /// The clock for the registry's timeouts. A test can make the host's main clock jump, which must not time out
-    /// requests, so the separate membership clock is used if there is one.
+    /// requests. Such a host also has a steady clock, which never jumps.
     /// </summary>
     private TimeProvider Time => node.Host.SteadyClock ?? node.Host.Time;
 
