@@ -56,13 +56,10 @@ internal sealed record ImportRequest(ImportStep Step, string Owner, int TimeoutM
         for (var left = reader.ReadArrayLength(flexible: true, ChunkBytesMin); left > 0; left--)
         {
             var partition = new TopicPartition(reader.ReadString(flexible: true), reader.ReadInt32());
-            var fromOffset = new Offset(reader.ReadInt64());
+            var lastSeenLogEnd = new Offset(reader.ReadInt64());
             var batches = reader.ReadBytes(flexible: true);
-
-            // A chunk has four offsets. From is the log end offset that the sender last saw. Start is the log start
-            // offset to set. LostUpTo ends a range of lost records. End is the minimum log end offset after the append.
             chunks.Add(
-                new ImportChunk(partition, fromOffset, batches)
+                new ImportChunk(partition, From: lastSeenLogEnd, batches)
                 {
                     Start = new(reader.ReadInt64()),
                     LostUpTo = new(reader.ReadInt64()),

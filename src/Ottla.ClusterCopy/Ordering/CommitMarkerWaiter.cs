@@ -10,10 +10,17 @@ namespace Ottla.ClusterCopy.Ordering;
 /// chooses the end offsets to copy.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A transaction's markers reach its partitions at different times, so its consumer offsets can be visible while an
 /// output partition still lacks the commit marker. A copy that ended before that marker would abort the output but keep
-/// the offsets, so the input would never be processed again. A partition is unstable while its last stable offset is
-/// below the high watermark that was read at the start of the wait.
+/// the offsets, so the input would never be processed again.
+/// </para>
+/// <para>
+/// A transaction is open in a partition until its marker is written there. The partition is unstable while its last
+/// stable offset is below the high watermark that was read at the start of the wait. Each poll finds the unstable
+/// partitions, and stops waiting for those whose open transactions are all in the coordinator's state Ongoing. Such a
+/// transaction has committed nothing, so a long one need not delay the copy.
+/// </para>
 /// </remarks>
 internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
 {
@@ -47,10 +54,6 @@ internal sealed class CommitMarkerWaiter(PartitionOffsets offsets)
     }
 
     /// <summary>Returns the unstable partitions in which a transaction may be committing.</summary>
-    /// <remarks>
-    /// A transaction is open in a partition until its marker is written there. It is ongoing while its coordinator has
-    /// it in the state Ongoing. An ongoing transaction has committed nothing, so a long one need not delay the copy.
-    /// </remarks>
     private async Task<List<TopicPartition>> FindPossiblyCommitting(
         List<TopicPartition> unstable,
         Dictionary<TopicPartition, long> initialHighWatermarks

@@ -74,9 +74,7 @@ internal sealed record ExportedSchema(string Subject, int Version, int Id, bool 
                 path.Push(root);
             while (path.TryPeek(out var version))
             {
-                var nextReference = version.References().FirstOrDefault(unvisited.ContainsKey);
-                // If every reference was visited, nextReference is the default value, which is not a key.
-                if (unvisited.Remove(nextReference, out var referenced))
+                if (TakeUnvisitedReferenceOf(version) is { } referenced)
                     path.Push(referenced);
                 else
                     ordered.Add(path.Pop());
@@ -84,6 +82,17 @@ internal sealed record ExportedSchema(string Subject, int Version, int Id, bool 
         }
 
         return ordered;
+
+        ExportedSchema? TakeUnvisitedReferenceOf(ExportedSchema version)
+        {
+            foreach (var reference in version.References())
+            {
+                if (unvisited.Remove(reference, out var referenced))
+                    return referenced;
+            }
+
+            return null;
+        }
     }
 
     public IEnumerable<SubjectVersion> References() =>
