@@ -89,7 +89,8 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         AreGroupsMissing: true
     );
 
-    // Requests that may outlast a sample. Only the sampler uses them.
+    // A slow request keeps running across samples, and a new one starts only after it has ended. Only the sampler uses
+    // these fields.
     private Task<int> _controllerRequest = Task.FromResult(-1);
     private Task<GroupWithPositions[]>? _groupsRequest;
 
@@ -309,7 +310,6 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
     /// </summary>
     private async Task<GroupWithPositions[]?> ReadGroupPositions()
     {
-        // A slow request keeps running across samples, and a new one starts only after it has ended.
         var previousResult = _groupsRequest is { IsCompletedSuccessfully: true }
             ? await _groupsRequest.ConfigureAwait(false)
             : null;
@@ -340,7 +340,6 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         // Without a quorum, the broker would hold the request, which blocks the shared connection.
         if (outageMonitor.Outage is not null)
             return -1;
-        // A slow request keeps running across samples, and a new one starts only after it has ended.
         if (_controllerRequest.IsCompleted)
             _controllerRequest = cluster.FindActiveController(metadata, CancellationToken.None);
         await Task.WhenAny(_controllerRequest, Task.Delay(OptionalDataTimeout, cluster.Time)).ConfigureAwait(false);

@@ -9,9 +9,16 @@ namespace Ottla.Console.Records;
 /// match the filter to the browser's page or into an export file, together with progress reports.
 /// </summary>
 /// <remarks>
-/// A <see cref="SortKey"/> orders records across partitions by their sort time: the timestamp, adjusted so that it
-/// never decreases within a partition. For example, the timestamps 10, 30, 20 get the sort times 10, 30, 30, so the
-/// records stay in offset order.
+/// <para>
+/// The caller runs one of four searches: <see cref="FindFirst"/>, <see cref="FindOldest"/>, <see cref="Follow"/> or
+/// <see cref="FindNewest"/>. Each passes its own record handler to <see cref="Scan"/>, which polls the consumer and
+/// reports the progress.
+/// </para>
+/// <para>
+/// The searches for the oldest and the newest records compare records of different partitions by their
+/// <see cref="SortKey"/>. Its sort time is the timestamp, adjusted so that it never decreases within a partition. For
+/// example, the timestamps 10, 30, 20 get the sort times 10, 30, 30, so the records stay in offset order.
+/// </para>
 /// </remarks>
 internal sealed class RecordSearch(
     Consumer consumer,
@@ -86,13 +93,15 @@ internal sealed class RecordSearch(
             Comparer<SortKey>.Create(static (a, b) => SortKey.Order.Compare(b, a))
         );
         var lastSortTimes = new Dictionary<int, long>();
+
         await Scan(
                 range.Partitions,
                 isLive: false,
                 async record =>
                 {
                     var key = SortKey.Next(record, lastSortTimes, NoSortTimeLimit);
-                    if (oldest.Count == limit && SortKey.Order.Compare(key, oldest.Peek()) > 0)
+                    var isNewerThanAllKept = oldest.Count == limit && SortKey.Order.Compare(key, oldest.Peek()) > 0;
+                    if (isNewerThanAllKept)
                     {
                         // Sort keys only grow within a partition, so none of its later records can be among the oldest.
                         _partitionsFinishedEarly.Add(new TopicPartition(record.Topic, record.Partition));
@@ -108,33 +117,6 @@ internal sealed class RecordSearch(
                 cancellation
             )
             .ConfigureAwait(false);
-        await ReportProgress(isDone: true).ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Writes the newest matches by timestamp. Their offsets are unknown and a consumer can only read forward, so this
-    /// scans growing windows of offsets, starting at the end. For example, with a limit of 50 it scans the last 50
-    /// offsets of each partition, then the 200 before them, then 800, until it has enough matches.
-    /// </summary>
-    /// <remarks>
-    /// An export may get more than the limit, because its complete records are too large to buffer until a window ends.
-    /// </remarks>
-    public async Task FindNewest(int limit, CancellationToken cancellation)
-    {
-        var newest = new NewestMatches(limit);
-        var windowMaxPerPartition = SearchRange.ResultsMax / Math.Max(1, range.Partitions.Count);
-        var windowLength = Math.Max(1L, Math.Min(limit, windowMaxPerPartition));
-        for (var remaining = range.Partitions; remaining.Count > 0; windowLength *= WindowGrowthFactor)
-        {
-            var window = remaining.ToDictionary(
-                partitionRange => partitionRange.Key,
-                partitionRange => LastOffsetsOf(partitionRange.Value, windowLength)
-            );
-            await ScanWindow(window, newest, limit, cancellation).ConfigureAwait(false);
-
-            remaining = RangesBeforeWindow(remaining, window, newest);
-        }
-
         await ReportProgress(isDone: true).ConfigureAwait(false);
     }
 
@@ -161,6 +143,35 @@ internal sealed class RecordSearch(
                 cancellation
             )
             .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Writes the newest matches by timestamp. Their offsets are unknown and a consumer can only read forward, so this
+    /// scans growing windows of offsets, starting at the end. For example, with a limit of 50 it scans the last 50
+    /// offsets of each partition, then the 200 before them, then 800, until it has enough matches.
+    /// </summary>
+    /// <remarks>
+    /// An export may get more than the limit, because its complete records are too large to buffer until a window ends.
+    /// </remarks>
+    public async Task FindNewest(int limit, CancellationToken cancellation)
+    {
+        var newest = new NewestMatches(limit);
+        var windowMaxPerPartition = SearchRange.ResultsMax / Math.Max(1, range.Partitions.Count);
+        var windowLength = Math.Max(1L, Math.Min(limit, windowMaxPerPartition));
+        var remaining = range.Partitions;
+        while (remaining.Count > 0)
+        {
+            var window = remaining.ToDictionary(
+                partitionRange => partitionRange.Key,
+                partitionRange => LastOffsetsOf(partitionRange.Value, windowLength)
+            );
+            await ScanWindow(window, newest, limit, cancellation).ConfigureAwait(false);
+
+            remaining = RangesBeforeWindow(remaining, window, newest);
+            windowLength *= WindowGrowthFactor;
+        }
+
+        await ReportProgress(isDone: true).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -379,8 +390,9 @@ internal sealed class RecordSearch(
         public void SetOldestScanned(int partition, SortKey key) => _oldestScanned[partition] = key;
 
         /// <summary>
-        /// Caps sort times at that of the first record of the previous window, which has higher offsets. That keeps the
-        /// partition's records in offset order across windows.
+        /// The highest sort time for the partition's records in the current window. If the previous window, which has
+        /// higher offsets, began with the sort time 30, a timestamp of 40 now counts as 30. That keeps the partition's
+        /// records in offset order across windows.
         /// </summary>
         public long SortTimeMax(int partition) =>
             _oldestScanned.TryGetValue(partition, out var key) ? key.Time : NoSortTimeLimit;

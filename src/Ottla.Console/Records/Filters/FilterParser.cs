@@ -19,9 +19,9 @@ namespace Ottla.Console.Records.Filters;
 /// literal may contain spaces, quotes and operators (`New York`, `"id":7`). Such a literal ends at the next `and` or
 /// `or`, or at the end of its group.
 /// <para>
-/// The Parse methods consume text, and return a predicate for what they have read. The methods that take a position,
-/// most of which end in "At", only look ahead. Much of that lookahead finds likely mistakes, so that they give an error
-/// instead of a search that silently matches nothing.
+/// The Parse methods consume text, and return a predicate for what they have read. They look ahead with a
+/// <see cref="FilterScanner"/>. The Reject and Validate methods are not part of the grammar: they find likely mistakes,
+/// so that those give an error instead of a search that silently matches nothing.
 /// </para>
 /// </remarks>
 internal sealed class FilterParser(string text)
@@ -31,9 +31,7 @@ internal sealed class FilterParser(string text)
 
     private const string QuoteHint = "To search for this as text, put it in quotes";
 
-    /// <summary>The longer symbols come first, because the first match wins. `~` means "contains".</summary>
-    private static readonly string[] _operators = ["!=", "<>", ">=", "<=", "==", "!~", "=", ">", "<", "~"];
-
+    private readonly FilterScanner _scanner = new(text);
     private int _position;
     private int _openGroups;
 
@@ -66,13 +64,13 @@ internal sealed class FilterParser(string text)
 
     private Predicate<ConsumedRecord> ParseCondition(int depth)
     {
-        _position = NextNonSpace(_position);
+        _position = _scanner.NextNonSpace(_position);
         var start = _position;
         if (depth > DepthMax)
             throw Error(start, $"conditions can be nested at most {DepthMax} levels deep");
-        if (IsConditionEndAt(start))
+        if (_scanner.IsConditionEndAt(start))
             throw Error(start, "expected a condition, such as key = paris");
-        var negationLength = NegationLength(start);
+        var negationLength = _scanner.NegationLength(start);
         if (negationLength > 0)
         {
             _position += negationLength;
@@ -82,21 +80,21 @@ internal sealed class FilterParser(string text)
 
         if (text[start] == '(')
             return ParseGroup(depth);
-        if (FieldAt(start) is not { } field)
+        if (_scanner.FieldAt(start) is not { } field)
             return ParseSearchText();
-        if (OperatorAt(field.End) is { } op)
+        if (_scanner.OperatorAt(field.End) is { } op)
             return ParseComparison(field, op);
         return ParseFieldWithoutOperator(field, start);
     }
 
-    private Predicate<ConsumedRecord> ParseFieldWithoutOperator(Field field, int start)
+    private Predicate<ConsumedRecord> ParseFieldWithoutOperator(FilterField field, int start)
     {
         if (HasUnknownOperator(field, start))
         {
             // Point at the word that should have been the operator, such as `is` in `value.city is Paris`.
             var space = text.IndexOf(' ', start, field.End - start);
             throw Error(
-                space < 0 ? field.End : NextNonSpace(space),
+                space < 0 ? field.End : _scanner.NextNonSpace(space),
                 $"expected one of the operators = != > >= < <= ~. {QuoteHint}"
             );
         }
@@ -116,18 +114,19 @@ internal sealed class FilterParser(string text)
     /// <summary>
     /// Whether a field without a known operator looks like a mistyped comparison rather than text to search for.
     /// </summary>
-    private bool HasUnknownOperator(Field field, int start)
+    private bool HasUnknownOperator(FilterField field, int start)
     {
         // A bare name such as `key` may begin ordinary text, so only SQL's LIKE and IN (...) count.
         if (field.Path.Length == 0)
         {
-            if (IsWordAt(field.End, "like"))
+            if (_scanner.IsWordAt(field.End, "like"))
                 return true;
-            return IsWordAt(field.End, "in") && CharAt(NextNonSpace(field.End + "in".Length)) == '(';
+            return _scanner.IsWordAt(field.End, "in")
+                && _scanner.CharAt(_scanner.NextNonSpace(field.End + "in".Length)) == '(';
         }
 
         // After a path, any further text in the same condition was meant as an operator.
-        if (!IsConditionEndAt(field.End))
+        if (!_scanner.IsConditionEndAt(field.End))
             return true;
 
         // Names may contain spaces, so `value.city is Paris` has been read as one field.
@@ -162,12 +161,12 @@ internal sealed class FilterParser(string text)
     private void RejectComparisonWithUnknownField()
     {
         var nameEnd = _position;
-        while (char.IsLetterOrDigit(CharAt(nameEnd)) || CharAt(nameEnd) is '.' or '_' or '-')
+        while (char.IsLetterOrDigit(_scanner.CharAt(nameEnd)) || _scanner.CharAt(nameEnd) is '.' or '_' or '-')
             nameEnd++;
-        var operatorAt = NextNonSpace(nameEnd);
-        if (OperatorSymbolAt(operatorAt) is not { } op)
+        var operatorAt = _scanner.NextNonSpace(nameEnd);
+        if (_scanner.OperatorSymbolAt(operatorAt) is not { } op)
             return;
-        if (!char.IsWhiteSpace(CharAt(operatorAt + op.Length)))
+        if (!char.IsWhiteSpace(_scanner.CharAt(operatorAt + op.Length)))
             return;
 
         var problem =
@@ -178,7 +177,7 @@ internal sealed class FilterParser(string text)
         );
     }
 
-    private Predicate<ConsumedRecord> ParseComparison(Field field, string op)
+    private Predicate<ConsumedRecord> ParseComparison(FilterField field, string op)
     {
         var isNumeric = field.Name is "offset" or "partition" or "timestamp";
         if (field.Name == "headers" && field.Path.Length == 0)
@@ -188,7 +187,7 @@ internal sealed class FilterParser(string text)
         if (Array.IndexOf(field.Path, "") >= 0)
             throw Error(field.End, "expected a field name after each '.'");
         var afterOperator = field.End + op.Length;
-        _position = NextNonSpace(afterOperator);
+        _position = _scanner.NextNonSpace(afterOperator);
         var start = _position;
         ValidateOperandStart(field, op, start);
         var (operand, isQuoted) = ParseLiteral(isOperand: true);
@@ -225,7 +224,7 @@ internal sealed class FilterParser(string text)
     /// <summary>
     /// Returns a number unchanged, and converts a time to Unix milliseconds if the field is the timestamp.
     /// </summary>
-    private static string ToNumericOperand(Field field, string operand, int start)
+    private static string ToNumericOperand(FilterField field, string operand, int start)
     {
         if (ExactNumber.Parse(operand) is not null)
             return operand;
@@ -241,30 +240,26 @@ internal sealed class FilterParser(string text)
     /// <summary>
     /// Throws unless a value begins at <paramref name="start"/>, the first non-space after the operator.
     /// </summary>
-    private void ValidateOperandStart(Field field, string op, int start)
+    private void ValidateOperandStart(FilterField field, string op, int start)
     {
         // Two symbols in a row, such as `=>` or `= = 1`, are a mistyped operator. In `= <a>`, the second one begins the
         // value.
         var touchesOperator = start == field.End + op.Length;
-        if (
-            OperatorSymbolAt(start) is { } second
-            && (touchesOperator || char.IsWhiteSpace(CharAt(start + second.Length)))
-        )
-            throw Error(
-                field.End,
-                $"unknown operator '{text[field.End..(start + second.Length)]}'. Use = != > >= < <= or ~"
-            );
+        if (_scanner.OperatorSymbolAt(start) is { } second)
+        {
+            var secondEnd = start + second.Length;
+            if (touchesOperator || char.IsWhiteSpace(_scanner.CharAt(secondEnd)))
+                throw Error(field.End, $"unknown operator '{text[field.End..secondEnd]}'. Use = != > >= < <= or ~");
+        }
 
         // A keyword with nothing after it is a value: value.state = OR.
-        var isKeywordValue = IsLastWordOfCondition(start, "or") || IsLastWordOfCondition(start, "and");
-        if (IsConditionEndAt(start) && !isKeywordValue)
+        var isKeywordValue =
+            _scanner.IsLastWordOfCondition(start, "or") || _scanner.IsLastWordOfCondition(start, "and");
+        if (_scanner.IsConditionEndAt(start) && !isKeywordValue)
             throw Error(start, $"expected a value after '{op}'");
         if (text[start] is '“' or '‘' or '„')
             throw Error(start, "use straight quotes (\" or '), not typographic ones");
     }
-
-    private bool IsLastWordOfCondition(int at, string word) =>
-        IsWordAt(at, word) && IsConditionEndAt(NextNonSpace(at + word.Length));
 
     /// <param name="isOperand">
     /// True for the right side of a comparison, and false for search text that stands alone.
@@ -274,10 +269,10 @@ internal sealed class FilterParser(string text)
         var start = _position;
         if (text[start] is '"' or '\'')
         {
-            var (content, end) = QuotedAt(start) ?? throw Error(start, "this quote is not closed");
+            var (content, end) = _scanner.QuotedAt(start) ?? throw Error(start, "this quote is not closed");
             // The literal is quoted only if it ends with the closing quote. Otherwise the quotes are part of a longer
             // text, such as "city":"Paris".
-            if (IsConditionEndAt(NextNonSpace(end)) || char.IsWhiteSpace(text[end]))
+            if (_scanner.IsConditionEndAt(_scanner.NextNonSpace(end)) || char.IsWhiteSpace(text[end]))
             {
                 _position = end;
                 return (content, true);
@@ -300,15 +295,15 @@ internal sealed class FilterParser(string text)
         {
             var current = text[_position];
             var startsWord = _position > start && SeparatesWords(text[_position - 1]);
-            if (HasTextAt(_position, "&&") || HasTextAt(_position, "||"))
+            if (_scanner.HasTextAt(_position, "&&") || _scanner.HasTextAt(_position, "||"))
                 break;
-            if (startsWord && (IsWordAt(_position, "and") || IsWordAt(_position, "or")))
+            if (startsWord && (_scanner.IsWordAt(_position, "and") || _scanner.IsWordAt(_position, "or")))
                 break;
 
             if (isOperand && startsWord)
                 RejectMissingLogicalOperator();
 
-            if (current == '"' && QuotedAt(_position) is { } quoted)
+            if (current == '"' && _scanner.QuotedAt(_position) is { } quoted)
             {
                 // Skip to the closing quote.
                 _position = quoted.End - 1;
@@ -338,162 +333,24 @@ internal sealed class FilterParser(string text)
 
     private void RejectMissingLogicalOperator()
     {
-        if (StartsComparison(_position))
+        if (_scanner.StartsComparison(_position))
             throw Error(_position, "expected 'and' or 'or' before this condition");
-        var isDanglingOperator = text[_position] is ('&' or '|') && IsConditionEndAt(NextNonSpace(_position + 1));
+        var isDanglingOperator =
+            text[_position] is ('&' or '|') && _scanner.IsConditionEndAt(_scanner.NextNonSpace(_position + 1));
         if (isDanglingOperator)
             throw Error(_position, "expected '&&' or '||' and another condition");
     }
 
-    /// <summary>
-    /// Returns the content of the quoted text at a position and the index after it, or null if the quote is not closed.
-    /// A backslash escapes the quote or another backslash.
-    /// </summary>
-    private (string Content, int End)? QuotedAt(int start)
-    {
-        var content = new StringBuilder();
-        for (var at = start + 1; at < text.Length; at++)
-        {
-            if (text[at] == text[start])
-                return (content.ToString(), at + 1);
-            if (text[at] == '\\' && (CharAt(at + 1) == text[start] || CharAt(at + 1) == '\\'))
-                at++;
-            content.Append(text[at]);
-        }
-
-        return null;
-    }
-
-    /// <summary>
-    /// Returns the field at a position, such as `value.a.0`, `value.a[0]` or `value['a.b']`, or null if none begins
-    /// there. It does not advance the parser.
-    /// </summary>
-    private Field? FieldAt(int start)
-    {
-        var at = start;
-        while (char.IsLetterOrDigit(CharAt(at)))
-            at++;
-        var name = text[start..at].ToLowerInvariant() switch
-        {
-            "header" => "headers",
-            "time" => "timestamp",
-            var other => other,
-        };
-        if (name is not ("key" or "value" or "headers" or "offset" or "partition" or "timestamp"))
-            return null;
-        List<string> path = [];
-        while (CharAt(at) is '.' or '[')
-        {
-            var isBracket = text[at] == '[';
-            var separatorAt = at;
-            at++;
-            path.Add(ReadPathName(ref at));
-
-            // If the bracket is not closed, the field ends before it.
-            if (isBracket && CharAt(at) != ']')
-                return new Field(name, [.. path], End: separatorAt);
-            if (isBracket)
-                at++;
-        }
-
-        return new Field(name, [.. path], NextNonSpace(at));
-    }
-
-    /// <summary>Reads one quoted or unquoted name of a path, and moves <paramref name="at"/> past it.</summary>
-    private string ReadPathName(ref int at)
-    {
-        if (CharAt(at) is '"' or '\'' && QuotedAt(at) is { } quoted)
-        {
-            at = quoted.End;
-            return quoted.Content;
-        }
-
-        var start = at;
-        while (!IsNameEndAt(at))
-            at++;
-        return text[start..at].Trim();
-    }
-
-    private bool IsNameEndAt(int at)
-    {
-        if (at == text.Length)
-            return true;
-        if (text[at] is '.' or '[' or ']' or '(' or ')' or '=' or '!' or '<' or '>' or '~')
-            return true;
-        if (HasTextAt(at, "&&") || HasTextAt(at, "||"))
-            return true;
-
-        // A name may contain spaces, so a space ends it only before a keyword.
-        return char.IsWhiteSpace(text[at])
-            && (IsWordAt(at + 1, "and") || IsWordAt(at + 1, "or") || IsWordAt(at + 1, "contains"));
-    }
-
-    private string? OperatorSymbolAt(int at) => Array.Find(_operators, op => HasTextAt(at, op));
-
-    private string? OperatorAt(int at) => IsWordAt(at, "contains") ? "contains" : OperatorSymbolAt(at);
-
-    private bool StartsComparison(int at) => FieldAt(at) is { } field && OperatorAt(field.End) is not null;
-
-    /// <summary>
-    /// Returns the length of the `not` or `!` at this position, or 0 if there is no negation. A `!` directly before a
-    /// word is search text (`!important`), unless the word starts a comparison.
-    /// </summary>
-    private int NegationLength(int at)
-    {
-        if (IsWordAt(at, "not"))
-            return "not".Length;
-        if (text[at] != '!')
-            return 0;
-        var isNegation = CharAt(at + 1) is '(' or '"' or '\'' or ' ' || StartsComparison(at + 1);
-        return isNegation ? 1 : 0;
-    }
-
-    private bool IsConditionEndAt(int at) =>
-        at == text.Length
-        || text[at] == ')'
-        || HasTextAt(at, "&&")
-        || HasTextAt(at, "||")
-        || IsWordAt(at, "and")
-        || IsWordAt(at, "or");
-
     private bool TryConsume(string word, string symbol)
     {
-        _position = NextNonSpace(_position);
-        if (IsWordAt(_position, word))
+        _position = _scanner.NextNonSpace(_position);
+        if (_scanner.IsWordAt(_position, word))
             _position += word.Length;
-        else if (HasTextAt(_position, symbol))
+        else if (_scanner.HasTextAt(_position, symbol))
             _position += symbol.Length;
         else
             return false;
 
         return true;
     }
-
-    /// <summary>Whether the whole word is at this position, and not just the start of a longer one.</summary>
-    private bool IsWordAt(int at, string word)
-    {
-        if (!HasTextAt(at, word))
-            return false;
-        var next = CharAt(at + word.Length);
-        return next is '\0' or '(' or ')' or '"' or '\'' || char.IsWhiteSpace(next);
-    }
-
-    private bool HasTextAt(int at, string expected) =>
-        text.AsSpan(at).StartsWith(expected, StringComparison.OrdinalIgnoreCase);
-
-    /// <summary>The character at a position, or `\0` past the end of the text.</summary>
-    private char CharAt(int at) => at < text.Length ? text[at] : '\0';
-
-    private int NextNonSpace(int at)
-    {
-        while (char.IsWhiteSpace(CharAt(at)))
-            at++;
-        return at;
-    }
-
-    /// <summary>
-    /// A part of a record. For `value.address.city`, the name is `value` and the path is `address`, `city`.
-    /// </summary>
-    /// <param name="End">The index after the field and its trailing spaces, where an operator would begin.</param>
-    private sealed record Field(string Name, string[] Path, int End);
 }
