@@ -91,23 +91,25 @@ internal sealed class RecordProcessor<TKey, TValue>(
         if (failedRecordWriter is null)
             throw CannotProcessException(records, failure.Error);
 
-        // A batch of one record has already had its own attempts.
-        var knownFailure = records.Count == 1 ? failure : null;
-        await ProcessIndividually(batch, knownFailure).ConfigureAwait(false);
+        // A batch of one record has already had its own attempts, so it gets no further one.
+        var failureOfOnlyRecord = records.Count == 1 ? failure : null;
+        await ProcessIndividually(batch, failureOfOnlyRecord).ConfigureAwait(false);
     }
 
     /// <summary>
     /// Gives each record of a failed batch one attempt of its own, so that one bad record does not fail the others.
     /// </summary>
-    /// <param name="knownFailure">If set, this failure is used instead of another attempt.</param>
-    private async Task ProcessIndividually(IReadOnlyList<KafkaRecord<TKey, TValue>> batch, Failure? knownFailure)
+    /// <param name="failureOfOnlyRecord">
+    /// Set if the handler got only one record. That record is then known to be the bad one, and is not tried again.
+    /// </param>
+    private async Task ProcessIndividually(IReadOnlyList<KafkaRecord<TKey, TValue>> batch, Failure? failureOfOnlyRecord)
     {
         foreach (var record in batch)
         {
             var isValidAndOwned = record.Error is null && await retryWaiter.IsStillOwned(record).ConfigureAwait(false);
             if (isValidAndOwned)
             {
-                var recordFailure = knownFailure
+                var recordFailure = failureOfOnlyRecord
                     ?? await HandleWithRetries([record], maxAttempts: 1).ConfigureAwait(false);
                 if (recordFailure is not null)
                     await WriteToRetryOrDeadLetterTopic(record, recordFailure).ConfigureAwait(false);
