@@ -58,7 +58,8 @@ internal sealed record Checkpoint(
         [.. UnreadablePartitions, .. Ends.Offsets.Keys.Where(partition => !HasPassed(partition, reports))];
 
     /// <summary>
-    /// Whether the partition is copied up to this checkpoint's end offset, without a skipped range or a divergence.
+    /// Whether the partition is copied up to this checkpoint's end offset, has skipped no records that the source still
+    /// had, and is known not to have diverged from the source.
     /// </summary>
     public bool HasPassed(TopicPartition partition, LeaderReports reports)
     {
@@ -124,6 +125,7 @@ internal sealed record Checkpoint(
     /// </summary>
     private bool WasVerifiedAfterCheckpoint(PartitionStatus status, LeaderReports reports)
     {
+        // Both ages count back from the time of the reports. The verifying fetch must be the more recent of the two.
         var checkpointAgeMs = reports.RequestedMs - EndedMs;
         return status.VerifiedAgoMs <= checkpointAgeMs;
     }

@@ -75,7 +75,10 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
     /// <summary>
     /// Copies the source's schemas and configs. Returns a message for each version or config that could not be copied.
     /// </summary>
-    /// <param name="trustsLastRun">Whether to skip the download if the source shows no change.</param>
+    /// <param name="trustsLastRun">
+    /// Whether to skip the download if the source shows no change. A promotion passes false, because the checks for a
+    /// change can miss one.
+    /// </param>
     /// <param name="cancellation">Ends the requests.</param>
     /// <exception cref="RegistryException">A registry is unavailable.</exception>
     public async Task<List<string>> Run(bool trustsLastRun, CancellationToken cancellation)
@@ -152,7 +155,7 @@ internal sealed class SchemaSync(SourceCluster source, MirrorHost host)
             var placeholder = new ExportedSchema(
                 context + PlaceholderSubject,
                 Version: id,
-                id,
+                Id: id,
                 IsDeleted: false,
                 content
             );

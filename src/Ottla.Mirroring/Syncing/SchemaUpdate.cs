@@ -45,12 +45,12 @@ internal sealed class SchemaUpdate(SchemaExport source, SchemaExport destination
         var destinationVersionsById = destination.Versions.ToLookup(version => (version.Context, version.Id));
         foreach (var version in ordered)
         {
-            var colliding = destinationVersionsById[(version.Context, version.Id)]
-                .FirstOrDefault(one => !JsonElement.DeepEquals(one.Content, version.Content));
-            if (colliding is not null)
+            var otherSchemaWithSameId = destinationVersionsById[(version.Context, version.Id)]
+                .FirstOrDefault(existing => !JsonElement.DeepEquals(existing.Content, version.Content));
+            if (otherSchemaWithSameId is not null)
                 Report(
                     version.Subject,
-                    $"Schema ID {version.Id} belongs to another schema here, in {colliding.Subject}."
+                    $"Schema ID {version.Id} belongs to another schema here, in {otherSchemaWithSameId.Subject}."
                 );
             else if (version.References().All(IsReferenceSatisfied))
                 await AwaitAndReportRefusal(version.Subject, AddOrReplace(version)).ConfigureAwait(false);
