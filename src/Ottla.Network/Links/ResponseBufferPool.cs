@@ -5,8 +5,9 @@ namespace Ottla.Network.Links;
 /// <summary>Provides the response buffers of one connection, either pooled or allocated per response.</summary>
 /// <remarks>
 /// <para>
-/// Small buffers come from the shared ArrayPool. Large buffers are kept here as spares instead, because ArrayPool
-/// caches per thread, and responses are rented on one thread and returned on others.
+/// A buffer or response is small up to <see cref="InitialBytes"/>. Small buffers come from the shared ArrayPool. Large
+/// buffers are kept here as spares instead, because ArrayPool caches per thread, and responses are rented on one thread
+/// and returned on others.
 /// </para>
 /// <para>
 /// The length that a peer announces is allocated at once only up to the size of the largest recent response. Beyond
