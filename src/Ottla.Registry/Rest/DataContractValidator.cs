@@ -93,8 +93,9 @@ internal static class DataContractValidator
                 return $"'{name}' has a value of the wrong JSON type";
         }
 
-        // Two comma-separated actions are one for each direction. A missing mode means WRITEREAD.
-        var hasTwoActions = $"{rule["onSuccess"]}{rule["onFailure"]}".Contains(',', StringComparison.Ordinal);
+        // onSuccess and onFailure may each hold two comma-separated actions, one for each direction. A missing mode
+        // means WRITEREAD.
+        var hasTwoActions = HasComma(rule["onSuccess"]) || HasComma(rule["onFailure"]);
         if (hasTwoActions && $"{rule["mode"]}" is not ("" or "WRITEREAD" or "UPDOWN"))
             return "two actions need the mode WRITEREAD or UPDOWN";
         string[] allowedModes = isMigration ? ["UPGRADE", "DOWNGRADE", "UPDOWN"] : ["WRITE", "READ", "WRITEREAD"];
@@ -112,6 +113,8 @@ internal static class DataContractValidator
         name.Length is > 0 and <= NameLengthMax
         && (char.IsLetter(name[0]) || name[0] == '_')
         && name.All(letter => char.IsLetterOrDigit(letter) || letter is '_' or '-');
+
+    private static bool HasComma(JsonNode? value) => $"{value}".Contains(',', StringComparison.Ordinal);
 
     private static bool IsScalar(JsonNode? value) => value is JsonValue;
 

@@ -28,6 +28,10 @@ internal sealed class ModeApi(RegistryState state, RestRequest request, SubjectA
 
     private readonly SubjectSettings _settings = new(state, subject);
 
+    /// <summary>
+    /// Whether the path names no subject, or names the global context, from which all other contexts inherit. Both
+    /// always have a mode to report.
+    /// </summary>
     private bool IsGlobal => subject is null or SubjectNames.GlobalContext;
 
     private bool HasOwnMode => state.FindSetting(RecordKey.Mode, subject) is not null;

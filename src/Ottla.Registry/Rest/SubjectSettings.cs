@@ -35,11 +35,13 @@ internal sealed class SubjectSettings(RegistryState state, string? subject)
     public const string ForwardMode = "FORWARD";
 
     /// <summary>
-    /// The scopes to search, narrowest first. Null is the default context, which a named context falls back to last.
+    /// The scopes to search, narrowest first. Null stands for the default context, whose subjects have no prefix. It is
+    /// the enclosing context of such a subject, and only the last resort for a subject of a named context.
     /// </summary>
     public string?[] Scopes =>
         SubjectNames.ContextOf(subject) switch
         {
+            // A subject of the default context.
             "" => [subject, null, SubjectNames.GlobalContext],
             SubjectNames.GlobalContext => [SubjectNames.GlobalContext],
             var context => [subject, context, SubjectNames.GlobalContext, null],
