@@ -9,8 +9,8 @@ namespace Ottla.Runtime.Loops;
 /// </summary>
 /// <remarks>
 /// <para>
-/// Batching is allowed only if several sockets share the turn. For example, if three connections deliver Produce
-/// requests for one partition, their records can be written together at the end.
+/// A turn is shared if several sockets are ready, and only a shared turn allows batching. For example, if three
+/// connections deliver Produce requests for one partition, their records can be written together at the end.
 /// </para>
 /// <para>
 /// At the end, the batched work (<see cref="AtEnd"/>) runs first, and then the continuations (<see cref="Resume"/>).

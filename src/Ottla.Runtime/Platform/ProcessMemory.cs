@@ -55,17 +55,20 @@ public static partial class ProcessMemory
     private static long ReleaseFileMappings(IEnumerable<string> smapsLines)
     {
         long releasedBytes = 0;
-        var (start, end, residentKb) = (0L, 0L, 0L);
+        (long Start, long End)? droppableRange = null;
+        long residentKb = 0;
         foreach (var line in smapsLines)
         {
             // Each mapping has a header line with its address range, and then fields, in which Rss precedes Anonymous.
             var isHeader = line.Length > 0 && char.IsAsciiHexDigitLower(line[0]);
             if (isHeader)
-                (start, end) = ParseReadOnlyMapping(line);
+                droppableRange = ParseReadOnlyMapping(line);
             else if (line.StartsWith("Rss:", StringComparison.Ordinal))
                 residentKb = ParseKilobytes(line);
-            else if (end > start && residentKb > 0 && line.StartsWith("Anonymous:", StringComparison.Ordinal))
+            else if (line.StartsWith("Anonymous:", StringComparison.Ordinal))
             {
+                if (droppableRange is not var (start, end) || residentKb <= 0)
+                    continue;
                 var isEntirelyFileBacked = ParseKilobytes(line) == 0;
                 if (!isEntirelyFileBacked)
                     continue;
@@ -79,17 +82,17 @@ public static partial class ProcessMemory
     }
 
     /// <summary>
-    /// Parses a line such as `7f00a000-7f00b000 r-xp 0030e000 fe:00 1165 /usr/bin/ottla`. Returns an empty range unless
-    /// it is a read-only file mapping.
+    /// Parses a line such as `7f00a000-7f00b000 r-xp 0030e000 fe:00 1165 /usr/bin/ottla`. Returns null unless it is a
+    /// read-only file mapping.
     /// </summary>
-    private static (long Start, long End) ParseReadOnlyMapping(string line)
+    private static (long Start, long End)? ParseReadOnlyMapping(string line)
     {
         var dash = line.IndexOf('-');
         var space = line.IndexOf(' ');
         var isReadOnly = line.AsSpan(space + 1, 4) is "r-xp" or "r--p" or "r--s";
         var hasFilePath = line.Contains('/');
         if (!isReadOnly || !hasFilePath)
-            return default;
+            return null;
         return (ParseAddress(line.AsSpan(0, dash)), ParseAddress(line.AsSpan(dash + 1, space - dash - 1)));
     }
 

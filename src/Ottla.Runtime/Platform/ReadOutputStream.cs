@@ -4,8 +4,9 @@ using Ottla.Runtime.Processes;
 namespace Ottla.Runtime.Platform;
 
 /// <summary>
-/// A standard output stream that reports a closed pipe (`... | head`) and other write errors, such as a full disk.
-/// .NET's own stream ignores a closed pipe, so a tool would write forever.
+/// A standard output stream that detects when its output is no longer read (a closed pipe, as in `... | head`), and
+/// reports other write errors too, such as a full disk. .NET's own stream ignores a closed pipe, so a tool would write
+/// forever.
 /// </summary>
 /// <param name="ended">
 /// Called once with the system's error message, or with null for a closed pipe. Later writes are discarded.

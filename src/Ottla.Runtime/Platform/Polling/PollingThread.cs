@@ -9,9 +9,9 @@ namespace Ottla.Runtime.Platform.Polling;
 /// <see cref="Turn"/>: it delivers the events to their sockets, and runs the work that the handlers deferred.
 /// </summary>
 /// <remarks>
-/// A watchdog reads the two counters to detect that a handler has blocked the thread. Another thread then takes over
-/// the rest of the turn (<see cref="TakeOverFrom"/>). Each event and each deferred item is taken by exactly one of the
-/// two threads.
+/// <see cref="PollerWatchdog"/> reads <see cref="TurnBoundaryCount"/> and <see cref="ProgressCount"/> to detect that a
+/// handler has blocked the thread: a turn is running, but makes no progress. Another thread then takes over the rest of
+/// the turn (<see cref="TakeOverFrom"/>). Each event and each deferred item is taken by exactly one of the two threads.
 /// </remarks>
 internal sealed class PollingThread
 {
