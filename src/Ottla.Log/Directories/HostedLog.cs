@@ -70,6 +70,10 @@ public sealed class HostedLog
     /// Set while records are missing at the end of the log: it ends below an offset that it is known to have reached,
     /// as after a power loss or a restore from an old disk copy. Null otherwise. It changes under the writer lock.
     /// </summary>
+    /// <remarks>
+    /// <see cref="DetectLostEnd"/> sets it after a restart. <see cref="ResolveLostEnd"/> clears it once the records
+    /// have been fetched again from another replica, or their loss has been accepted.
+    /// </remarks>
     internal LostEnd? LostEnd => _lostEnd;
 
     /// <summary>

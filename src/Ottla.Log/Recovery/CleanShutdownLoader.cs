@@ -19,33 +19,42 @@ internal static class CleanShutdownLoader
     public static LogRecovery Load(LogState log, in LogCheckpointState checkpointed)
     {
         var active = log.ActiveSegment;
-        var latestSnapshotOffset = log.Producers.LatestSnapshotOffset;
-
-        // A clean shutdown flushes everything, so the recovery point was the log end offset. A snapshot at the active
-        // segment's base offset may date from the roll, and so proves nothing about the end.
-        var hasEndSnapshot =
-            latestSnapshotOffset == checkpointed.RecoveryPoint && latestSnapshotOffset > active.BaseOffset;
-        // -1 is below every log end offset, so no loss is reported if there is no snapshot.
-        var snapshotEnd = hasEndSnapshot ? latestSnapshotOffset : -1;
+        var snapshotEnd = EndOffsetFromSnapshot(log, checkpointed);
         var hasSameSizeAsAtShutdown = checkpointed.ShutdownRecord?.ActiveSegmentBytes == active.Bytes;
-        if (hasEndSnapshot && hasSameSizeAsAtShutdown)
+        if (hasSameSizeAsAtShutdown && snapshotEnd is { } trustedEnd)
         {
-            active.PublishEnd(active.End with { NextOffset = snapshotEnd });
-            log.SetRecoveredEnd(log.Segments, snapshotEnd);
+            active.PublishEnd(active.End with { NextOffset = trustedEnd });
+            log.SetRecoveredEnd(log.Segments, trustedEnd);
         }
         else
         {
             var endsWithValidBatch = TryScanAndSetEnd(log, active, out var scannedEnd);
-            var contradictsSnapshot = hasEndSnapshot && scannedEnd != snapshotEnd;
+            var contradictsSnapshot = snapshotEnd is not null && scannedEnd != snapshotEnd;
             if (!endsWithValidBatch || contradictsSnapshot)
-                return RecoverActiveSegment(log, snapshotEnd, checkpointed.RecoveryPoint);
+                return RecoverActiveSegment(log, snapshotEnd, flushedEnd: checkpointed.RecoveryPoint);
         }
 
         log.Producers.RebuildState(log, log.LogEndOffset);
         return default;
     }
 
-    private static LogRecovery RecoverActiveSegment(LogState log, long snapshotEnd, long flushedEnd)
+    /// <summary>
+    /// The log end offset at shutdown, as the latest producer snapshot shows it. Null if the shutdown may not have
+    /// written that snapshot.
+    /// </summary>
+    private static long? EndOffsetFromSnapshot(LogState log, in LogCheckpointState checkpointed)
+    {
+        var snapshotOffset = log.Producers.LatestSnapshotOffset;
+
+        // A clean shutdown flushes everything, so its snapshot is at the recovery point.
+        if (snapshotOffset != checkpointed.RecoveryPoint)
+            return null;
+
+        // A snapshot at the active segment's base offset may date from the roll, and so proves nothing about the end.
+        return snapshotOffset > log.ActiveSegment.BaseOffset ? snapshotOffset : null;
+    }
+
+    private static LogRecovery RecoverActiveSegment(LogState log, long? snapshotEnd, long flushedEnd)
     {
         // These arguments restrict recovery to the active segment. They also declare the whole log as compacted
         // (cleanedUpTo), so that no offset gap counts as a loss.
@@ -58,13 +67,13 @@ internal static class CleanShutdownLoader
         );
         // Recovery has rebuilt the indexes and the producer state, so the next clean shutdown must write them.
         log.NeedsSealOnClose = true;
-        if (snapshotEnd > log.LogEndOffset)
+        if (snapshotEnd is { } expectedEnd && expectedEnd > log.LogEndOffset)
             LogMessages.CleanEndLost(
                 log.Context.Logger,
                 log.Folder.Path,
-                snapshotEnd,
+                expectedEnd,
                 log.LogEndOffset,
-                snapshotEnd - log.LogEndOffset
+                expectedEnd - log.LogEndOffset
             );
         return recovery;
     }

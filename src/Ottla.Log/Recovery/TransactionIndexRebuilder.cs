@@ -9,6 +9,17 @@ namespace Ottla.Log.Recovery;
 /// the affected offsets as <see cref="UnindexedAbortRange"/>, and refuses read_committed fetches there. Once the
 /// segments have been repaired from another replica, this class replays their batches to produce new indexes.
 /// </summary>
+/// <remarks>
+/// <para>
+/// Suppose that the segment 100-199 has lost its index. The range then has <c>FirstSegmentBaseOffset</c> 100 and
+/// <c>To</c> 200. A replay must know which transactions were open at 100, so it starts at the nearest producer
+/// snapshot, say at 0. It reads 0-199, but only the segment at 100 gets a new index.
+/// </para>
+/// <para>
+/// The indexes are first built in memory, and then installed under the writer lock, unless the log was truncated or
+/// the range has changed meanwhile.
+/// </para>
+/// </remarks>
 internal static class TransactionIndexRebuilder
 {
     /// <summary>
@@ -18,41 +29,38 @@ internal static class TransactionIndexRebuilder
     /// <param name="writerLock">The log's writer lock. Closed segments are read without it.</param>
     public static bool TryRun(LogState log, Lock writerLock)
     {
-        Segment[] segments;
-        UnindexedAbortRange? unindexedRange;
-        int truncationGeneration;
+        RebuildInput input;
         lock (writerLock)
         {
-            segments = log.Segments;
-            unindexedRange = log.Integrity.UnindexedAbortRange;
-            truncationGeneration = log.Durability.TruncationGeneration;
-            if (unindexedRange is null)
+            if (log.Integrity.UnindexedAbortRange is not { } unindexedRange)
                 return true;
-            // The range includes the active segment, so appends must stay blocked while it is read.
-            if (unindexedRange.To > log.ActiveSegment.BaseOffset)
-                return BuildAndInstall();
+            input = new RebuildInput(log.Segments, unindexedRange, log.Durability.TruncationGeneration);
+
+            // Appends must stay blocked while the active segment is read.
+            var includesActiveSegment = unindexedRange.To > log.ActiveSegment.BaseOffset;
+            if (includesActiveSegment)
+                return TryBuildAndInstall(log, writerLock, input);
         }
 
-        // Only closed segments are affected, so they are read without the lock.
-        return BuildAndInstall();
+        return TryBuildAndInstall(log, writerLock, input);
+    }
 
-        bool BuildAndInstall()
+    /// <summary>The caller may already hold the writer lock, which is reentrant.</summary>
+    private static bool TryBuildAndInstall(LogState log, Lock writerLock, RebuildInput input)
+    {
+        if (BuildIndexes(log, input.Segments, input.Range) is not { } indexes)
+            return false;
+
+        lock (writerLock)
         {
-            if (BuildIndexes(log, segments, unindexedRange) is not { } indexes)
+            var hasLogChanged =
+                log.Folder.IsClosed
+                || input.TruncationGeneration != log.Durability.TruncationGeneration
+                || input.Range != log.Integrity.UnindexedAbortRange;
+            if (hasLogChanged)
                 return false;
-            // The lock is reentrant, so this also works if it is already held. Every truncation increments the
-            // generation.
-            lock (writerLock)
-            {
-                var hasLogChanged =
-                    log.Folder.IsClosed
-                    || truncationGeneration != log.Durability.TruncationGeneration
-                    || unindexedRange != log.Integrity.UnindexedAbortRange;
-                if (hasLogChanged)
-                    return false;
-                Install(log, unindexedRange, indexes);
-                return true;
-            }
+            Install(log, input.Range, indexes);
+            return true;
         }
     }
 
@@ -65,11 +73,7 @@ internal static class TransactionIndexRebuilder
         UnindexedAbortRange unindexedRange
     )
     {
-        // Start at FirstSegmentBaseOffset, the first segment whose index is incomplete. The blocked offsets may begin
-        // earlier, because an aborted transaction is indexed in the segment of its marker, but may have records in
-        // earlier ones.
         var firstAffected = LogState.FloorSegmentIndex(segments, unindexedRange.FirstSegmentBaseOffset);
-        // Replay from the nearest segment that has a producer snapshot.
         var replayStart = firstAffected;
         while (replayStart > 0 && !HasProducerSnapshot(log, segments[replayStart]))
             replayStart--;
@@ -129,4 +133,12 @@ internal static class TransactionIndexRebuilder
             $"the transaction index was rebuilt from offset {unindexedRange.FirstSegmentBaseOffset}"
         );
     }
+
+    /// <summary>The state of the log when the rebuild began.</summary>
+    /// <param name="TruncationGeneration">A counter that every truncation increments.</param>
+    private readonly record struct RebuildInput(
+        Segment[] Segments,
+        UnindexedAbortRange Range,
+        int TruncationGeneration
+    );
 }

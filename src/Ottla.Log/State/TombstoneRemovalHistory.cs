@@ -13,11 +13,20 @@ internal readonly record struct LeaderLogVersion(LeaderEpoch Epoch, int Version)
 /// removed them or because it replicated a log that lacked them.
 /// </summary>
 /// <remarks>
+/// <para>
 /// A follower whose log ends below that offset cannot safely continue. For example, it has a value at offset 10 and
 /// ends at 50, and the leader has removed the key's tombstone at 80. The follower would keep the deleted value forever,
 /// so it must discard its log and refetch the leader's.
+/// </para>
+/// <para>
+/// The same can happen during that refetch, if the leader removes another tombstone after the follower has fetched the
+/// value. So the leader counts its removals in <see cref="Version"/>, and the follower remembers the version at which
+/// it began in <see cref="RefetchedFrom"/>. While the two agree, the follower can keep appending.
+/// </para>
+/// <para>
 /// Thread-safe. Changes are durable before they are visible, and readers take no lock. A log gets an instance only when
 /// it first needs one.
+/// </para>
 /// </remarks>
 internal sealed class TombstoneRemovalHistory(LogState log)
 {
@@ -43,12 +52,15 @@ internal sealed class TombstoneRemovalHistory(LogState log)
     public DeferredRemoval? Deferred => _stored.Deferred;
 
     /// <summary>
-    /// The version of the leader's log from which this whole log was refetched, if known. It is not persisted. Guarded
-    /// by the writer lock.
+    /// The version of the leader's log at which the refetch in progress began. Null if there is no refetch, and after a
+    /// restart, because it is not persisted. Guarded by the writer lock.
     /// </summary>
     public LeaderLogVersion? RefetchedFrom { get; set; }
 
-    /// <summary>How often the log was refetched from another replica since it was opened.</summary>
+    /// <summary>
+    /// How often the log, or some of its segments, was refetched from another replica since it was opened. A move to
+    /// another log directory restarts its copy when this changes.
+    /// </summary>
     public int RefetchCount { get; set; }
 
     /// <summary>The log has every tombstone and marker from this offset on.</summary>
@@ -60,9 +72,9 @@ internal sealed class TombstoneRemovalHistory(LogState log)
             // The result is capped at the end of the leader epoch in which the removal was stored. For example, offset
             // 80 is stored in epoch 3. The log is then truncated to 50, and epoch 4 writes new records from there.
             // Nothing was removed from those, so the result is 50.
-            // The lookup returns an epoch's end as the start offset of the next epoch.
-            var epochEnd = log.Epochs.EndOffsetFor(stored.Epoch, new(log.LogEndOffset)).StartOffset;
-            return Math.Min(stored.UpTo, epochEnd == Offset.None ? log.LogEndOffset : epochEnd.Value);
+            var nextEpochStart = log.Epochs.EndOffsetFor(stored.Epoch, new(log.LogEndOffset)).StartOffset;
+            var epochEnd = nextEpochStart == Offset.None ? log.LogEndOffset : nextEpochStart.Value;
+            return Math.Min(stored.UpTo, epochEnd);
         }
     }
 
