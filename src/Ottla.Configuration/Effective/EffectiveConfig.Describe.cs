@@ -3,7 +3,19 @@ using Ottla.Configuration.Definitions;
 
 namespace Ottla.Configuration.Effective;
 
-/// <content>Builds DescribeConfigs entries with their sources and synonyms, in Kafka's order.</content>
+/// <content>
+/// Builds DescribeConfigs entries with their sources and synonyms, in Kafka's order.
+/// <para>
+/// A request either names its configs, or asks for a full listing (<c>names</c> is null). Tools copy full listings to
+/// Apache Kafka clusters, so some of Ottla's additions appear only when they are requested by name:
+/// </para>
+/// <list type="bullet">
+/// <item>Of a broker: the HTTP and registry listeners, the static topic policy, and the internal topics' target
+/// replication. The authorizer's configs are always listed, but show their values only by name.</item>
+/// <item>Of a topic: some of the configs that hold internal state, and an inherited setting for the validation of
+/// compressed batches.</item>
+/// </list>
+/// </content>
 public sealed partial class EffectiveConfig
 {
     /// <summary>
@@ -17,31 +29,38 @@ public sealed partial class EffectiveConfig
     /// </summary>
     public IReadOnlyList<ConfigEntry> DescribeBroker(IReadOnlyCollection<string>? names = null)
     {
-        var availableNames = new SortedSet<string>(StringComparer.Ordinal);
+        var availableNames = BrokerNamesOfFullListing();
+        if (names is null)
+            return DescribeRequested(availableNames, requested: null, DescribeWithAllSources);
+
+        availableNames.UnionWith(names.Where(IsBrokerConfigDescribedOnlyByName));
+        return DescribeRequested(availableNames, names, name => AuthorizerEntry(name) ?? DescribeWithAllSources(name));
+
+        ConfigEntry DescribeWithAllSources(string name) => BrokerEntry(name, includesAllSources: true);
+    }
+
+    /// <summary>
+    /// The public configs of Kafka's catalog, the static configs except Ottla's own, and all dynamic configs that are
+    /// set.
+    /// </summary>
+    private SortedSet<string> BrokerNamesOfFullListing()
+    {
+        var names = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var definition in BrokerConfigs.Catalog.All)
         {
             if (!definition.IsInternal)
-                availableNames.Add(definition.Name);
+                names.Add(definition.Name);
         }
 
-        // Add all other static configs, except Ottla's own, which a full listing omits.
         foreach (var name in _static.Values.Keys)
         {
             if (!name.StartsWith("ottla.", StringComparison.Ordinal) || BrokerConfigs.Catalog.Knows(name))
-                availableNames.Add(name);
+                names.Add(name);
         }
 
-        if (names is not null)
-            availableNames.UnionWith(names.Where(IsBrokerConfigDescribedOnlyByName));
-
-        availableNames.UnionWith(_clusterDefaults.Keys);
-        availableNames.UnionWith(_brokerOverrides.Keys);
-        return DescribeRequested(availableNames, names, name =>
-        {
-            // The authorizer's configs show their values only when they are requested by name.
-            var authorizerEntry = names is null ? null : AuthorizerEntry(name);
-            return authorizerEntry ?? BrokerEntry(name, includesAllSources: true);
-        });
+        names.UnionWith(_clusterDefaults.Keys);
+        names.UnionWith(_brokerOverrides.Keys);
+        return names;
     }
 
     /// <summary>Describes the cluster-wide dynamic defaults that are set.</summary>
@@ -55,12 +74,12 @@ public sealed partial class EffectiveConfig
         IReadOnlyCollection<string>? names = null
     )
     {
-        var availableNames = DescribableNames(TopicConfigs.Catalog, ofTopic)
-            .Where(name => names is not null || !IsTopicConfigDescribedOnlyByName(name));
-        // Tools copy a full listing to topics of Apache Kafka, which does not know this config of Ottla's. So a topic
-        // that only inherits it shows it only when it is requested by name.
-        if (names is not null)
-            availableNames = availableNames.Union([OwnConfigNames.CompressedBatchValidation]);
+        var describableNames = DescribableNames(TopicConfigs.Catalog, ofTopic);
+        // The setting for compressed batches is among the describable names only if the topic overrides it. A request
+        // by name also gets the inherited value.
+        var availableNames = names is null
+            ? describableNames.Where(name => !IsTopicConfigDescribedOnlyByName(name))
+            : describableNames.Union([OwnConfigNames.CompressedBatchValidation]);
         return DescribeRequested(availableNames, names, name => TopicEntry(name, ofTopic));
     }
 
@@ -301,7 +320,8 @@ public sealed partial class EffectiveConfig
         var baseName = ListenerConfigs.BaseNameOf(name);
         var names = baseName != name ? [name, baseName] : BrokerConfigs.SynonymsOf(name);
         var hasReachedRequestedName = false;
-        // These ConfigSource values are consecutive, in order of precedence.
+        // The ConfigSource values are consecutive, in order of precedence: DynamicBroker, DynamicDefaultBroker,
+        // StaticBroker, Default. A description of the cluster-wide defaults reads only the second.
         var first = includesAllSources ? ConfigSource.DynamicBroker : ConfigSource.DynamicDefaultBroker;
         var last = includesAllSources ? ConfigSource.Default : ConfigSource.DynamicDefaultBroker;
         for (var source = first; source <= last; source++)

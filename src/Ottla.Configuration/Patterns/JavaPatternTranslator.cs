@@ -295,7 +295,12 @@ internal sealed class JavaPatternTranslator(string text)
         var end = text.IndexOf(@"\E", _position, StringComparison.Ordinal);
         var last = end < 0 ? text.Length : end;
         while (_position < last)
-            AppendAtom(text[_position] <= ' ' ? ReadLiteral() : Regex.Escape(ReadLiteral()));
+        {
+            // Regex.Escape would rewrite whitespace, so spaces and control characters are copied as they are.
+            var isSpaceOrControl = text[_position] <= ' ';
+            var literal = ReadLiteral();
+            AppendAtom(isSpaceOrControl ? literal : Regex.Escape(literal));
+        }
         if (end >= 0)
             _position += 2;
     }
