@@ -125,13 +125,12 @@ internal sealed class GroupMemoryUsage(ShardMemoryUsage shardUsage)
     /// <param name="heldBytes">How much state of this kind the group already has.</param>
     public string? Admit(string groupId, StateKind kind, long bytes, long heldBytes, Decision decision)
     {
-        if (_sizes.ContainsKey(groupId))
+        // A group that this decision has admitted counts as existing, so its first commit is not cut off at the limit.
+        var isExistingGroup =
+            _sizes.ContainsKey(groupId) || decision.ReservedBytesByKind?.ContainsKey(StateKind.Groups) == true;
+        if (isExistingGroup)
             return shardUsage.Reserve(kind, bytes, decision, heldBytes);
 
-        // A group that this decision has admitted counts as existing, so its first commit is not cut off at the limit.
-        var isGroupAlreadyAdmitted = decision.ReservedBytesByKind?.ContainsKey(StateKind.Groups) == true;
-        if (isGroupAlreadyAdmitted)
-            return shardUsage.Reserve(kind, bytes, decision, heldBytes);
         // A new group passes no held bytes, so it gets no headroom. Both the state and the group itself must fit.
         var error = shardUsage.Reserve(kind, bytes, decision)
             ?? shardUsage.Reserve(StateKind.Groups, GroupSize.OfGroup(groupId), decision);

@@ -9,11 +9,14 @@ namespace Ottla.Broker.Coordination.Shards;
 /// <remarks>
 /// <para>
 /// A <see cref="Decision"/> holds the records of one request. Many decisions share an append, and the state changes
-/// only afterwards, so each decision reserves the memory of what it will create.
+/// only afterwards, so together they could exceed a limit unnoticed. Memory is therefore counted in two steps:
+/// <see cref="Reserve"/> counts an estimate when the request is handled, and after the append, <see cref="Release"/>
+/// and <see cref="Add"/> replace it with the actual usage.
 /// </para>
 /// <para>
-/// Each limit has some headroom above it that new groups may not use. At the limit, new groups are therefore refused,
-/// while existing groups keep working.
+/// Each limit has some headroom above it (its reserve) that new groups may not use. At the limit, new groups are
+/// therefore refused, while existing groups keep working. A check that refuses returns the error message for the
+/// client, and one that passes returns null.
 /// </para>
 /// </remarks>
 /// <param name="limits">The node's limits, or null if it has none.</param>
@@ -39,20 +42,24 @@ internal sealed class ShardMemoryUsage(StateLimits? limits)
         if (_limits is null || bytes <= 0)
             return null;
         var limit = _limits[kind];
-        var reserved = decision.ReservedBytesByKind?.GetValueOrDefault(kind) ?? 0;
-        var fits = heldBytes is { } held ? limit.HasRoomToGrow(bytes, held + reserved) : limit.HasRoom(bytes);
-        // The limit counts refusals and created bytes for each client. Recording a refusal returns its error message.
+        var alreadyReserved = decision.ReservedBytesByKind?.GetValueOrDefault(kind) ?? 0;
+        var fits = heldBytes is { } held ? limit.HasRoomToGrow(bytes, held + alreadyReserved) : limit.HasRoom(bytes);
         if (!fits)
-            return limit.RecordRefusal(CreatorOf(decision), bytes);
+        {
+            var errorMessage = limit.RecordRefusal(CreatorOf(decision), bytes);
+            return errorMessage;
+        }
+
         limit.AttributeToClient(CreatorOf(decision), bytes);
         decision.ReservedBytesByKind ??= [];
-        decision.ReservedBytesByKind[kind] = reserved + bytes;
+        decision.ReservedBytesByKind[kind] = alreadyReserved + bytes;
         Add(kind, bytes);
         return null;
     }
 
     /// <summary>
-    /// Returns the error message if the items that the client will need next would exceed the limit. Reserves nothing.
+    /// Refuses a request if the items that its client will need next would exceed the limit. For example, a new group
+    /// is of no use if its first offset does not fit. Reserves nothing.
     /// </summary>
     public string? CheckCapacity(StateKind kind, long items, Decision decision)
     {
@@ -64,12 +71,16 @@ internal sealed class ShardMemoryUsage(StateLimits? limits)
     }
 
     /// <summary>
-    /// Returns the error message if more than half of the headroom above a kind's limit is in use, otherwise null.
+    /// Refuses a request if more than half of a kind's headroom is in use. It protects state that cannot be refused
+    /// later, such as the producer state that a new transactional ID's markers will create.
     /// </summary>
     public string? CheckHeadroom(StateKind kind, Decision decision)
     {
-        var isHeadroomLow = _limits is not null && _limits[kind].IsReserveLow;
-        return isHeadroomLow ? CheckCapacity(kind, items: 1, decision) : null;
+        if (_limits is null || !_limits[kind].IsReserveLow)
+            return null;
+
+        // The usage is above the limit, so this records the refusal and returns its message.
+        return CheckCapacity(kind, items: 1, decision);
     }
 
     /// <summary>Releases what the decision has reserved. The caller then adds the actual usage.</summary>
