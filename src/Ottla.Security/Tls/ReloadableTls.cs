@@ -200,23 +200,24 @@ public sealed class ReloadableTls
     /// <summary>
     /// Tests new stores with in-memory handshakes. Returns the failure, or null if the stores can be used.
     /// </summary>
+    /// <remarks>
+    /// On a listener between nodes, this node plays both sides, in place of its peers. That predicts what they accept
+    /// only if the node trusts its own certificate: the current stores must pass the same test, or fail it only because
+    /// of expiry.
+    /// </remarks>
     private TlsException? TestNewStores(TlsContext next)
     {
-        // Test node-to-node handshakes with the new stores only if the current stores pass that test, or fail it only
-        // because of expiry. If this node does not trust its own certificate, a handshake with itself cannot predict
-        // what other nodes accept.
         var currentFailure = FailureBetweenNodes();
         var trustsOwnCertificate = currentFailure is null or { Failure: TlsFailure.Expired };
-        if (ClientAuthBetweenNodes is { } auth && trustsOwnCertificate)
-        {
-            if (TrialHandshake.Run(next, next, auth) is { } failureWithNewStores)
-                return failureWithNewStores;
+        if (ClientAuthBetweenNodes is not { } auth || !trustsOwnCertificate)
+            return TestWithTrustingClient(next);
 
-            // Nodes that still have an expired certificate cannot connect anyway.
-            return currentFailure is null ? TestAgainstCurrentStores(next, auth) : null;
-        }
+        if (TrialHandshake.Run(next, next, auth) is { } failureWithNewStores)
+            return failureWithNewStores;
 
-        return TestWithTrustingClient(next);
+        // Nodes that still have an expired certificate cannot connect anyway.
+        var isCurrentCertificateExpired = currentFailure is not null;
+        return isCurrentCertificateExpired ? null : TestAgainstCurrentStores(next, auth);
     }
 
     /// <summary>Tests only a handshake with a client that trusts the new certificate.</summary>
