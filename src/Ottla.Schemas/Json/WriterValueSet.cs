@@ -57,8 +57,13 @@ internal sealed class WriterValueSet(List<JsonShape> constraints)
 }
 
 /// <summary>
-/// Makes one object for each set of constraints, so that a comparison notices when a recursive schema repeats.
+/// Builds the <see cref="WriterValueSet"/> objects of one comparison. Equal sets of constraints give the same object,
+/// so that the comparison notices when a recursive schema repeats.
 /// </summary>
+/// <remarks>
+/// A shape is a parsed subschema, and is compared by reference. The shapes that this class derives (unions, negations
+/// and approximations) are therefore cached too: a new instance each time would hide the repetition.
+/// </remarks>
 internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, Comparison comparison)
 {
     private readonly Dictionary<JsonShape, int> _shapeIds = [];
@@ -89,11 +94,11 @@ internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, 
                 constraints.Add(shape);
             else
                 shape.Parts.ForEach(pending.Enqueue);
-            // An `unevaluated...` keyword also contributes a weaker constraint that the comparison can use.
+
+            // `unevaluatedProperties` and `unevaluatedItems` depend on which other subschemas match, so they cannot be
+            // compared directly. Add an approximation that allows at least the same values, which is safe for a writer.
             if (shape.Unevaluated is not null)
-                pending.Enqueue(
-                    GetOrAdd(_looserApproximations, shape, one => UnevaluatedApproximation.Looser(one, interpretation))
-                );
+                pending.Enqueue(LooserApproximationOf(shape));
         }
 
         // Count this work toward the comparison's step limit, at one step per eight shapes.
@@ -110,12 +115,22 @@ internal sealed class WriterValueSetCache(KeywordInterpretation interpretation, 
     public WriterValueSet OfProperty(WriterValueSet objects, string? name, Func<JsonPattern, bool?> matches) =>
         Satisfying(objects.PlainConstraints.SelectMany(constraint => ShapesOfProperty(constraint, name, matches)));
 
+    private JsonShape LooserApproximationOf(JsonShape shape) =>
+        GetOrAdd(_looserApproximations, shape, one => UnevaluatedApproximation.Looser(one, interpretation));
+
     /// <summary>The shapes that one constraint requires of a property's value.</summary>
+    /// <remarks>
+    /// The value must satisfy its entry in `properties` and every matching entry in `patternProperties`. These are the
+    /// certain shapes. If there are none, it satisfies `additionalProperties`, or else the shape of a pattern whose
+    /// match is unknown. These are the possible shapes. For example, an unnamed property of `{"patternProperties":
+    /// {"^x": A}, "additionalProperties": B}` satisfies `anyOf: [B, A]`.
+    /// </remarks>
     private List<JsonShape> ShapesOfProperty(JsonShape constraint, string? name, Func<JsonPattern, bool?> matches)
     {
-        // `certain` holds the shapes that are known to apply. `possible` is used only if there are none: it holds
-        // `additionalProperties` and the shapes of the patterns that may match.
-        List<JsonShape> certain = name is not null && constraint.Properties.TryGetValue(name, out var own) ? [own] : [];
+        List<JsonShape> certain = [];
+        if (name is not null && constraint.Properties.TryGetValue(name, out var declared))
+            certain.Add(declared);
+
         List<JsonShape> possible = [constraint.AdditionalProperties ?? JsonShape.Any];
         comparison.CountSteps(constraint.PatternProperties.Count);
         foreach (var (pattern, shape) in constraint.PatternProperties)
