@@ -74,8 +74,8 @@ internal static class SegmentDeleter
                 }
             }
 
-            // This also ends the loop after too many consecutive failures, because the next chunk then attempts
-            // nothing.
+            // Give up if a whole chunk has deleted nothing. After too many consecutive failures, that is true of the
+            // next chunk at the latest, because the loop above then skips all of it.
             if (deleted.Count == 0)
                 break;
             await CommitStateChange(context, [.. deleted], SegmentState.DeleteFinished).ConfigureAwait(false);

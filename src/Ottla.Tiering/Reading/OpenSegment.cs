@@ -53,7 +53,8 @@ internal sealed class OpenSegment : IBlockSource
     private readonly BackgroundValue<Aborts> _aborts;
 
     /// <summary>
-    /// The offset at which the last response ended, or -1 if there was none or a fetch has already continued from it.
+    /// Where and when the last response ended, to measure <see cref="LongestPauseMs"/>. The offset is -1 if there was
+    /// no response, or a fetch has already continued from it.
     /// </summary>
     private long _lastResponseEndOffset = -1;
     private long _lastResponseMs;

@@ -16,6 +16,11 @@ internal static class RemoteAborts
     /// Returns the aborted transactions with records from the segment's start up to <paramref name="end"/>, in the
     /// order of their markers.
     /// </summary>
+    /// <remarks>
+    /// An aborted transaction is indexed in the segment of its marker. So the search reads this segment's transaction
+    /// index, then those of the following remote segments, and finally the local log's. It stops early once an entry
+    /// shows that no transaction from before <paramref name="end"/> is still open.
+    /// </remarks>
     public static async Task<AbortedTransaction[]> Collect(
         ReadContext context,
         PartitionLog log,
@@ -24,8 +29,7 @@ internal static class RemoteAborts
     )
     {
         var found = new List<AbortedTransaction>();
-        // Walk the transaction indexes from this segment onwards, until the local log takes over. A part is the offset
-        // range of a remote segment that matches this replica's leader epoch history.
+        // A part is the offset range of a remote segment that matches this replica's leader epoch history.
         var part = new SegmentPart(segment, segment.FirstOffset, end);
         while (true)
         {
