@@ -13,6 +13,10 @@ namespace Ottla.Client.Consuming;
 /// records, and the next poll returns the last two again. Closing the consumer commits only the two processed records.
 /// </para>
 /// <para>
+/// The indexer tracks a <c>for</c> loop in the same way. If the application never reads the list, an explicit commit
+/// covers all records.
+/// </para>
+/// <para>
 /// Another thread may still read the list during the next poll. The consumer then uses the counts as they are at that
 /// moment.
 /// </para>
