@@ -23,7 +23,8 @@ internal sealed class BalancerView(MetadataImage image)
     public int[] BrokersOfLastRebalance => StoredState.Brokers ?? BrokersWithReplicas;
 
     /// <summary>
-    /// The brokers that should have replicas. A fenced broker stays one of them, so a restart does not change this set.
+    /// The brokers that should have replicas: <see cref="EligibleBrokers"/> without <see cref="DrainedBrokers"/>. A
+    /// fenced broker stays one of them, so a restart does not change this set.
     /// </summary>
     public int[] TargetBrokers => field ??= [.. EligibleBrokers.Except(DrainedBrokers)];
 
