@@ -9,9 +9,15 @@ namespace Ottla.Configuration.Containers;
 /// Turns the TLS and SASL variables of Kafka's container images into configs. A config that is set explicitly wins.
 /// </summary>
 /// <remarks>
-/// With apache/kafka and confluentinc/cp-kafka, variables name files in /etc/kafka/secrets. bitnami/kafka has fixed
-/// file names and lists of users. Bitnami's well-known default password is not supported. `variables` is the
-/// container's environment, and `values` holds the node's static configs, which this class changes in place.
+/// <para>
+/// It has two parts, because the images differ. With apache/kafka and confluentinc/cp-kafka, variables name the
+/// keystore, the truststore and their password files in /etc/kafka/secrets. bitnami/kafka has fixed file names for TLS,
+/// and variables with users and passwords for SASL. Bitnami's well-known default password is not supported.
+/// </para>
+/// <para>
+/// `variables` is the container's environment, and `values` holds the node's static configs, which this class changes
+/// in place.
+/// </para>
 /// </remarks>
 internal sealed class ContainerSecurityTranslator(
     Dictionary<string, StaticValue> values,
@@ -25,6 +31,7 @@ internal sealed class ContainerSecurityTranslator(
     private const string PlainModule = "org.apache.kafka.common.security.plain.PlainLoginModule";
     private const string ScramModule = "org.apache.kafka.common.security.scram.ScramLoginModule";
     private const string ClientAuthVariable = "KAFKA_TLS_CLIENT_AUTH";
+    private const string InterBrokerMechanismConfig = "sasl.mechanism.inter.broker.protocol";
     private const int FileBytesMax = 1 << 20;
 
     /// <summary>The options of `storage format` that give Bitnami's users SCRAM credentials.</summary>
@@ -37,9 +44,10 @@ internal sealed class ContainerSecurityTranslator(
     /// <summary>The client accounts and the inter-broker account, each name once.</summary>
     public static IEnumerable<(string Name, string Password)> ScramUsers(IReadOnlyDictionary<string, string> variables)
     {
-        var clientAccounts = ClientAccounts(variables);
-        var interBrokerAccount = RoleAccount(variables, role: "INTER_BROKER", defaultName: "user");
-        return clientAccounts.Concat(interBrokerAccount).DistinctBy(user => user.Name);
+        var accounts = ClientAccounts(variables);
+        if (InterBrokerAccount(variables) is { } interBrokerAccount)
+            accounts = accounts.Append(interBrokerAccount);
+        return accounts.DistinctBy(user => user.Name);
     }
 
     public void AddConfigs()
@@ -176,16 +184,18 @@ internal sealed class ContainerSecurityTranslator(
             ?? ConfigValueOf("security.inter.broker.protocol");
         var isInterBrokerListener = listener == interBrokerListener?.ToUpperInvariant();
 
-        // An array with at most one element: the account with which this node logs in to other nodes on this listener.
-        (string Name, string Password)[] nodeAccount = [];
+        // The account with which this node logs in to other nodes on this listener, if it has one.
+        (string Name, string Password)? nodeAccount = null;
         if (isControllerListener)
             nodeAccount = RoleAccount(variables, role: "CONTROLLER", defaultName: "controller_user");
         else if (isInterBrokerListener)
-            nodeAccount = RoleAccount(variables, role: "INTER_BROKER", defaultName: "user");
+            nodeAccount = InterBrokerAccount(variables);
 
-        // Clients do not log in on a controller listener.
-        var clientAccounts = isControllerListener ? [] : ClientAccounts(variables);
-        var users = nodeAccount.Concat(clientAccounts).DistinctBy(user => user.Name).ToList();
+        // The listener accepts that account, and also the clients' accounts unless it is a controller listener.
+        var accounts = isControllerListener ? [] : ClientAccounts(variables);
+        if (nodeAccount is not null)
+            accounts = accounts.Prepend(nodeAccount.Value);
+        var users = accounts.DistinctBy(user => user.Name).ToList();
         if (users.Count == 0)
             return;
 
@@ -193,22 +203,24 @@ internal sealed class ContainerSecurityTranslator(
         var prefix = $"listener.name.{listener.ToLowerInvariant()}.";
         SetDefault("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", originVariable);
         if (isInterBrokerListener)
-            nodeAccount = ConfigureInterBrokerLogin(prefix, nodeAccount, fallbackAccount: users[0]);
+        {
+            SetDefaultInterBrokerMechanism();
+            nodeAccount ??= BorrowClientAccountIfNeeded(prefix, users[0]);
+        }
+
         SetDefaultJaasConfigs(prefix, nodeAccount, users, originVariable);
     }
 
     private void SetDefaultJaasConfigs(
         string prefix,
-        (string Name, string Password)[] nodeAccount,
+        (string Name, string Password)? nodeAccount,
         List<(string Name, string Password)> users,
         string originVariable
     )
     {
         // In JAAS, username and password are this node's own login, and each user_NAME is an account that PLAIN
         // accepts.
-        var login = string.Concat(
-            nodeAccount.Select(user => $" username={Quoted(user.Name)} password={Quoted(user.Password)}")
-        );
+        var login = nodeAccount is { } own ? $" username={Quoted(own.Name)} password={Quoted(own.Password)}" : "";
         var accounts = string.Concat(users.Select(user => $" {Quoted("user_" + user.Name)}={Quoted(user.Password)}"));
         SetDefault(prefix + "plain.sasl.jaas.config", $"{PlainModule} required{login}{accounts};", originVariable);
         SetDefault(prefix + "scram-sha-256.sasl.jaas.config", $"{ScramModule} required{login};", originVariable);
@@ -218,31 +230,33 @@ internal sealed class ContainerSecurityTranslator(
             $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
     }
 
-    /// <summary>
-    /// Returns the account for inter-broker logins, and sets a default for their mechanism. Without a configured
-    /// account, Bitnami's image uses a well-known password. Ottla uses a client's account instead, so that no extra
-    /// credential exists.
-    /// </summary>
-    private (string Name, string Password)[] ConfigureInterBrokerLogin(
-        string prefix,
-        (string, string)[] configuredAccount,
-        (string Name, string) fallbackAccount
-    )
+    /// <summary>Kafka's default is GSSAPI. If that is not enabled, the first enabled mechanism is used.</summary>
+    private void SetDefaultInterBrokerMechanism()
     {
-        const string name = "sasl.mechanism.inter.broker.protocol";
-        // GSSAPI is Kafka's default for this config. If it is not enabled, use the first mechanism that is.
         var enabled = ConfigValueOf("sasl.enabled.mechanisms")!.Split(',', StringSplitOptions.TrimEntries);
         if (!enabled.Contains("GSSAPI"))
-            SetDefault(name, enabled[0], "KAFKA_CLIENT_USERS");
-        var mechanism = ConfigValueOf(name)?.ToLowerInvariant();
+            SetDefault(InterBrokerMechanismConfig, enabled[0], "KAFKA_CLIENT_USERS");
+    }
+
+    /// <summary>
+    /// For a broker without an inter-broker account, returns the client's account to log in with, or null if the broker
+    /// needs none. Bitnami's image uses a well-known password in this case. Ottla does not, so that no extra credential
+    /// exists.
+    /// </summary>
+    private (string Name, string Password)? BorrowClientAccountIfNeeded(
+        string listenerPrefix,
+        (string Name, string Password) clientAccount
+    )
+    {
+        var mechanism = ConfigValueOf(InterBrokerMechanismConfig)?.ToLowerInvariant();
         var needsPassword = mechanism is "plain" or "scram-sha-256" or "scram-sha-512";
-        var hasOwnLogin = configuredAccount.Length > 0 || values.ContainsKey($"{prefix}{mechanism}.sasl.jaas.config");
-        if (hasOwnLogin || !needsPassword)
-            return configuredAccount;
+        var hasExplicitJaasConfig = values.ContainsKey($"{listenerPrefix}{mechanism}.sasl.jaas.config");
+        if (hasExplicitJaasConfig || !needsPassword)
+            return null;
         warnings.Add(
-            $"KAFKA_INTER_BROKER_PASSWORD is not set, so this broker logs in to others as {fallbackAccount.Name}."
+            $"KAFKA_INTER_BROKER_PASSWORD is not set, so this broker logs in to others as {clientAccount.Name}."
         );
-        return [fallbackAccount];
+        return clientAccount;
     }
 
     /// <summary>
@@ -326,18 +340,21 @@ internal sealed class ContainerSecurityTranslator(
         return users.Zip(VariableItems(variables, "KAFKA_CLIENT_PASSWORDS"));
     }
 
+    private static (string Name, string Password)? InterBrokerAccount(IReadOnlyDictionary<string, string> variables) =>
+        RoleAccount(variables, role: "INTER_BROKER", defaultName: "user");
+
     /// <summary>
     /// Returns the account in KAFKA_{role}_USER and KAFKA_{role}_PASSWORD, where the role is INTER_BROKER or
-    /// CONTROLLER, or an empty array if its password variable is not set.
+    /// CONTROLLER, or null if its password variable is not set.
     /// </summary>
-    private static (string Name, string Password)[] RoleAccount(
+    private static (string Name, string Password)? RoleAccount(
         IReadOnlyDictionary<string, string> variables,
         string role,
         string defaultName
     ) =>
         VariableValue(variables, $"KAFKA_{role}_PASSWORD") is { } password
-            ? [(VariableValue(variables, $"KAFKA_{role}_USER") ?? defaultName, password)]
-            : [];
+            ? (VariableValue(variables, $"KAFKA_{role}_USER") ?? defaultName, password)
+            : null;
 
     private static string[] VariableItems(IReadOnlyDictionary<string, string> variables, string name) =>
         VariableValue(variables, name)?.Split([',', ';', ' ', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries) ?? [];

@@ -99,10 +99,9 @@ public sealed partial class EffectiveConfig
         if (GroupConfigs.BrokerSynonymOf(name) is not { } synonym)
             return definition.Default;
         value = ValueOf(synonym);
-        if (definition.Type == value.Type || value.Type != ConfigType.List)
-            return value;
-        // The broker config is a list, such as group.streams.assignors, whose first item is the group's default.
-        return ConfigValue.Of(definition.Type, value.AsList()[0]);
+        // The broker config can be a list, such as group.streams.assignors, whose first item is the group's default.
+        var takesFirstItem = value.Type == ConfigType.List && definition.Type != ConfigType.List;
+        return takesFirstItem ? ConfigValue.Of(definition.Type, value.AsList()[0]) : value;
     }
 
     /// <summary>
@@ -131,7 +130,7 @@ public sealed partial class EffectiveConfig
             "log.roll.ms" => OfMs(FirstSetValueMs("log.roll.ms", "log.roll.hours", HourMs)),
             "log.roll.jitter.ms" => OfMs(FirstSetValueMs("log.roll.jitter.ms", "log.roll.jitter.hours", HourMs)),
             "log.flush.interval.ms" => OfMs(
-                FirstSetValueMs("log.flush.interval.ms", "log.flush.scheduler.interval.ms", 1)
+                FirstSetValueMs("log.flush.interval.ms", "log.flush.scheduler.interval.ms", coarserUnitMs: 1)
             ),
             _ => ValueOf(name),
         };

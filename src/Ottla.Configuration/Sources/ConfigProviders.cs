@@ -240,6 +240,7 @@ public sealed class ConfigProviders
             : ReadAllowedPaths(prefix, lookUp, files, ref provider);
     }
 
+    /// <summary>Adds `allowlist.pattern`, if it is set, to the provider. Returns an error message, or null.</summary>
     private static string? ReadAllowedVariables(string prefix, Func<string, string?> lookUp, ref Provider provider)
     {
         if (lookUp(prefix + "allowlist.pattern") is not { Length: > 0 } pattern)
@@ -255,6 +256,7 @@ public sealed class ConfigProviders
         }
     }
 
+    /// <summary>Adds `allowed.paths`, if it is set, to the provider. Returns an error message, or null.</summary>
     private static string? ReadAllowedPaths(
         string prefix,
         Func<string, string?> lookUp,
