@@ -78,7 +78,8 @@ public sealed class ReplicaAssignor
         assignor.AddMissingReplicas();
         // Only the last placements can be unbalanced, so it is enough to rebalance two partitions per broker at the
         // end. The leaders, at position 0, stay in place.
-        assignor.BalanceReplicas(assignor._partitions.TakeLast(2 * shuffled.Length).ToList(), firstMovablePosition: 1);
+        var lastPartitions = assignor._partitions.TakeLast(2 * shuffled.Length).ToList();
+        assignor.BalanceReplicas(lastPartitions, firstMovablePosition: 1);
         return assignor.ToBrokerIds();
     }
 
@@ -168,6 +169,10 @@ public sealed class ReplicaAssignor
         }
     }
 
+    /// <summary>
+    /// Returns the broker with the lowest <see cref="PlacementCost"/>. The search begins at
+    /// <paramref name="firstCandidate"/> and wraps around, and the first of several equal brokers wins.
+    /// </summary>
     private int ChooseBrokerForReplica(List<int> replicas, int firstCandidate)
     {
         var (best, leastCost) = (-1, long.MaxValue);
@@ -226,42 +231,47 @@ public sealed class ReplicaAssignor
     /// </summary>
     private bool TryMoveReplicaTo(int to, List<List<int>> partitions, int firstMovablePosition, int maxLoad)
     {
-        // A source must have at least two more replicas than the target. Each source that is found raises this
-        // threshold to its own load.
-        var loadToExceed = _replicaCounts[to] + 1;
-        List<int>? chosenPartition = null;
-        var chosenPosition = 0;
+        // The search looks for the most loaded source. A source with this initial load would only swap loads with the
+        // target, so it must have more.
+        var bestSourceLoad = _replicaCounts[to] + 1;
+        List<int>? bestPartition = null;
+        var bestPosition = 0;
         foreach (var replicas in partitions)
         {
-            // No broker exceeds the threshold any more, so stop searching.
-            if (loadToExceed >= maxLoad)
+            // No active broker has a higher load.
+            if (bestSourceLoad >= maxLoad)
                 break;
             if (replicas.Contains(to))
                 continue;
             for (var position = firstMovablePosition; position < replicas.Count; position++)
             {
                 var from = replicas[position];
-                var keepsRacks =
-                    _rackOf[from] == _rackOf[to] || CountInSameRack(replicas, to) < CountInSameRack(replicas, from);
-                if (keepsRacks && _replicaCounts[from] > loadToExceed)
+                if (KeepsRackSpread(replicas, from, to) && _replicaCounts[from] > bestSourceLoad)
                 {
-                    chosenPartition = replicas;
-                    chosenPosition = position;
-                    loadToExceed = _replicaCounts[from];
+                    bestPartition = replicas;
+                    bestPosition = position;
+                    bestSourceLoad = _replicaCounts[from];
                 }
             }
         }
 
-        if (chosenPartition is null)
+        if (bestPartition is null)
             return false;
 
-        var source = chosenPartition[chosenPosition];
+        var source = bestPartition[bestPosition];
         _replicaCounts[source]--;
         _replicaCounts[to]++;
-        chosenPartition[chosenPosition] = to;
+        bestPartition[bestPosition] = to;
         return true;
     }
 
+    /// <summary>
+    /// Whether a move keeps the replica in its rack, or takes it to a rack with fewer of the partition's replicas.
+    /// </summary>
+    private bool KeepsRackSpread(List<int> replicas, int from, int to) =>
+        _rackOf[from] == _rackOf[to] || CountInSameRack(replicas, to) < CountInSameRack(replicas, from);
+
+    /// <summary>Transfers leaderships away from the busiest brokers, one at a time, until no transfer helps.</summary>
     private void BalanceLeaders()
     {
         var leaderCounts = Enumerable.Range(0, _brokers.Length).ToDictionary(broker => broker, _ => 0);
@@ -286,13 +296,13 @@ public sealed class ReplicaAssignor
     /// chain of transfers if no direct one exists.
     /// </summary>
     /// <remarks>
-    /// For example, A leads too many partitions and C too few, but they share none. If A leads [A, B] and B leads [B,
-    /// C], these become [B, A] and [C, B]. No replica moves, and B leads as many partitions as before.
+    /// For example, A leads too many partitions and C too few, but they share none. If A leads [A,B] and B leads [B,C],
+    /// these become [B,A] and [C,B]. No replica moves, and B leads as many partitions as before.
     /// </remarks>
     private bool TryTransferLeadership(int from, Dictionary<int, int> leaderCounts)
     {
-        // For each reached broker: the leader that would hand it a partition, and that partition's replicas.
-        var predecessors = new Dictionary<int, (int Leader, List<int> Replicas)> { [from] = (from, []) };
+        // For each broker that the search has reached: the transfer that would give it a leadership.
+        var transferTo = new Dictionary<int, LeadershipTransfer> { [from] = new(from, Replicas: []) };
         var reached = new Queue<int>([from]);
         while (reached.TryDequeue(out var leader))
         {
@@ -300,25 +310,32 @@ public sealed class ReplicaAssignor
             {
                 foreach (var candidate in replicas)
                 {
-                    var isNewlyReached = predecessors.TryAdd(candidate, (leader, replicas));
+                    var isNewlyReached = transferTo.TryAdd(candidate, new(leader, replicas));
                     if (!isNewlyReached)
                         continue;
 
-                    reached.Enqueue(candidate);
-                    if (leaderCounts[from] - leaderCounts[candidate] < 2)
-                        continue;
-                    leaderCounts[from]--;
-                    leaderCounts[candidate]++;
+                    var evensOutLeaders = leaderCounts[from] - leaderCounts[candidate] >= 2;
+                    if (evensOutLeaders)
+                    {
+                        ApplyTransferChain(from, candidate, transferTo);
+                        leaderCounts[from]--;
+                        leaderCounts[candidate]++;
+                        return true;
+                    }
 
-                    // Walk the chain backward. Each broker in between gains one leadership and loses one.
-                    for (var next = candidate; next != from; next = predecessors[next].Leader)
-                        MakePreferredLeader(predecessors[next].Replicas, next);
-                    return true;
+                    reached.Enqueue(candidate);
                 }
             }
         }
 
         return false;
+    }
+
+    /// <summary>Walks the chain backward. Each broker in between gains one leadership and loses one.</summary>
+    private static void ApplyTransferChain(int from, int to, Dictionary<int, LeadershipTransfer> transferTo)
+    {
+        for (var broker = to; broker != from; broker = transferTo[broker].OldLeader)
+            MakePreferredLeader(transferTo[broker].Replicas, broker);
     }
 
     private static void MakePreferredLeader(List<int> replicas, int broker)
@@ -335,4 +352,7 @@ public sealed class ReplicaAssignor
             count += _rackOf[replica] == _rackOf[broker] ? 1 : 0;
         return count;
     }
+
+    /// <summary>A partition, given by its replicas, and the broker that would stop leading it.</summary>
+    private readonly record struct LeadershipTransfer(int OldLeader, List<int> Replicas);
 }
