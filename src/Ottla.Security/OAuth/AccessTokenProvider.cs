@@ -22,8 +22,18 @@ internal sealed record AccessToken(string Value, long RenewAtMs, long ExpiresAtM
 /// Gets a client's OAuth access token, and shares it among the client's connections until it is due for renewal.
 /// </summary>
 /// <remarks>
-/// Thread-safe. One request to the identity provider runs at a time. If a renewal fails, the old token is used until it
-/// expires.
+/// <para>
+/// Tokens come from the application's callback, the identity provider's token endpoint or a file. For development, this
+/// class can also create unsigned ones.
+/// </para>
+/// <para>
+/// A token is due for renewal after 80% of its lifetime. By default, the first login after that time requests a new
+/// token and waits for it. After <see cref="RenewInBackground"/>, a timer requests it instead, and logins use the old
+/// token until it expires, so that an identity provider that hangs does not delay them.
+/// </para>
+/// <para>
+/// Thread-safe. One request runs at a time. If a renewal fails, the old token is used until it expires.
+/// </para>
 /// </remarks>
 internal sealed class AccessTokenProvider
 {
@@ -48,6 +58,8 @@ internal sealed class AccessTokenProvider
     /// </summary>
     private readonly bool _usesApplicationCallback;
     private readonly Lock _gate = new();
+
+    /// <summary>The running request for a token, or else the last one, which may have failed.</summary>
     private Task<AccessToken>? _latestRenewal;
 
     /// <summary>The latest token; null until a request has succeeded.</summary>
@@ -56,6 +68,8 @@ internal sealed class AccessTokenProvider
     /// <summary>Null unless <see cref="RenewInBackground"/> was called.</summary>
     private volatile ITimer? _renewalTimer;
     private int _consecutiveFailures;
+
+    /// <summary>Until this time, logins get the failure of the last request instead of starting another.</summary>
     private long _retryAtMs;
 
     /// <exception cref="SecurityConfigException">The properties do not say how to get a token.</exception>
@@ -109,6 +123,8 @@ internal sealed class AccessTokenProvider
 
     private bool RenewsInBackground => _renewalTimer is not null;
 
+    private bool IsRenewalRunning => _latestRenewal is { IsCompleted: false };
+
     /// <summary>
     /// Returns the current token if it is still usable, and otherwise the result of a renewal that concurrent callers
     /// share.
@@ -118,16 +134,16 @@ internal sealed class AccessTokenProvider
     {
         lock (_gate)
         {
-            // With background renewal, a token is used until it expires, so a provider that hangs does not delay a
-            // login.
-            var usableUntilMs = RenewsInBackground ? _currentToken?.ExpiresAtMs : _currentToken?.RenewAtMs;
-            // The comparison is false if there is no token yet.
-            if (_environment.UnixMs < usableUntilMs)
-                return Task.FromResult(_currentToken!);
+            if (_currentToken is { } token)
+            {
+                var usableUntilMs = RenewsInBackground ? token.ExpiresAtMs : token.RenewAtMs;
+                if (_environment.UnixMs < usableUntilMs)
+                    return Task.FromResult(_currentToken);
+            }
 
             // The logins of many connections must not add to the load of a provider that is failing.
             var isBackingOff = _latestRenewal is { IsFaulted: true } && _environment.UnixMs < _retryAtMs;
-            if (isBackingOff || _latestRenewal is { IsCompleted: false })
+            if (isBackingOff || IsRenewalRunning)
                 return _latestRenewal!;
             _latestRenewal = Renew();
             return _latestRenewal;
@@ -167,15 +183,15 @@ internal sealed class AccessTokenProvider
     {
         lock (_gate)
         {
-            // A login may have started a renewal just before the timer fired.
-            if (_latestRenewal is { IsCompleted: false } || _environment.UnixMs < _currentToken?.RenewAtMs)
+            // A login may have started a renewal just before the timer fired, or even have completed it.
+            if (IsRenewalRunning || _environment.UnixMs < _currentToken?.RenewAtMs)
             {
                 ScheduleRenewal(TimeUntilRenewal());
                 return;
             }
 
-            // The continuation observes a failure that no login waits for.
             _latestRenewal = Renew();
+            // The continuation observes a failure, in case no login awaits this task.
             _ = _latestRenewal.ContinueWith(static renewal => renewal.Exception, TaskScheduler.Default);
         }
     }
