@@ -5,8 +5,12 @@ namespace Ottla.Tiering.Leading;
 
 /// <summary>Selects the segments that a partition's leader deletes from remote storage. It does no I/O.</summary>
 /// <remarks>
-/// A segment is finished once its upload is recorded as COPY_SEGMENT_FINISHED. A segment is fenced if tiering was
-/// disabled with `remote.log.delete.on.disable` after its upload began. A segment is obsolete in these cases:
+/// <para>
+/// A segment is finished once its upload is recorded as COPY_SEGMENT_FINISHED. It is fenced if tiering was disabled
+/// with `remote.log.delete.on.disable` after its upload began. A broker may delete a fenced segment at any time, so it
+/// no longer counts as a safe copy of its records.
+/// </para>
+/// <para>A segment is obsolete in these cases:</para>
 /// <list type="bullet">
 /// <item>Its deletion has already started.</item>
 /// <item>It ends at or below the log start offset.</item>
@@ -39,9 +43,11 @@ internal sealed class ObsoleteSegmentSearch(
             }
             else if (!segment.IsFenced && MatchesLeaderLog(segment))
             {
-                // This segment is needed, and so are the unfenced segments that follow it in the same epoch. A
-                // partition can have very many segments, so they are skipped together.
-                i = finished.IndexOfLastInRun(i, EndOffsetOfFirstRetainedEpoch(segment));
+                // This segment is needed. So is the rest of its run (the adjacent segments with the same leader epoch
+                // and flags), up to where that epoch ends in the leader's log. A partition can have very many
+                // segments, so these are skipped in one step.
+                var epochEndOffset = EndOffsetOfFirstRetainedEpoch(segment);
+                i = finished.IndexOfLastInRun(i, epochEndOffset);
             }
         }
 
@@ -77,16 +83,22 @@ internal sealed class ObsoleteSegmentSearch(
         return offset >= epochHistory.LocalLogStartOffset || remote.Find(offset, epochHistory) is not null;
     }
 
+    /// <summary>
+    /// Whether a discarded segment is past retention. Its offsets are not those of the leader's log, so its epoch shows
+    /// its position: if that is older than the epoch at the log start offset, it precedes every retained record.
+    /// </summary>
     private bool IsPastRetention(RemoteSegment segment)
     {
         var epochAtLogStart = EpochHistory.FindEpochAt(epochHistory.Epochs, logStartOffset).Epoch;
-        return segment.LastEpoch < epochAtLogStart || hasExpired(segment);
+        var precedesRetainedRecords = segment.LastEpoch < epochAtLogStart;
+        return precedesRetainedRecords || hasExpired(segment);
     }
 
     private bool IsCoveredByOtherSegments(RemoteSegment segment)
     {
-        // Normally, the other segments must be finished, recorded in `__remote_log_metadata` and not fenced. But no
-        // replica depends on an upload that was fenced before it finished, so its replacements may be fenced too.
+        // The other segments must normally be safe copies, which could replace local segments and so are not fenced.
+        // No replica depends on an upload that was fenced before it finished, so in that case any segment that
+        // `__remote_log_metadata` lists is enough.
         var wasFencedDuringUpload = segment.State == SegmentState.CopyStarted && segment.IsFenced;
         var requirement = wasFencedDuringUpload ? CopyRequirement.InMetadataTopic : CopyRequirement.CanReplaceLocal;
         var coveredUpTo = remote.CopiedEnd(FirstRetainedOffset(segment), epochHistory, requirement);
@@ -108,5 +120,6 @@ internal sealed class ObsoleteSegmentSearch(
         return Math.Min(epochHistory.LogEndOffset, nextEpochStart);
     }
 
+    /// <summary>The segment's first offset that is not below the log start offset.</summary>
     private long FirstRetainedOffset(RemoteSegment segment) => Math.Max(logStartOffset, segment.FirstOffset);
 }
