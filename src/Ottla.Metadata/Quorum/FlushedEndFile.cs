@@ -14,10 +14,21 @@ namespace Ottla.Metadata.Quorum;
 /// has corrupted records that the node may have acknowledged, which is called damage here.
 /// </summary>
 /// <remarks>
-/// Owned by the metadata loop. The file holds the end offset, the epoch and their CRC-32C. Advancing the offset needs
-/// no fsync: if a crash leaves an older value, the log was still flushed at least that far. The file has one extra byte
-/// if this node is the quorum's only voter. Startup cannot rely on the log for that fact, because the records that list
-/// the voters may be damaged too.
+/// <para>The stored position changes in three ways:</para>
+/// <list type="bullet">
+/// <item>A flush advances it. That needs no fsync: if a crash leaves an older value, that value is still true.</item>
+/// <item>A deliberate truncation first resets it, so that the shorter log is not taken for damage.</item>
+/// <item>
+/// If damage has removed the log's tail, it stays at the old end until the log has been flushed that far again. This
+/// node may have helped to commit the lost records, so its votes must still take them into account, even after another
+/// restart.
+/// </item>
+/// </list>
+/// <para>
+/// The file holds the end offset, the epoch and their CRC-32C. It has one extra byte if this node is the quorum's only
+/// voter. Startup cannot rely on the log for that fact, because the records that list the voters may be damaged too.
+/// Owned by the metadata loop.
+/// </para>
 /// </remarks>
 internal sealed class FlushedEndFile
 {
@@ -28,6 +39,8 @@ internal sealed class FlushedEndFile
     private readonly IFileSystem _files;
     private readonly DiskReserve? _reserve;
     private readonly string _path;
+
+    /// <summary>Whether damage has removed the log's tail, and the log has not regained it yet.</summary>
     private bool _isLogShorterThanFlushedEnd;
 
     public FlushedEndFile(IFileSystem files, DiskReserve? reserve, string directory)
