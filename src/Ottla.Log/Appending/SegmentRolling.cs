@@ -110,7 +110,7 @@ internal static class SegmentRolling
             log.NeedsSealOnClose = true;
             log.Producers.TakeSnapshotIfNewer(log, baseOffset);
 
-            // This counts the removed producers that crash recovery would load again. The new snapshot excludes them.
+            // Crash recovery starts from the new snapshot, so it no longer loads the producers removed earlier.
             log.Producers.StateOrNull?.RemovedSinceRoll = 0;
         }
         catch (IOException)

@@ -80,8 +80,8 @@ internal sealed class TombstoneRemovalRules(
     /// Returns the range of delete horizons for which the log must be compacted again, or null if there are none.
     /// </summary>
     /// <param name="before">
-    /// The range that earlier compactions deferred. If its latest horizon is still in the future, that horizon is added
-    /// to this compaction's range. Otherwise the earlier range is dropped.
+    /// The range that earlier compactions deferred. If its latest horizon has not passed yet, this compaction could not
+    /// make that removal either, so the result includes that horizon. Otherwise the earlier range is dropped.
     /// </param>
     public DeferredRemoval? MergeDeferredRemovals(DeferredRemoval? before)
     {

@@ -66,8 +66,8 @@ internal sealed class BatchPositionCache
         {
             if (version != _version)
                 return;
-            // Reuse the slot of the hint at which this read began. If there is none, overwrite the next slot of the
-            // ring.
+            // A sequential reader begins where its last read ended, so it reuses the slot of that hint. A new reader
+            // overwrites the next slot of the ring.
             var slot = _nextReadSlot;
             for (var i = 0; i < ReadSlotCount; i++)
             {

@@ -28,7 +28,8 @@ internal sealed class ClosedSegment : IDisposable
             throw new IOException($"{segment.Path} is damaged, and will be copied after its repair");
 
         Segment = segment;
-        MayHaveGaps = log.Integrity.MayHaveOffsetGaps || !log.Integrity.HasOtherReplicas;
+        var isOnlyReplica = !log.Integrity.HasOtherReplicas;
+        MayHaveGaps = log.Integrity.MayHaveOffsetGaps || isOnlyReplica;
         BaseOffset = segment.BaseOffset;
         NextOffset = segments[index + 1].BaseOffset;
         Bytes = segment.Bytes;
