@@ -14,6 +14,11 @@ internal sealed partial class OffsetManager
     private const short TopicIdTxnCommitVersion = 6;
 
     /// <summary>
+    /// The first OffsetCommit version that supports member epochs. Every TxnOffsetCommit version is validated like it.
+    /// </summary>
+    private const short MemberEpochCommitVersion = 9;
+
+    /// <summary>
     /// Commits offsets in a transaction. They stay pending until it ends, and are fenced by the member's generation or
     /// epoch if the client sends it (KIP-447).
     /// </summary>
@@ -119,9 +124,4 @@ internal sealed partial class OffsetManager
             _ => validation,
         };
     }
-
-    /// <summary>
-    /// The first OffsetCommit version that supports member epochs. Every TxnOffsetCommit version is validated like it.
-    /// </summary>
-    private const short MemberEpochCommitVersion = 9;
 }

@@ -42,9 +42,13 @@ internal sealed class ServerUniformAssignor : IServerAssignor
         // counts down as members take them.
         var (minPerMember, extraSlots) = Math.DivRem(allPartitions.Count, members.Length);
         var isKept = new bool[allPartitions.Count];
+
         // First, each member keeps as many of its partitions as its quota allows. This fills isKept, and uses up extra
         // slots.
-        var partitionsByMember = Array.ConvertAll(members, KeepPreviousPartitions);
+        var partitionsByMember = new List<TopicIdPartition>[members.Length];
+        for (var i = 0; i < members.Length; i++)
+            partitionsByMember[i] = KeepPreviousPartitions(members[i]);
+
         var assignment = new Dictionary<string, PartitionSet>(members.Length);
         var nextIndex = 0;
         // Then fill every member up to the minimum.
