@@ -36,20 +36,22 @@ internal sealed class ShapeEquality(KeywordInterpretation interpretation, Compar
     /// <summary>Walks both shapes in step, breadth first, until a pair of subschemas differs in its keywords.</summary>
     private bool AreAllDescendantsSame(JsonShape one, JsonShape other)
     {
-        // This list is the search's queue. Each entry has the index of its parent pair, or -1 for the root.
-        List<((JsonShape One, JsonShape Other) Pair, int Parent)> reached = [((one, other), -1)];
+        // This list is the search's queue. Each entry has the index of its parent pair, so that a difference can be
+        // traced back to the root.
+        const int NoParent = -1;
+        List<((JsonShape One, JsonShape Other) Pair, int Parent)> reached = [((one, other), NoParent)];
         HashSet<(JsonShape, JsonShape)> seen = [(one, other)];
         for (var at = 0; at < reached.Count; at++)
         {
             var pair = reached[at].Pair;
-            var isKnown = _areSameCache.TryGetValue(pair, out var isSame);
-            if (isKnown && isSame)
+            var isCached = _areSameCache.TryGetValue(pair, out var isCachedAsSame);
+            if (isCachedAsSame)
                 continue;
-            var differs = isKnown || pair.One.CanonicalForm.Keywords != pair.Other.CanonicalForm.Keywords;
-            if (differs)
+            var isCachedAsDifferent = isCached;
+            if (isCachedAsDifferent || pair.One.CanonicalForm.Keywords != pair.Other.CanonicalForm.Keywords)
             {
                 // This pair differs, and so does every pair on the path to it.
-                for (var ancestor = at; ancestor >= 0; ancestor = reached[ancestor].Parent)
+                for (var ancestor = at; ancestor != NoParent; ancestor = reached[ancestor].Parent)
                     _areSameCache[reached[ancestor].Pair] = false;
                 return false;
             }

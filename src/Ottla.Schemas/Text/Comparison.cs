@@ -139,9 +139,12 @@ internal sealed class Comparison(string reader, string writer)
 
         // Pairs that were found compatible during this comparison may have relied on this pair being compatible, so
         // discard their results.
-        var wasAssumedCompatible = _outcomes[pair] == Outcome.Assumed;
-        while (wasAssumedCompatible && _compatiblePairs.Count > compatibleCountBefore)
-            _outcomes.Remove(_compatiblePairs.Pop());
+        if (_outcomes[pair] == Outcome.Assumed)
+        {
+            while (_compatiblePairs.Count > compatibleCountBefore)
+                _outcomes.Remove(_compatiblePairs.Pop());
+        }
+
         _outcomes[pair] = IsInTrial ? Outcome.FailedInTrial : Outcome.FailedAndReported;
     }
 }
