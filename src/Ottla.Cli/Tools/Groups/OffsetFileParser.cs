@@ -59,7 +59,8 @@ internal static partial class OffsetFileParser
         foreach (var (index, row) in rows.Index())
         {
             // Every row above a header is a title. Without a header, a leading row could also be damaged data.
-            if (index < leadingRowCount && (hasHeader || IsTitle(row)))
+            var isLeadingRow = index < leadingRowCount;
+            if (isLeadingRow && (hasHeader || IsTitle(row)))
             {
                 onTitleSkipped(row.Line);
                 continue;
@@ -74,6 +75,7 @@ internal static partial class OffsetFileParser
             var isComment = !IsData(row) && row.Cells[0].StartsWith('#');
             if (isComment)
                 continue;
+            // In a file without a header, the first data row determines the columns.
 
             columns ??= ColumnsFromData(row);
             var lacksCommittedOffset =

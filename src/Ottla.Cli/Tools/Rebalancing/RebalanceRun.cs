@@ -88,8 +88,9 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
     private void ReportCancellation(ClusterSnapshot snapshot, PlanExecutor executor, int cancelledCount)
     {
         var deniedTopics = snapshot.HiddenTopics.Names.Concat(executor.DeniedTopics).ToList();
-        // A broker that is offline keeps its throttle rate.
-        var hasRemainingThrottles = executor.HasLeftRates || deniedTopics.Count > 0;
+        // Throttles remain on brokers that are offline, and on topics that the user may not describe.
+        var hasRatesOnOfflineBrokers = executor.HasLeftRates;
+        var hasRemainingThrottles = hasRatesOnOfflineBrokers || deniedTopics.Count > 0;
         var throttlesNote = hasRemainingThrottles ? "" : " and removed the throttles";
         context.Out.WriteLine(
             $"Cancelled {Amounts.Count(cancelledCount, "move")}{throttlesNote}. Completed moves were kept."
@@ -137,6 +138,7 @@ internal sealed class RebalanceRun(AdminClient admin, RebalanceSettings settings
             context.Cancelled
         );
 
+        // A run that only changes leaders moves no replica, so it unmarks no broker.
         var brokersThatAcceptReplicas = plan
             .Brokers.Where(load => !load.Broker.IsDraining && !settings.IsLeadersOnly)
             .Select(load => load.Broker.Id);

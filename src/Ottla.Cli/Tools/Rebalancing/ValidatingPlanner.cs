@@ -109,7 +109,8 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
         var layout = snapshot.Layout([.. settings.BrokersToDrain, .. snapshot.OfflineBrokers], settings.IgnoresRacks);
         var replicasAfterCancel = FindStuckMoves(snapshot).ToDictionary(move => move.Partition, move => move.From);
         var topics = snapshot.Metadata.Topics.Keys.Where(settings.Topics.Contains).ToHashSet();
-        // A cancelled move may return a partition to an offline broker that has no other replica.
+        // A cancelled move may return a partition to an offline broker that has no other replica, and that the layout
+        // therefore lacks. It is added as draining, like the other offline brokers.
         var missingBrokers = replicasAfterCancel
             .Values.SelectMany(replicas => replicas)
             .Except(layout.Brokers.Select(broker => broker.Id));
