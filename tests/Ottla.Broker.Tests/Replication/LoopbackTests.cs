@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Fetching;
@@ -16,6 +17,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
+using Ottla.TestSupport.Clients;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Replication;
@@ -104,6 +106,23 @@ public sealed class LoopbackTests : IAsyncLifetime
         Assert.Equal(7, _nodes[3].Partition.Log!.LogStartOffset.Value);
         // The other follower advances its log start offset too.
         await TestWait.UntilEqual(7, () => _nodes[2].Partition.Log!.LogStartOffset.Value);
+    }
+
+    [Fact]
+    public async Task A_truncation_that_a_new_epoch_has_prevented_is_not_logged()
+    {
+        PublishState(leader: 1, epoch: 1);
+        await Append(1, "a").WaitAsync(TestWait.Timeout);
+        var follower = _nodes[2];
+        var key = new FollowKey(follower.Partition.Topic.Id, Partition: 0);
+        var staleEpoch = new LeaderEpoch(0);
+
+        foreach (var action in Enum.GetValues<FollowerAction>())
+            follower.Fetcher(1)!.Apply(new FollowerCommand(key, staleEpoch, action), batchBuffer: []);
+
+        Assert.Equal(1, follower.Partition.Log!.LogEndOffset.Value);
+        Assert.DoesNotContain("truncated", follower.FetcherLog.Text);
+        Assert.DoesNotContain("restarts", follower.FetcherLog.Text);
     }
 
     [Fact]
@@ -231,7 +250,7 @@ public sealed class LoopbackTests : IAsyncLifetime
                     test._faults.Enqueue
                 ),
                 Throttles = new ReplicationThrottles(unlimited, unlimited),
-                Log = NullLogger.Instance,
+                Log = FetcherLog,
                 Fault = test._faults.Enqueue,
             };
             Listen(ReservedPort.Next());
@@ -240,6 +259,8 @@ public sealed class LoopbackTests : IAsyncLifetime
         public int Id { get; }
 
         public ConcurrentQueue<FileOperation> CallsOnPollingThread { get; } = [];
+
+        public RecordedLogs FetcherLog { get; } = new() { Level = LogLevel.Information };
 
         public ReplicaFixture Fixture { get; }
 

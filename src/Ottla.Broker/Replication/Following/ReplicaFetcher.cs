@@ -281,9 +281,10 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
 
         // With these errors, the partition's role has changed or its log directory has failed. The records are not at
         // fault.
-        var isLocalError = outcome.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError;
-        var hasSucceeded = outcome.Error == ErrorCode.None;
-        if (!hasSucceeded && !isLocalError)
+        if (outcome.Error is ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError)
+            return;
+
+        if (outcome.Error != ErrorCode.None)
         {
             var error = outcome.Error.ProtocolName();
             LogRefused(_context.Log, partition.Name, _leaderId, error, outcome.Position.LogEnd);
@@ -300,15 +301,13 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         else if (command.RemotePrefix is { } prefix)
         {
             // The records below the prefix's end are in remote storage, so the local log restarts there.
-            if (hasSucceeded)
-                LogStartedAfterRemote(_context.Log, partition.Name, prefix.End);
+            LogStartedAfterRemote(_context.Log, partition.Name, prefix.End);
         }
         else if (leaderHasRemovedTombstones && isLogEmpty)
         {
             // The log was emptied, because the leader has removed tombstones or markers that this replica had not
             // fetched.
-            if (hasSucceeded)
-                LogCopiesAgain(_context.Log, partition.Name, _leaderId, command.RemovalNotice.RemovedBelowOffset);
+            LogCopiesAgain(_context.Log, partition.Name, _leaderId, command.RemovalNotice.RemovedBelowOffset);
         }
         else if (command.Action != FollowerAction.Append)
         {
