@@ -296,10 +296,11 @@ internal sealed class JavaPatternTranslator(string text)
         var last = end < 0 ? text.Length : end;
         while (_position < last)
         {
-            // Regex.Escape would rewrite whitespace, so spaces and control characters are copied as they are.
-            var isSpaceOrControl = text[_position] <= ' ';
+            // Only printable ASCII characters can be operators. Regex.Escape would damage the others: it rewrites
+            // whitespace, and escapes the group around a surrogate pair.
+            var mayBeOperator = text[_position] is > ' ' and <= '~';
             var literal = ReadLiteral();
-            AppendAtom(isSpaceOrControl ? literal : Regex.Escape(literal));
+            AppendAtom(mayBeOperator ? Regex.Escape(literal) : literal);
         }
         if (end >= 0)
             _position += 2;

@@ -112,6 +112,15 @@ public sealed class JavaPatternTests
     }
 
     [Fact]
+    public void A_quoted_supplementary_character_matches_itself()
+    {
+        var pattern = new JavaPattern("\\Qa\U0001F600\\E+");
+
+        Assert.True(pattern.Matches("a\U0001F600\U0001F600"));
+        Assert.False(pattern.Matches("a(?:\U0001F600)"));
+    }
+
+    [Fact]
     public void A_slow_pattern_times_out_instead_of_blocking_the_caller()
     {
         var refused = Assert.Throws<TimeoutException>(() =>
