@@ -169,7 +169,7 @@ internal sealed class ReplicaMetrics : IMetricSource
             _time.GetUtcNow().ToUnixTimeMilliseconds() - _transactionTimeoutMsMax - LateTransactionPaddingMs;
 
         // The producer state is guarded by the log's writer lock. Hosted is the local log together with that lock.
-        if (partition.Hosted is not { } hosted || !partition.WriteMonitor.TryEnterWriterLock(hosted))
+        if (partition.Hosted is not { } hosted || !partition.WriteMonitor.TryEnterWriterLockQuickly(hosted))
             return false;
         try
         {

@@ -53,7 +53,7 @@ internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, IL
             : settings.Node.Listeners;
         if (configured is null)
         {
-            LogNotObeyed(log, invalidReason!);
+            LogNotApplied(log, invalidReason!);
             return;
         }
 
@@ -106,7 +106,7 @@ internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, IL
         }
         catch (IOException failure)
         {
-            LogNotObeyed(log, failure.Message);
+            LogNotApplied(log, failure.Message);
         }
     }
 
@@ -122,5 +122,5 @@ internal sealed partial class Listeners(Func<ListenerAddress, Listener> bind, IL
         Level = LogLevel.Error,
         Message = "Cannot apply this broker's dynamic `listeners` config; change or delete it with ottla configs: {Why}"
     )]
-    private static partial void LogNotObeyed(ILogger logger, string why);
+    private static partial void LogNotApplied(ILogger logger, string why);
 }

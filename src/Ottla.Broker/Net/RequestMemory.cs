@@ -384,7 +384,7 @@ internal sealed partial class RequestMemory : IDisposable
             return;
 
         var request = slowest.Request;
-        LogGivenUp(
+        LogSlowSenderAborted(
             _log,
             request.RemoteHost,
             request.ReceivedBytes,
@@ -458,7 +458,7 @@ internal sealed partial class RequestMemory : IDisposable
         Message = "{Host} has sent {Received} of a request's {Expected} bytes, {Rate} of them in the last second, while other requests wait for its memory. "
             + "Closing the connection. Large requests share {Max} bytes (queued.max.request.bytes)"
     )]
-    private static partial void LogGivenUp(
+    private static partial void LogSlowSenderAborted(
         ILogger logger,
         string host,
         long received,

@@ -294,7 +294,7 @@ internal sealed class Partition : IRangeOwner
     )
     {
         proposal = null;
-        var hasWriterLock = WriteMonitor.TryEnterWriterLock(hosted);
+        var hasWriterLock = WriteMonitor.TryEnterWriterLockQuickly(hosted);
         if (!hasWriterLock)
         {
             if (!_awaitsLogEndRepair && TryApplyWithoutWriterLock(registration, hosted, out proposal))

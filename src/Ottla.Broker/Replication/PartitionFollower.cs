@@ -34,7 +34,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         position = null;
         if (partition.Hosted is not { } hosted)
             return true;
-        if (!partition.WriteMonitor.TryEnterWriterLock(hosted))
+        if (!partition.WriteMonitor.TryEnterWriterLockQuickly(hosted))
             return false;
         try
         {

@@ -75,7 +75,7 @@ internal sealed class PartitionWriteMonitor(Partition partition, ReplicaContext 
     /// Tries to take the writer lock. It waits briefly, or not at all if the log is already slow. On success, the
     /// caller must release the lock.
     /// </summary>
-    public bool TryEnterWriterLock(HostedLog hosted) =>
+    public bool TryEnterWriterLockQuickly(HostedLog hosted) =>
         hosted.Writer.TryEnter() || (!IsSlow && hosted.Writer.TryEnter(timeout: DiskActivity.Slow));
 
     /// <summary>Takes the writer lock for an append, and times it until the result is disposed.</summary>

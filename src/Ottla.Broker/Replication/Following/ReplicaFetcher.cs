@@ -238,7 +238,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         if (response.Message.ErrorCode == ErrorCode.None || isSessionError)
         {
             if (_consecutiveFailures > 0)
-                LogHealed(_context.Log, _leaderId, Address);
+                LogRespondsAgain(_context.Log, _leaderId, Address);
             _consecutiveFailures = 0;
         }
         else
@@ -296,7 +296,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         var isLogEmpty = outcome.Position.LogEnd == outcome.Position.LogStart;
         if (command.Action == FollowerAction.TruncateFullyAndStartAt)
         {
-            LogStartedAnew(_context.Log, partition.Name, _leaderId, command.TargetOffset);
+            LogRestartedAtLeaderStart(_context.Log, partition.Name, _leaderId, command.TargetOffset);
         }
         else if (command.RemotePrefix is { } prefix)
         {
@@ -320,7 +320,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         if (error == ErrorCode.OffsetMovedToTieredStorage)
             LogTiered(_context.Log, partition, _leaderId);
         else
-            LogNotGiven(_context.Log, partition, _leaderId, error.ProtocolName());
+            LogFetchKeepsFailing(_context.Log, partition, _leaderId, error.ProtocolName());
     }
 
     /// <summary>
@@ -483,7 +483,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         Level = LogLevel.Information,
         Message = "Node {Leader} ({Address}) is responding to fetch requests again"
     )]
-    private static partial void LogHealed(ILogger logger, int leader, NodeAddress address);
+    private static partial void LogRespondsAgain(ILogger logger, int leader, NodeAddress address);
 
     [LoggerMessage(
         EventId = 1303,
@@ -511,7 +511,12 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         Level = LogLevel.Information,
         Message = "{Partition} restarts at offset {Start}: the missing records were already deleted on its leader, node {Leader}"
     )]
-    private static partial void LogStartedAnew(ILogger logger, TopicPartition partition, int leader, Offset start);
+    private static partial void LogRestartedAtLeaderStart(
+        ILogger logger,
+        TopicPartition partition,
+        int leader,
+        Offset start
+    );
 
     [LoggerMessage(
         EventId = 1307,
@@ -541,5 +546,10 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         Level = LogLevel.Warning,
         Message = "{Partition} is lagging: its leader, node {Leader}, returns {Error} for every fetch. Retrying; check the log of node {Leader}"
     )]
-    private static partial void LogNotGiven(ILogger logger, TopicPartition partition, int leader, string error);
+    private static partial void LogFetchKeepsFailing(
+        ILogger logger,
+        TopicPartition partition,
+        int leader,
+        string error
+    );
 }
