@@ -67,7 +67,7 @@ internal sealed class CommandHelp(string program, string description, CommandOpt
     private static void WriteOption(CommandOption option, TextWriter output)
     {
         var value = option.TakesValue ? $" {ValueName(option)}" : "";
-        var hasShortName = option.ShortName != '\0';
+        var hasShortName = option.ShortName != CommandOption.NoShortName;
         var names = hasShortName ? $"--{option.Name}{value}, -{option.ShortName}{value}" : $"--{option.Name}{value}";
         var defaultNote = option.Default is { } defaultValue ? $" (default: {defaultValue})" : "";
         TextWrapper.WriteColumns(output, $"  {names}", OptionNameWidth, $"{option.Description}{defaultNote}");

@@ -1,7 +1,7 @@
 namespace Ottla.Cli.Options;
 
 /// <summary>An option of a command: `--config FILE`, short `-c`.</summary>
-/// <param name="ShortName">The one-letter name, or '\0' if the option has none.</param>
+/// <param name="ShortName">The one-letter name, or <see cref="NoShortName"/>.</param>
 internal sealed record CommandOption(
     string Name,
     char ShortName,
@@ -11,6 +11,8 @@ internal sealed record CommandOption(
     bool Repeatable = false
 )
 {
+    public const char NoShortName = '\0';
+
     /// <summary>Options of the same group exclude each other.</summary>
     public string? ExclusiveGroup { get; init; }
 
@@ -37,7 +39,7 @@ internal sealed record CommandOption(
     /// <summary>The value where the option is not given.</summary>
     public string? Default { get; init; }
 
-    public override string ToString() => ShortName == '\0' ? $"--{Name}" : $"--{Name}/-{ShortName}";
+    public override string ToString() => ShortName == NoShortName ? $"--{Name}" : $"--{Name}/-{ShortName}";
 
     /// <summary>
     /// Returns the error for an invalid value, worded as in Apache Kafka's tools, or null if it is valid.

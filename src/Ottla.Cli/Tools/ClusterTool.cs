@@ -11,8 +11,6 @@ namespace Ottla.Cli.Tools;
 /// </summary>
 internal sealed class ClusterTool : CommandTool
 {
-    private const char NoShortName = '\0';
-
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
         'b',
@@ -35,7 +33,7 @@ internal sealed class ClusterTool : CommandTool
 
     private static readonly CommandOption _deprecatedConfig = new(
         "config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Deprecated: use --command-config."
     )
     {
@@ -51,7 +49,7 @@ internal sealed class ClusterTool : CommandTool
     };
     private static readonly CommandOption _includeFenced = new(
         "include-fenced-brokers",
-        NoShortName,
+        CommandOption.NoShortName,
         "Include fenced brokers.",
         TakesValue: false
     );
@@ -103,13 +101,13 @@ internal sealed class ClusterTool : CommandTool
     };
     private static readonly CommandOption _wait = new(
         "wait",
-        NoShortName,
+        CommandOption.NoShortName,
         "Repeat the check while other nodes catch up.",
         TakesValue: false
     );
     private static readonly CommandOption _timeout = new(
         "timeout",
-        NoShortName,
+        CommandOption.NoShortName,
         "With --wait: give up after this many seconds."
     )
     {
@@ -119,21 +117,21 @@ internal sealed class ClusterTool : CommandTool
 
     private static readonly CommandOption _allowUnavoidableOutage = new(
         SafeToStop.AllowUnavoidableOption,
-        NoShortName,
+        CommandOption.NoShortName,
         "Accept an outage that waiting cannot prevent, as with two voters.",
         TakesValue: false
     );
 
     private static readonly CommandOption _queue = new(
         "queue",
-        NoShortName,
+        CommandOption.NoShortName,
         "Announce the stop, and count nodes that announced theirs earlier as down.",
         TakesValue: false
     );
 
     private static readonly CommandOption _firstId = new(
         "from-id",
-        NoShortName,
+        CommandOption.NoShortName,
         "Check the brokers with this id and all higher ones.",
         Required: true
     )

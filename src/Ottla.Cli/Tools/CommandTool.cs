@@ -9,7 +9,7 @@ internal abstract class CommandTool : IVerb, IHasOptions
 {
     /// <summary>For commands that list or describe.</summary>
     protected static CommandOption Output { get; } =
-        new("output", '\0', OutputNames.Description) { Choices = ["json", "table"] };
+        new("output", CommandOption.NoShortName, OutputNames.Description) { Choices = ["json", "table"] };
 
     /// <summary>The exit status after `--help`, which matches the corresponding Apache Kafka tool.</summary>
     protected virtual int HelpStatus => 1;

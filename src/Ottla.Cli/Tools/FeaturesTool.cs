@@ -9,10 +9,9 @@ namespace Ottla.Cli.Tools;
 /// <summary>`ottla features` describes, upgrades and downgrades the cluster's feature levels.</summary>
 internal sealed class FeaturesTool : CommandTool
 {
-    private const char NoShortName = '\0';
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
-        NoShortName,
+        CommandOption.NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,..."
     )
     {
@@ -22,7 +21,7 @@ internal sealed class FeaturesTool : CommandTool
 
     private static readonly CommandOption _controllers = new(
         "bootstrap-controller",
-        NoShortName,
+        CommandOption.NoShortName,
         "The controllers to bootstrap from, instead of brokers."
     )
     {
@@ -32,45 +31,45 @@ internal sealed class FeaturesTool : CommandTool
 
     private static readonly CommandOption _config = new(
         "command-config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Properties file for the admin client."
     );
-    private static readonly CommandOption _node = new("node-id", NoShortName, "The node to query.")
+    private static readonly CommandOption _node = new("node-id", CommandOption.NoShortName, "The node to query.")
     {
         IsInteger = true,
     };
     private static readonly CommandOption _metadataVersion = new(
         "metadata",
-        NoShortName,
+        CommandOption.NoShortName,
         "Deprecated: the metadata.version level, such as 4.4-IV2."
     );
     private static readonly CommandOption _releaseVersion = new(
         "release-version",
-        NoShortName,
+        CommandOption.NoShortName,
         "Use the feature levels of this release, such as 4.4."
     );
     private static readonly CommandOption _feature = new(
         "feature",
-        NoShortName,
+        CommandOption.NoShortName,
         "A feature and its level, as NAME=LEVEL.",
         Repeatable: true
     );
     private static readonly CommandOption _featureToDisable = new(
         "feature",
-        NoShortName,
+        CommandOption.NoShortName,
         "The feature.",
         Repeatable: true
     );
     private static readonly CommandOption _requiredFeature = _feature with { Required = true };
     private static readonly CommandOption _unsafe = new(
         "unsafe",
-        NoShortName,
+        CommandOption.NoShortName,
         "Proceed even if metadata may be lost.",
         TakesValue: false
     );
     private static readonly CommandOption _dryRun = new(
         "dry-run",
-        NoShortName,
+        CommandOption.NoShortName,
         "Validate the change without applying it.",
         TakesValue: false
     );

@@ -121,7 +121,7 @@ internal sealed class Jmx : OptionTool
     private static void Print(
         IReadOnlyList<(string Name, string Value)> values,
         string format,
-        bool isFirst,
+        bool needsHeader,
         string time,
         TextWriter output
     )
@@ -144,7 +144,7 @@ internal sealed class Jmx : OptionTool
                     output.WriteLine($"{name}\t{value}");
                 break;
             default:
-                if (isFirst)
+                if (needsHeader)
                     output.WriteLine($"\"time\",{string.Join(',', values.Select(v => $"\"{v.Name}\""))}");
                 output.WriteLine($"{time},{string.Join(',', values.Select(v => v.Value))}");
                 break;

@@ -12,10 +12,9 @@ namespace Ottla.Cli.Tools;
 /// </summary>
 internal sealed class MetadataQuorum : CommandTool
 {
-    private const char NoShortName = '\0';
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
-        NoShortName,
+        CommandOption.NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,..."
     )
     {
@@ -25,7 +24,7 @@ internal sealed class MetadataQuorum : CommandTool
 
     private static readonly CommandOption _controllers = new(
         "bootstrap-controller",
-        NoShortName,
+        CommandOption.NoShortName,
         "The controllers to bootstrap from, instead of brokers."
     )
     {
@@ -35,31 +34,31 @@ internal sealed class MetadataQuorum : CommandTool
 
     private static readonly CommandOption _config = new(
         "command-config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Properties file for the admin client; for add-controller, the controller's properties file."
     );
 
     private static readonly CommandOption _status = new(
         "status",
-        NoShortName,
+        CommandOption.NoShortName,
         "Show a summary of the quorum.",
         TakesValue: false
     );
     private static readonly CommandOption _replication = new(
         "replication",
-        NoShortName,
+        CommandOption.NoShortName,
         "Show the replication progress of each node.",
         TakesValue: false
     );
     private static readonly CommandOption _humanReadable = new(
         "human-readable",
-        NoShortName,
+        CommandOption.NoShortName,
         "Show timestamps as relative times.",
         TakesValue: false
     );
     private static readonly CommandOption _dryRun = new(
         "dry-run",
-        NoShortName,
+        CommandOption.NoShortName,
         "Show the change without applying it.",
         TakesValue: false
     );

@@ -12,22 +12,21 @@ internal sealed class Transactions : CommandTool
     /// <summary>The default of `transaction.max.timeout.ms`, in minutes.</summary>
     private const int DefaultMaxTimeoutMinutes = 15;
 
-    private const char NoShortName = '\0';
     private static readonly CommandOption _servers = new(
         "bootstrap-server",
-        NoShortName,
+        CommandOption.NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );
     private static readonly CommandOption _config = new(
         "command-config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Properties file for the admin client."
     );
     private static readonly CommandOption _version = new("version", 'v', "Print the version.", TakesValue: false);
     private static readonly CommandOption _duration = new(
         "duration-filter",
-        NoShortName,
+        CommandOption.NoShortName,
         "Only transactions that have been running for longer than this, in ms."
     )
     {
@@ -35,12 +34,12 @@ internal sealed class Transactions : CommandTool
     };
     private static readonly CommandOption _pattern = new(
         "transactional-id-pattern",
-        NoShortName,
+        CommandOption.NoShortName,
         "Only transactional ids that match this regular expression."
     );
     private static readonly CommandOption _transactionalId = new(
         "transactional-id",
-        NoShortName,
+        CommandOption.NoShortName,
         "The transactional id.",
         Required: true
     );
@@ -48,16 +47,16 @@ internal sealed class Transactions : CommandTool
     /// <summary>Apache Kafka's tool spells the option differently for forceTerminateTransaction.</summary>
     private static readonly CommandOption _idToTerminate = new(
         "transactionalId",
-        NoShortName,
+        CommandOption.NoShortName,
         "The transactional id.",
         Required: true
     );
-    private static readonly CommandOption _broker = new("broker-id", NoShortName, "The broker to query.")
+    private static readonly CommandOption _broker = new("broker-id", CommandOption.NoShortName, "The broker to query.")
     {
         IsInteger = true,
     };
-    private static readonly CommandOption _topic = new("topic", NoShortName, "The topic.");
-    private static readonly CommandOption _partition = new("partition", NoShortName, "The partition.")
+    private static readonly CommandOption _topic = new("topic", CommandOption.NoShortName, "The topic.");
+    private static readonly CommandOption _partition = new("partition", CommandOption.NoShortName, "The partition.")
     {
         IsInteger = true,
     };
@@ -65,7 +64,7 @@ internal sealed class Transactions : CommandTool
     private static readonly CommandOption _requiredPartition = _partition with { Required = true };
     private static readonly CommandOption _maxTimeout = new(
         "max-transaction-timeout",
-        NoShortName,
+        CommandOption.NoShortName,
         "The maximum transaction timeout, in minutes; 15 by default."
     )
     {
@@ -74,7 +73,7 @@ internal sealed class Transactions : CommandTool
 
     private static readonly CommandOption _startOffset = new(
         "start-offset",
-        NoShortName,
+        CommandOption.NoShortName,
         "The first offset of the transaction."
     )
     {
@@ -82,19 +81,23 @@ internal sealed class Transactions : CommandTool
     };
     private static readonly CommandOption _producerId = new(
         "producer-id",
-        NoShortName,
+        CommandOption.NoShortName,
         "The producer id, for brokers before 3.0."
     )
     {
         IsLong = true,
     };
-    private static readonly CommandOption _producerEpoch = new("producer-epoch", NoShortName, "The producer epoch.")
+    private static readonly CommandOption _producerEpoch = new(
+        "producer-epoch",
+        CommandOption.NoShortName,
+        "The producer epoch."
+    )
     {
         IsInteger = true,
     };
     private static readonly CommandOption _coordinatorEpoch = new(
         "coordinator-epoch",
-        NoShortName,
+        CommandOption.NoShortName,
         "The coordinator's epoch."
     )
     {

@@ -153,7 +153,7 @@ internal sealed class StreamsApplicationReset : OptionTool, IResetOptions
             );
     }
 
-    /// <param name="selections">Topics with optional partitions, such as `orders:0,1`.</param>
+    /// <param name="selections">Topics with an optional partition, such as `orders` or `orders:0`.</param>
     /// <returns>The names of the selected topics.</returns>
     private static HashSet<string> RequireTopicsExist(IReadOnlyList<string> selections, HashSet<string> existingTopics)
     {

@@ -15,21 +15,20 @@ internal sealed class ProducerPerfTest : CommandTool
     private const string PayloadOptionGroup = "payload";
     private const int DefaultTransactionMs = 3_000;
 
-    private const char NoShortName = '\0';
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        NoShortName,
+        CommandOption.NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,..."
     );
     private static readonly CommandOption _topic = new(
         "topic",
-        NoShortName,
+        CommandOption.NoShortName,
         "The topic to produce to.",
         Required: true
     );
     private static readonly CommandOption _recordCount = new(
         "num-records",
-        NoShortName,
+        CommandOption.NoShortName,
         "Number of records to produce.",
         Required: true
     )
@@ -38,7 +37,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _delimiter = new(
         "payload-delimiter",
-        NoShortName,
+        CommandOption.NoShortName,
         "A regular expression that separates the payloads of --payload-file."
     )
     {
@@ -46,7 +45,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _throughput = new(
         "throughput",
-        NoShortName,
+        CommandOption.NoShortName,
         "Maximum records per second; -1 disables throttling.",
         Required: true
     )
@@ -55,7 +54,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _deprecatedProperties = new(
         "producer-props",
-        NoShortName,
+        CommandOption.NoShortName,
         "Deprecated: use --command-property."
     )
     {
@@ -63,7 +62,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _properties = new(
         "command-property",
-        NoShortName,
+        CommandOption.NoShortName,
         "Producer properties, as NAME=VALUE ..."
     )
     {
@@ -71,28 +70,28 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _deprecatedConfig = new(
         "producer.config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Deprecated: use --command-config."
     );
     private static readonly CommandOption _config = new(
         "command-config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Properties file for the producer."
     );
     private static readonly CommandOption _metrics = new(
         "print-metrics",
-        NoShortName,
+        CommandOption.NoShortName,
         "Print the producer's metrics at the end.",
         TakesValue: false
     );
     private static readonly CommandOption _transactionalId = new(
         "transactional-id",
-        NoShortName,
+        CommandOption.NoShortName,
         "Use transactions, with this transactional id."
     );
     private static readonly CommandOption _transactionMs = new(
         "transaction-duration-ms",
-        NoShortName,
+        CommandOption.NoShortName,
         "Use transactions of this duration, in ms."
     )
     {
@@ -100,7 +99,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _warmup = new(
         "warmup-records",
-        NoShortName,
+        CommandOption.NoShortName,
         "Number of initial records to exclude from a second, steady-state summary."
     )
     {
@@ -109,7 +108,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _interval = new(
         "reporting-interval",
-        NoShortName,
+        CommandOption.NoShortName,
         "Interval between lines of statistics, in ms."
     )
     {
@@ -118,7 +117,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _recordSize = new(
         "record-size",
-        NoShortName,
+        CommandOption.NoShortName,
         "Use random payloads of this many bytes."
     )
     {
@@ -128,7 +127,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _payloadFile = new(
         "payload-file",
-        NoShortName,
+        CommandOption.NoShortName,
         "A file of payloads. Each record uses one at random."
     )
     {
@@ -137,7 +136,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _monotonic = new(
         "payload-monotonic",
-        NoShortName,
+        CommandOption.NoShortName,
         "Use the record's sequence number as its payload.",
         TakesValue: false
     )
@@ -147,7 +146,7 @@ internal sealed class ProducerPerfTest : CommandTool
     };
     private static readonly CommandOption _strict = new(
         "strict",
-        NoShortName,
+        CommandOption.NoShortName,
         "Ottla only: exit with status 1 if any record was rejected.",
         TakesValue: false
     );

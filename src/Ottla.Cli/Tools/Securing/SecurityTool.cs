@@ -9,7 +9,6 @@ namespace Ottla.Cli.Tools.Securing;
 /// <summary>`ottla security`: creates everything that a secured cluster needs, and further certificates.</summary>
 internal sealed class SecurityTool : CommandTool
 {
-    private const char NoShortName = '\0';
     private const int NodesMax = 100;
     private const int ControllersMax = 3;
 
@@ -44,20 +43,24 @@ internal sealed class SecurityTool : CommandTool
     };
     private static readonly CommandOption _httpPort = new(
         "http-port",
-        NoShortName,
+        CommandOption.NoShortName,
         "The port of the console and the metrics."
     )
     {
         Default = "8080",
         IsInteger = true,
     };
-    private static readonly CommandOption _admin = new("admin", NoShortName, "The name of the super user.")
+    private static readonly CommandOption _admin = new(
+        "admin",
+        CommandOption.NoShortName,
+        "The name of the super user."
+    )
     {
         Default = SecuritySetup.DefaultAdmin,
     };
     private static readonly CommandOption _hosts = new(
         "hosts",
-        NoShortName,
+        CommandOption.NoShortName,
         "For a node: its host names, *.DOMAIN wildcards and addresses, separated by commas."
     )
     {
@@ -66,14 +69,18 @@ internal sealed class SecurityTool : CommandTool
     };
     private static readonly CommandOption _client = new(
         "client",
-        NoShortName,
+        CommandOption.NoShortName,
         "For a client: its name. Its principal is User:CN=NAME."
     )
     {
         ExclusiveGroup = "holder",
         IsGroupRequired = true,
     };
-    private static readonly CommandOption _days = new("days", NoShortName, "How long the certificate is valid.")
+    private static readonly CommandOption _days = new(
+        "days",
+        CommandOption.NoShortName,
+        "How long the certificate is valid."
+    )
     {
         Default = $"{SecuritySetup.ValidDays}",
         IsInteger = true,

@@ -15,36 +15,39 @@ internal sealed class VerifiableConsumer : CommandTool
     private const int PollMs = 60_000;
     private const string RangeAssignor = "org.apache.kafka.clients.consumer.RangeAssignor";
 
-    private const char NoShortName = '\0';
     private static readonly CommandOption _topic = new(
         "topic",
-        NoShortName,
+        CommandOption.NoShortName,
         "The topic to consume from.",
         Required: true
     );
-    private static readonly CommandOption _protocol = new("group-protocol", NoShortName, "classic or consumer.")
+    private static readonly CommandOption _protocol = new(
+        "group-protocol",
+        CommandOption.NoShortName,
+        "classic or consumer."
+    )
     {
         Default = "classic",
     };
     private static readonly CommandOption _remoteAssignor = new(
         "group-remote-assignor",
-        NoShortName,
+        CommandOption.NoShortName,
         "The server-side assignor, for the consumer protocol."
     );
     private static readonly CommandOption _group = new(
         "group-id",
-        NoShortName,
+        CommandOption.NoShortName,
         "The consumer group id.",
         Required: true
     );
     private static readonly CommandOption _instance = new(
         "group-instance-id",
-        NoShortName,
+        CommandOption.NoShortName,
         "Join as a static member with this instance id."
     );
     private static readonly CommandOption _maxMessages = new(
         "max-messages",
-        NoShortName,
+        CommandOption.NoShortName,
         "Number of records to consume; -1 means no limit."
     )
     {
@@ -53,7 +56,7 @@ internal sealed class VerifiableConsumer : CommandTool
     };
     private static readonly CommandOption _sessionTimeout = new(
         "session-timeout",
-        NoShortName,
+        CommandOption.NoShortName,
         "Session timeout in ms, for the classic protocol."
     )
     {
@@ -61,19 +64,19 @@ internal sealed class VerifiableConsumer : CommandTool
     };
     private static readonly CommandOption _verbose = new(
         "verbose",
-        NoShortName,
+        CommandOption.NoShortName,
         "Print an event for each record.",
         TakesValue: false
     );
     private static readonly CommandOption _autoCommit = new(
         "enable-autocommit",
-        NoShortName,
+        CommandOption.NoShortName,
         "Commit offsets automatically.",
         TakesValue: false
     );
     private static readonly CommandOption _resetPolicy = new(
         "reset-policy",
-        NoShortName,
+        CommandOption.NoShortName,
         "Where to start if there is no committed offset."
     )
     {
@@ -81,7 +84,7 @@ internal sealed class VerifiableConsumer : CommandTool
     };
     private static readonly CommandOption _strategy = new(
         "assignment-strategy",
-        NoShortName,
+        CommandOption.NoShortName,
         "The assignor, for the classic protocol."
     )
     {
@@ -89,17 +92,17 @@ internal sealed class VerifiableConsumer : CommandTool
     };
     private static readonly CommandOption _oldConfig = new(
         "consumer.config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Deprecated: use --command-config."
     );
     private static readonly CommandOption _config = new(
         "command-config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Properties file for the consumer."
     );
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        NoShortName,
+        CommandOption.NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );

@@ -13,16 +13,15 @@ namespace Ottla.Cli.Tools.Verifiable;
 /// </summary>
 internal sealed class VerifiableProducer : CommandTool
 {
-    private const char NoShortName = '\0';
     private static readonly CommandOption _topic = new(
         "topic",
-        NoShortName,
+        CommandOption.NoShortName,
         "The topic to produce to.",
         Required: true
     );
     private static readonly CommandOption _max = new(
         "max-messages",
-        NoShortName,
+        CommandOption.NoShortName,
         "Number of records to produce; -1 means no limit."
     )
     {
@@ -31,7 +30,7 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _throughput = new(
         "throughput",
-        NoShortName,
+        CommandOption.NoShortName,
         "Maximum records per second; -1 disables throttling."
     )
     {
@@ -40,7 +39,7 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _acks = new(
         "acks",
-        NoShortName,
+        CommandOption.NoShortName,
         "The producer's acks setting: 0, 1 or all (-1)."
     )
     {
@@ -49,12 +48,12 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _oldConfig = new(
         "producer.config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Deprecated: use --command-config."
     );
     private static readonly CommandOption _createTime = new(
         "message-create-time",
-        NoShortName,
+        CommandOption.NoShortName,
         "The timestamp of the first record, in ms since the Unix epoch. Later records add the elapsed time."
     )
     {
@@ -63,7 +62,7 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _prefix = new(
         "value-prefix",
-        NoShortName,
+        CommandOption.NoShortName,
         "Prefix each value with this number and a dot."
     )
     {
@@ -71,7 +70,7 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _keys = new(
         "repeating-keys",
-        NoShortName,
+        CommandOption.NoShortName,
         "Cycle through keys from 0 up to, but excluding, this number."
     )
     {
@@ -79,12 +78,12 @@ internal sealed class VerifiableProducer : CommandTool
     };
     private static readonly CommandOption _config = new(
         "command-config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Properties file for the producer."
     );
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        NoShortName,
+        CommandOption.NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );

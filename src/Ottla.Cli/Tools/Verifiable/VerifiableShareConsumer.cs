@@ -16,17 +16,21 @@ internal sealed class VerifiableShareConsumer : CommandTool
 {
     private const int PollMs = 5_000;
 
-    private const char NoShortName = '\0';
     private static readonly CommandOption _topic = new(
         "topic",
-        NoShortName,
+        CommandOption.NoShortName,
         "The topic to consume from.",
         Required: true
     );
-    private static readonly CommandOption _group = new("group-id", NoShortName, "The share group id.", Required: true);
+    private static readonly CommandOption _group = new(
+        "group-id",
+        CommandOption.NoShortName,
+        "The share group id.",
+        Required: true
+    );
     private static readonly CommandOption _max = new(
         "max-messages",
-        NoShortName,
+        CommandOption.NoShortName,
         "Number of records to consume; -1 means no limit."
     )
     {
@@ -35,7 +39,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
     };
     private static readonly CommandOption _verbose = new(
         "verbose",
-        NoShortName,
+        CommandOption.NoShortName,
         "Print an event for each record.",
         TakesValue: false
     );
@@ -43,7 +47,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
     /// <summary>Accepted, but without effect: the records of each poll are always acknowledged synchronously.</summary>
     private static readonly CommandOption _mode = new(
         "acknowledgement-mode",
-        NoShortName,
+        CommandOption.NoShortName,
         "auto (on the next poll), sync (immediately) or async."
     )
     {
@@ -52,7 +56,7 @@ internal sealed class VerifiableShareConsumer : CommandTool
     };
     private static readonly CommandOption _reset = new(
         "offset-reset-strategy",
-        NoShortName,
+        CommandOption.NoShortName,
         "Set where the group starts: earliest or latest."
     )
     {
@@ -60,12 +64,12 @@ internal sealed class VerifiableShareConsumer : CommandTool
     };
     private static readonly CommandOption _config = new(
         "command-config",
-        NoShortName,
+        CommandOption.NoShortName,
         "Properties file for the consumer."
     );
     private static readonly CommandOption _bootstrapServer = new(
         "bootstrap-server",
-        NoShortName,
+        CommandOption.NoShortName,
         "The brokers to bootstrap from, as HOST:PORT,...",
         Required: true
     );
