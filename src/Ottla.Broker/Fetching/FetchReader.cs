@@ -28,7 +28,8 @@ namespace Ottla.Broker.Fetching;
 /// <item><see cref="ReadAll"/> reads each partition once. Records are open file ranges, and are not copied.</item>
 /// <item>
 /// Until <see cref="IsReadyToRespond"/>, the fetch waits. It holds no file ranges then, and only remembers their sizes
-/// (<see cref="ReleaseRecords"/>). After each change, it calls <see cref="ReadChangedPartitions"/>.
+/// (<see cref="ReleaseRecords"/>). After each change that <see cref="WatchPartitions"/> reports, it calls
+/// <see cref="ReadChangedPartitions"/>.
 /// </item>
 /// <item><see cref="CollectResponses"/> reads the released records again, and returns the responses.</item>
 /// <item><see cref="UpdateSession"/> marks the partitions that have nothing left to send as idle.</item>
@@ -399,10 +400,11 @@ internal sealed class FetchReader(
         // the check began. This fetch may be older. It then returns at once, so that the follower sends a new one.
         var hasNoError = updated.Response is null or { ErrorCode: ErrorCode.None };
         if (source.IsFollower && hasNoError && partition.Leader.LeadershipCheckCount > 0)
-            updated.IsUrgent |= partition.Leader.LeadershipChecks.RecordFetchForCheck(
-                source.Replica.Value,
-                isFirstRead
-            );
+        {
+            var checks = partition.Leader.LeadershipChecks;
+            var needsNewerFetch = checks.RecordFetchForCheck(source.Replica.Value, isFirstRead);
+            updated.IsUrgent |= needsNewerFetch;
+        }
     }
 
     private bool IsDenied(FetchEntry entry, Partition? partition)
@@ -526,8 +528,8 @@ internal sealed class FetchReader(
         var lastStableOffset = partition.LastStableOffset(log);
         response.HighWatermark = highWatermark.Value.Value;
         response.LastStableOffset = lastStableOffset.Value.Value;
-        // A follower deletes its records below this offset, so it gets the earlier start if recovery could not confirm
-        // the current one.
+        // A follower deletes its records below this offset. If this log's first segments have vanished without a
+        // recorded deletion, the follower may have the only copy, so it gets the earlier, confirmed start.
         response.LogStartOffset = source.IsFollower ? log.State.ConfirmedLogStartOffset : log.LogStartOffset.Value;
         if (diverges)
             return response;
@@ -674,10 +676,9 @@ internal sealed class FetchReader(
                         atLeastOneBatch,
                         isReadCommitted
                     );
-                    var next = ReadRemote(partition.Remote!, log, remoteRequest, response);
-                    if (next <= from)
+                    if (ReadRemote(partition.Remote!, log, remoteRequest, response) is not { } afterEmptyRange)
                         return response;
-                    from = next;
+                    from = afterEmptyRange;
                     continue;
                 }
 
@@ -723,6 +724,8 @@ internal sealed class FetchReader(
         var notice = partition.TombstoneGuard.NoticeForRecords(log, from, removalVersion);
         if (notice is null)
             return false;
+
+        // This notice replaces the one that was added before the read, unless it has nothing to report.
         response.UnknownTags = notice.Value.Write() ?? response.UnknownTags;
         return true;
     }
@@ -767,10 +770,9 @@ internal sealed class FetchReader(
     /// follower gets OFFSET_MOVED_TO_TIERED_STORAGE instead (KIP-405).
     /// </summary>
     /// <returns>
-    /// A later offset at which to read again, if compaction has emptied the requested range. Otherwise the requested
-    /// offset, which means that the response is final.
+    /// A later offset at which to read again, if compaction has emptied the requested range. Otherwise null.
     /// </returns>
-    private Offset ReadRemote(
+    private Offset? ReadRemote(
         TieredPartition remote,
         PartitionLog log,
         in RemoteRequest request,
@@ -781,7 +783,7 @@ internal sealed class FetchReader(
         {
             // The response keeps its log start offset, which a Kafka follower starts its log with.
             response.ErrorCode = ErrorCode.OffsetMovedToTieredStorage;
-            return request.From;
+            return null;
         }
 
         // If the response is full, read zero bytes anyway, so that the cache keeps this block for the next fetch.
@@ -789,10 +791,14 @@ internal sealed class FetchReader(
         var slice = remote.Read(log, isResponseFull ? request with { MaxBytes = 0 } : request);
         if (slice.IsPending)
             RemoteWaitMs = remote.FetchMaxWaitMs;
-        if (slice.Records is null)
-            return slice.IsPending ? request.From : slice.NextOffset;
-        SetRecords(response, slice.Records, slice.Aborted);
-        return request.From;
+        if (slice.Records is not null)
+        {
+            SetRecords(response, slice.Records, slice.Aborted);
+            return null;
+        }
+
+        var isRangeEmpty = !slice.IsPending && slice.NextOffset > request.From;
+        return isRangeEmpty ? slice.NextOffset : null;
     }
 
     private static void SetRecords(

@@ -11,9 +11,9 @@ namespace Ottla.Broker.Replication;
 /// follower must be able to recognize those retries as duplicates. Any thread.
 /// </summary>
 /// <remarks>
-/// After a restart, Apache Kafka and Ottla 0.1.0 know only each producer's last batch, so they cannot. A follower that
-/// can adds a tagged field with the byte 1 to its full fetches. An empty field does not count: it comes from an earlier
-/// build, which misses a retry that arrives after newer batches.
+/// After a restart, Apache Kafka and Ottla 0.1.0 know only each producer's last batch, which is not enough. A follower
+/// that remembers all five adds a tagged field with the byte 1 to its full fetches. An empty field does not count: it
+/// comes from an earlier build, which misses a retry that arrives after newer batches.
 /// </remarks>
 internal sealed class PipeliningSupport(PublishedMetadata cluster)
 {

@@ -47,7 +47,8 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
 {
     /// <summary>
     /// What became of a transaction that was open where the gap begins. Each marker needs one lost offset, so if the
-    /// gap is too small for all, the outcomes that are listed first get their markers.
+    /// gap is too small for all, the outcomes that are listed first get their markers. Aborts lead, because a missing
+    /// abort marker can make aborted records visible.
     /// </summary>
     private enum Outcome
     {
@@ -144,17 +145,21 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
             return Outcome.EndsAfterGap;
 
         // The transaction has ended, and no index lists it as aborted. If the indexes are complete, it committed.
+        // Its marker may have survived after the gap, and a second commit marker then does no harm.
         return MayLackAbortsBefore(snapshot) ? Outcome.Unknown : Outcome.Committed;
     }
 
     /// <summary>
-    /// Whether the transaction indexes may lack an abort between the gap's start and the snapshot. The log's
-    /// <c>UnindexedAbortRange</c> holds the offsets whose aborts may be missing from those indexes.
+    /// Whether the transaction indexes may lack an abort between the gap's start and the snapshot. That is so if these
+    /// offsets overlap the segments whose indexes were lost or are incomplete.
     /// </summary>
-    private bool MayLackAbortsBefore(LaterSnapshot snapshot) =>
-        log.Integrity.UnindexedAbortRange is { } unindexed
-        && unindexed.To > gapStart
-        && unindexed.FirstSegmentBaseOffset < snapshot.Offset;
+    private bool MayLackAbortsBefore(LaterSnapshot snapshot)
+    {
+        if (log.Integrity.UnindexedAbortRange is not { } unindexed)
+            return false;
+        var (unindexedStart, unindexedEnd) = (unindexed.FirstSegmentBaseOffset, unindexed.To);
+        return unindexedStart < snapshot.Offset && gapStart < unindexedEnd;
+    }
 
     /// <summary>
     /// Loads the first producer snapshot after the gap. Returns null if there is none, or if it may have been built
@@ -162,7 +167,8 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
     /// </summary>
     private LaterSnapshot? FindLaterSnapshot()
     {
-        // UnindexedAbortRange has no end if the producer state was rebuilt without the damaged batches.
+        // If the producer state was rebuilt without the damaged batches, every later index and snapshot inherits the
+        // omission. The log records that as an UnindexedAbortRange without an end.
         var isProducerStateIncomplete = log.Integrity.UnindexedAbortRange?.To == long.MaxValue;
         if (isProducerStateIncomplete)
             return null;

@@ -24,20 +24,27 @@ internal static class SubjectResolver
             return request;
         var context = SubjectNames.PrefixOfContext(name);
         var path = request.Path[2..];
-        var subjectIndex = path is ["config" or "mode", _] ? 1 : IndexOfSubject(path);
+
+        // If the path names a subject, qualify that: `subjects/orders` becomes `subjects/:.dev:orders`.
+        var isSubjectSetting = path is ["config" or "mode", _];
+        var subjectIndex = isSubjectSetting ? 1 : IndexOfSubject(path);
         if (subjectIndex > 0)
             path[subjectIndex] = Qualify(path[subjectIndex]);
+
         return path switch
         {
             // Contexts cannot be nested. The unchanged request matches no route.
             ["contexts", _, _, ..] => request,
+            // Without a subject, these are the settings of the context itself: `config/:.dev:`.
             ["config" or "mode"] => request.WithPath([path[0], context]),
+            // Lists and look-ups by ID select their subjects with a query parameter.
             ["schemas" or "subjects"] => WithQualified("subjectPrefix"),
             ["schemas", "ids", ..] => WithQualified("subject"),
             _ => request.WithPath(path),
         };
 
-        // A subject that names its own context (`:.dev:`) or all contexts (`:*:`) stays as it is.
+        // A subject that names its own context (`:.dev:`) or all contexts (`:*:`) stays as it is. A missing subject
+        // becomes the bare context, which selects all of its subjects.
         string Qualify(string? subject) => subject is [':', '.' or '*', ..] ? subject : context + subject;
 
         RestRequest WithQualified(string parameter) =>
@@ -45,6 +52,10 @@ internal static class SubjectResolver
     }
 
     /// <summary>Follows one alias. An alias of an alias is not followed, so there are no cycles.</summary>
+    /// <remarks>
+    /// `config/SUBJECT` and `mode/SUBJECT` are not redirected, so that the alias itself can be read and changed. A
+    /// request that another node has forwarded is already resolved.
+    /// </remarks>
     public static RestRequest ApplyAlias(RegistryState state, RestRequest request, SubjectAccess access)
     {
         var subjectIndex = IndexOfSubject(request.Path);

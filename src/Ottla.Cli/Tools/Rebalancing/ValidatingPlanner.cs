@@ -11,8 +11,9 @@ namespace Ottla.Cli.Tools.Rebalancing;
 /// not complete.
 /// </summary>
 /// <remarks>
-/// A drained broker is one that `--drain` names: all its replicas move to other brokers. Hidden topics are those that
-/// the user may not describe.
+/// The plan moves all replicas off the brokers that the layout marks as draining: those that `--drain` names, offline
+/// ones, and those whose log directories are all cordoned. Only the brokers that `--drain` names must end up empty.
+/// Hidden topics are those that the user may not describe.
 /// </remarks>
 internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext context)
 {
@@ -34,8 +35,8 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
     }
 
     /// <summary>
-    /// Returns the running reassignments that cannot finish, because they wait for an offline replica on a drained
-    /// broker. The plan assumes that they will be cancelled.
+    /// Returns the running reassignments that cannot finish, because they wait for an offline replica on a broker that
+    /// `--drain` names. The plan assumes that they will be cancelled.
     /// </summary>
     public List<PartitionMove> FindStuckMoves(ClusterSnapshot snapshot)
     {
@@ -109,8 +110,9 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
         var layout = snapshot.Layout([.. settings.BrokersToDrain, .. snapshot.OfflineBrokers], settings.IgnoresRacks);
         var replicasAfterCancel = FindStuckMoves(snapshot).ToDictionary(move => move.Partition, move => move.From);
         var topics = snapshot.Metadata.Topics.Keys.Where(settings.Topics.Contains).ToHashSet();
-        // A cancelled move may return a partition to an offline broker that has no other replica, and that the layout
-        // therefore lacks. It is added as draining, like the other offline brokers.
+
+        // A cancelled move may return a partition to an offline broker that the layout does not list. Add that broker
+        // as draining, like the other offline ones.
         var missingBrokers = replicasAfterCancel
             .Values.SelectMany(replicas => replicas)
             .Except(layout.Brokers.Select(broker => broker.Id));
@@ -207,8 +209,8 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
     }
 
     /// <summary>
-    /// Rejects the plan if a running move waits for an offline replica. Stuck moves are exempt, because the run cancels
-    /// them.
+    /// Rejects the plan if a running move waits for an offline replica, unless the run will cancel that move (see
+    /// <see cref="FindStuckMoves"/>).
     /// </summary>
     private void CheckRunningMovesCanFinish(ClusterSnapshot snapshot)
     {
@@ -235,14 +237,19 @@ internal sealed class ValidatingPlanner(RebalanceSettings settings, CliContext c
                 snapshot.Metadata.Partition(blocked.Partition)!.Replicas.Any(settings.BrokersToDrain.Contains)
             )
             .ToList();
-        var reported = blockedOnDrainedBrokers.Count > 0 ? blockedOnDrainedBrokers : plan.Blocked;
-        var reason =
-            reported[0].Reason == BlockReason.ReplicationFactor
-                ? $"{reported[0].Partition} has more replicas than brokers would remain. Add a broker, or lower its replication factor."
-                : $"{reported[0].Partition} would be in fewer racks than now. Add a broker to the drained rack, or use --disable-rack-aware.";
         if (blockedOnDrainedBrokers.Count > 0)
-            throw PlanRejected($"Cannot drain {Amounts.Count(reported.Count, "partition")}. {reason}");
-        context.Warn($"Cordoned brokers keep {Amounts.Count(reported.Count, "partition")}. {reason}");
+            throw PlanRejected($"Cannot drain {CountAndExplainFirst(blockedOnDrainedBrokers)}");
+        context.Warn($"Cordoned brokers keep {CountAndExplainFirst(plan.Blocked)}");
+    }
+
+    private static string CountAndExplainFirst(IReadOnlyList<BlockedPartition> blocked)
+    {
+        var first = blocked[0];
+        var reason =
+            first.Reason == BlockReason.ReplicationFactor
+                ? "has more replicas than brokers would remain. Add a broker, or lower its replication factor."
+                : "would be in fewer racks than now. Add a broker to the drained rack, or use --disable-rack-aware.";
+        return $"{Amounts.Count(blocked.Count, "partition")}. {first.Partition} {reason}";
     }
 
     private static ToolException PlanRejected(string reason) => new($"{reason} No moves were started.");

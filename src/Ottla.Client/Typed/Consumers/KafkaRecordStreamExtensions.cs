@@ -11,9 +11,10 @@ public static class KafkaRecordStreamExtensions
     /// Splits records into arrays. Prefer <c>ConsumeBatchesAsync</c>, which also limits the wait for a full batch.
     /// </summary>
     /// <remarks>
-    /// Directly after <c>ConsumeAsync</c> of a consumer that commits automatically, an array is finished when the loop
-    /// asks for the next one. After another operator, or with a share consumer, this is LINQ's operator, and buffered
-    /// records count as finished.
+    /// Call it on the result of <c>ConsumeAsync</c>, as in <c>consumer.ConsumeAsync().Chunk(100)</c>. A consumer that
+    /// commits automatically then commits an array only once the loop asks for the next one. With another operator in
+    /// between, such as <c>Where</c>, or with a share consumer, the method falls back to LINQ's <c>Chunk</c>. Records
+    /// can then be committed before the application has seen them.
     /// </remarks>
     public static IAsyncEnumerable<KafkaRecord<TKey, TValue>[]> Chunk<TKey, TValue>(
         this IAsyncEnumerable<KafkaRecord<TKey, TValue>> source,
@@ -21,7 +22,10 @@ public static class KafkaRecordStreamExtensions
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
-        return (source as TracedRecordStream<TKey, TValue>)?.ReadInBatches?.Invoke(size)
-            ?? AsyncEnumerable.Chunk(source, size);
+
+        // ConsumeAsync returns this type, and sets ReadInBatches only if the consumer commits automatically.
+        if (source is TracedRecordStream<TKey, TValue> { ReadInBatches: { } readInBatches })
+            return readInBatches(size);
+        return AsyncEnumerable.Chunk(source, size);
     }
 }
