@@ -59,7 +59,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
         }
     }
 
-    /// <summary>The soft limit, which only busy files may exceed. By default there is none.</summary>
+    /// <summary>The soft limit, which only busy files may exceed. It is unlimited by default.</summary>
     internal int IdleHandlesMax { get; init; } = int.MaxValue;
 
     /// <summary>

@@ -33,8 +33,8 @@ namespace Ottla.Log.Scrubbing;
 /// </list>
 /// <para>
 /// The log's <c>HasOffsetGaps</c> means that it is known to have been compacted, and <c>MayHaveOffsetGaps</c> is also
-/// true if its cleanup policy merely allows that. A filler batch (<see cref="GapBatch"/>) has no records, and stands in
-/// for offsets that no replica has.
+/// true if its cleanup policy merely allows that. A filler batch (<see cref="GapBatch"/>) has no records, and covers
+/// offsets that no replica has.
 /// </para>
 /// </remarks>
 /// <param name="damagedFile">

@@ -184,7 +184,7 @@ internal sealed class SegmentRefetch : IDisposable
         var firstNewOffset = Math.Max(header.BaseOffset.Value, NextOffset);
         BeginSegmentsUpTo(firstNewOffset);
         var segmentEnd = CurrentOriginal.End.NextOffset;
-        // A gap batch has no records, and stands in for offsets that were lost or never mirrored. It can be cut to fit
+        // A gap batch has no records, and covers offsets that were lost or never mirrored. It can be cut to fit
         // the segment. Clip returns null for any other batch, which must fit as it is.
         if (GapBatch.Clip(header, NextOffset, segmentEnd) is { } clippedGapBatch)
         {
