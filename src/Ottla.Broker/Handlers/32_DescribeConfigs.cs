@@ -30,6 +30,8 @@ internal sealed class DescribeConfigs(
     NodeHealth health
 ) : IHandler<DescribeConfigsRequest, DescribeConfigsResponse>
 {
+    private readonly UnappliedConfigStatus _unappliedConfigs = new();
+
     public static VersionRange Versions => new(1, 4);
 
     /// <summary>
@@ -126,6 +128,7 @@ internal sealed class DescribeConfigs(
             .. effectiveConfig.DescribeBroker(configNames),
             .. LimitWarnings.Describe(limits, configNames),
             .. blockedTombstoneRemovals,
+            .. _unappliedConfigs.Describe(settings.Current, image.Configs, configNames),
             .. healthAlerts,
             .. damagedSegments,
         ];

@@ -11,10 +11,10 @@ namespace Ottla.Configuration.Changes;
 /// controller persists the result.
 /// </summary>
 /// <remarks>
-/// Unknown names are accepted, as Kafka does for plugins. The rules apply to the resulting set of configs, not only to
-/// the change. Only the broker knows its other configs, log directories and thread counts, so it validates the change
-/// before the controller does. With eligible leader replicas (KIP-966), `min.insync.replicas` must have a cluster-wide
-/// value and cannot be set per broker.
+/// Unknown names are accepted, as Kafka does for plugins. Rules that relate several configs apply to the resulting set.
+/// Only the broker knows its other configs, log directories and thread counts, so it validates the change before the
+/// controller does. With eligible leader replicas (KIP-966), `min.insync.replicas` must have a cluster-wide value and
+/// cannot be set per broker.
 /// </remarks>
 public static class BrokerChanges
 {
@@ -60,8 +60,9 @@ public static class BrokerChanges
     )
     {
         var refusal = brokerConfig is null ? null : ValidateProviderReferences(changes, brokerConfig);
-        refusal ??= ValidateUpdateModes(merged.Keys, isClusterDefault);
-        refusal ??= ValidateValues(merged);
+        var written = ChangeMerger.WrittenBy(changes, merged);
+        refusal ??= ValidateUpdateModes(written.Keys, isClusterDefault);
+        refusal ??= ValidateValues(written);
         refusal ??= ValidateOttlaConfigs(changes, isClusterDefault);
         refusal ??= ValidateStateConfigs(changes, isClusterDefault);
         if (brokerConfig is not null)

@@ -55,6 +55,18 @@ internal static class ChangeMerger
         return refusal is null ? merged : current;
     }
 
+    /// <summary>
+    /// The merged configs that the changes have written. Only these are validated, so that a name or value that an older
+    /// cluster has stored does not block other changes.
+    /// </summary>
+    public static IReadOnlyDictionary<string, string> WrittenBy(
+        IReadOnlyList<ConfigChange> changes,
+        IReadOnlyDictionary<string, string> merged
+    ) =>
+        changes
+            .Where(change => change.Operation != ConfigOperation.Delete)
+            .ToDictionary(change => change.Name, change => merged[change.Name], StringComparer.Ordinal);
+
     // Strings in metadata records have a 15-bit length. Unchanged entries are known to fit.
     public static ConfigRefusal? ValidateLengths(
         IReadOnlyDictionary<string, string> merged,

@@ -13,7 +13,7 @@ public static class ClientMetricsChanges
     {
         // APPEND and SUBTRACT are always rejected, so no default list is needed.
         var merged = ChangeMerger.Merge(current, changes, ChangeMerger.NotAListError, _ => null, out var refusal);
-        refusal ??= Validate(merged);
+        refusal ??= Validate(ChangeMerger.WrittenBy(changes, merged));
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
     }
 

@@ -18,7 +18,7 @@ public static class GroupChanges
     {
         // No group config supports APPEND or SUBTRACT, so no default list is needed.
         var merged = ChangeMerger.Merge(current, changes, ChangeMerger.NotAListError, _ => null, out var refusal);
-        refusal ??= Validate(config, merged);
+        refusal ??= Validate(config, ChangeMerger.WrittenBy(changes, merged)) ?? ValidateSessionTimeouts(config, merged);
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
     }
 
@@ -42,7 +42,7 @@ public static class GroupChanges
                 return refusal;
         }
 
-        return ValidateSessionTimeouts(config, groupConfigs) ?? ValidateTopicAndAssignorNames(config, groupConfigs);
+        return ValidateTopicAndAssignorNames(config, groupConfigs);
     }
 
     private static ConfigRefusal? ValidateRange(
@@ -74,8 +74,8 @@ public static class GroupChanges
             var (session, heartbeat) = ($"{kind}.session.timeout.ms", $"{kind}.heartbeat.interval.ms");
             if (!groupConfigs.ContainsKey(session) && !groupConfigs.ContainsKey(heartbeat))
                 continue;
-            var sessionTimeoutMs = config.GroupValueOf(session, groupConfigs).AsLong();
-            var heartbeatIntervalMs = config.GroupValueOf(heartbeat, groupConfigs).AsLong();
+            var sessionTimeoutMs = config.BoundedGroupValueOf(session, groupConfigs);
+            var heartbeatIntervalMs = config.BoundedGroupValueOf(heartbeat, groupConfigs);
             if (sessionTimeoutMs <= heartbeatIntervalMs)
                 return ConfigRefusal.InvalidConfig($"{session} must be greater than {heartbeat}");
         }

@@ -28,7 +28,8 @@ public static class TopicChanges
             name => config.TopicValueOf(name, EffectiveConfig.None).ToText(),
             out var refusal
         );
-        refusal ??= Validate(config, merged) ?? TieredTopicRules.CheckDisabling(config, current, merged);
+        refusal ??= ValidateValues(ChangeMerger.WrittenBy(changes, merged));
+        refusal ??= ValidateCombination(config, merged) ?? TieredTopicRules.CheckDisabling(config, current, merged);
         // Check changes to the `ottla.import` configs, which mark a topic that a mirror or a restore is filling.
         refusal ??= ImportRules.Check(current, merged);
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
@@ -48,7 +49,7 @@ public static class TopicChanges
         }
 
         var refusal = withoutValue is null
-            ? ChangeMerger.ValidateLengths(configs, EffectiveConfig.None) ?? Validate(config, configs)
+            ? ChangeMerger.ValidateLengths(configs, EffectiveConfig.None) ?? ValidateValues(configs) ?? ValidateCombination(config, configs)
             : ConfigRefusal.InvalidConfig(
                 $"Null value not supported for topic configs: {string.Join(",", withoutValue)}"
             );
@@ -60,7 +61,7 @@ public static class TopicChanges
     private static bool IsList(string name) =>
         TopicConfigs.Catalog.TryGet(name, out var known) && known.Type == ConfigType.List;
 
-    private static ConfigRefusal? Validate(EffectiveConfig config, IReadOnlyDictionary<string, string> configs)
+    private static ConfigRefusal? ValidateValues(IReadOnlyDictionary<string, string> configs)
     {
         foreach (var name in configs.Keys)
         {
@@ -75,6 +76,11 @@ public static class TopicChanges
                 return ConfigRefusal.InvalidConfig(error.WireMessage);
         }
 
+        return null;
+    }
+
+    private static ConfigRefusal? ValidateCombination(EffectiveConfig config, IReadOnlyDictionary<string, string> configs)
+    {
         var minLagMs = config.TopicValueOf("min.compaction.lag.ms", configs).AsLong();
         var maxLagMs = config.TopicValueOf("max.compaction.lag.ms", configs).AsLong();
         if (minLagMs > maxLagMs)

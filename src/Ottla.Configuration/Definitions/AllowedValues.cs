@@ -49,6 +49,8 @@ internal sealed class NumberRange(
     long? extraValue = null
 ) : AllowedValues
 {
+    public long? MinInteger => minInteger;
+
     internal override string? Check(ConfigValue value)
     {
         if (value.IsNull)

@@ -310,7 +310,7 @@ public sealed partial class EffectiveConfig
 
     /// <summary>Returns a valid value in its normalized form, and any other as it was written.</summary>
     private static string? NormalizeIfValid(ConfigDefinition definition, string? text) =>
-        text is not null && definition.TryParse(text, out var value, out _) ? value.ToText() : text;
+        text is not null && StoredValues.TryRead(definition, text, out var value) ? value.ToText() : text;
 
     // Adds the values of a config and its synonyms from each source, in order of precedence. Values are skipped until
     // the first one under the requested name itself. For example, if log.retention.ms is requested but is not set

@@ -9,9 +9,9 @@ namespace Ottla.Configuration.Effective;
 /// override the static config.
 /// </summary>
 /// <remarks>
-/// Immutable and thread-safe; a metadata change produces a new instance. Invalid dynamic values are ignored: Ottla's
-/// controller rejects them, but metadata from another controller may contain them, and that must not stop a running
-/// broker. BrokerSettings.Load has already validated the static values.
+/// Immutable and thread-safe; a metadata change produces a new instance. Ottla's controller rejects invalid dynamic
+/// values, but metadata from another controller may contain them, and that must not stop a broker.
+/// <see cref="StoredValues"/> decides what applies then. BrokerSettings.Load has already validated the static values.
 /// </remarks>
 public sealed partial class EffectiveConfig
 {
@@ -42,8 +42,8 @@ public sealed partial class EffectiveConfig
     )
     {
         _static = fromStart;
-        _resolvedClusterDefaults = _clusterDefaults = cluster ?? None;
-        _resolvedBrokerOverrides = _brokerOverrides = broker ?? None;
+        _resolvedClusterDefaults = _clusterDefaults = StoredValues.WithoutStaticOnly(cluster ?? None);
+        _resolvedBrokerOverrides = _brokerOverrides = StoredValues.WithoutStaticOnly(broker ?? None);
     }
 
     public StaticConfig Static => _static;
@@ -142,8 +142,8 @@ public sealed partial class EffectiveConfig
     ) =>
         new(_static, cluster, broker)
         {
-            _resolvedClusterDefaults = Resolve(cluster),
-            _resolvedBrokerOverrides = Resolve(broker),
+            _resolvedClusterDefaults = Resolve(StoredValues.WithoutStaticOnly(cluster)),
+            _resolvedBrokerOverrides = Resolve(StoredValues.WithoutStaticOnly(broker)),
         };
 
     /// <summary>The dynamic value as it was written; null if there is none.</summary>
@@ -211,7 +211,7 @@ public sealed partial class EffectiveConfig
     )
     {
         value = default;
-        return from.TryGetValue(definition.Name, out var text) && definition.TryParse(text, out value, out _);
+        return from.TryGetValue(definition.Name, out var text) && StoredValues.TryRead(definition, text, out value);
     }
 
     private bool TryReadConfigured(ConfigDefinition definition, out ConfigValue value) =>

@@ -47,6 +47,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         LimitSettings.ReachedName,
         LimitSettings.NearName,
         CleanerStatus.WaitingName,
+        UnappliedConfig.StatusName,
         OwnConfig.HttpListenerName,
         OttlaOnlyConfigName,
         .. TopicRules.Names,

@@ -42,6 +42,7 @@ internal static class AllRules
         new PlacementRules(cluster).AddTo(findings);
         findings.AddRange(CleanupRules.FindAll(cluster));
         findings.AddRange(new FeatureRules(cluster).Find());
+        findings.AddRange(StoredConfigRules.Find(cluster));
         new ClientRules(cluster).AddTo(findings);
 
         // If the user asked about one topic or group, keep only what concerns it. Within each severity, findings about

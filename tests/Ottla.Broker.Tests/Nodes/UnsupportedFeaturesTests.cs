@@ -54,7 +54,7 @@ public sealed class UnsupportedFeaturesTests
         var line = Assert.Single(node.Logged().Split('\n'), line =>
             line.Contains("preallocate", StringComparison.Ordinal)
         );
-        Assert.Contains("preallocate on topic a and 2 more has no effect", line);
+        Assert.Contains("preallocate on topics a, b, c has no effect", line);
     }
 
     [Fact]
