@@ -43,6 +43,8 @@ namespace Ottla.Broker;
 /// </remarks>
 public sealed partial class BrokerServer : IAsyncDisposable
 {
+    internal const string AddressesHint = "The node's addresses are set by `listeners`.";
+
     private readonly BrokerSettings _settings;
 
     /// <summary>
@@ -290,7 +292,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
             _securityWiring.Dispose();
             if (failure is BrokerStartException)
                 throw;
-            throw new IOException($"{failure.Message} The node's addresses are set by `listeners`.", failure);
+            throw new IOException($"{failure.Message} {AddressesHint}", failure);
         }
     }
 

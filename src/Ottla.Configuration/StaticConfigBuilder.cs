@@ -12,9 +12,14 @@ namespace Ottla.Configuration.Sources;
 public sealed class StaticConfigBuilder
 {
     private readonly Dictionary<string, StaticValue> _values = new(StringComparer.Ordinal);
+
+    // What the file and the environment have set, whichever source wins, and before references are resolved.
+    private readonly Dictionary<string, StaticValue> _fileValues = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, StaticValue> _environmentValues = new(StringComparer.Ordinal);
     private readonly List<string> _errors = [];
     private readonly List<string> _warnings = [];
     private ConfigProviders? _providers;
+    private bool _missesDataDirectory;
 
     /// <summary>The bytes of a properties file; <paramref name="fileName"/> is for messages only.</summary>
     public StaticConfigBuilder AddFile(string fileName, byte[] bytes)
@@ -43,7 +48,9 @@ public sealed class StaticConfigBuilder
         {
             var name = EnvironmentNames.ToConfig(variable)!;
             RejectConflictingVariable(name, variable, value);
-            Add(name, value, ConfigOrigin.InEnvironment(variable));
+            var origin = ConfigOrigin.InEnvironment(variable);
+            _environmentValues[name] = new StaticValue(value, origin);
+            Add(name, value, origin);
         }
 
         return this;
@@ -130,11 +137,12 @@ public sealed class StaticConfigBuilder
     /// Adds an error if a log directory has a non-ASCII name, which Apache Kafka decodes differently, and Kafka has
     /// formatted the directory under that other name.
     /// </summary>
-    public StaticConfigBuilder CheckLogDirectories(IFileSystem files)
-    {
-        _errors.AddRange(KafkaDirectoryNames.FindConflicts(_values, files));
-        return this;
-    }
+    public StaticConfigBuilder CheckLogDirectories(IFileSystem files) =>
+        AddDirectoryErrors(KafkaDirectoryNames.FindConflicts(_values, files));
+
+    /// <summary>Adds an error if a variable hides the data that the properties file names.</summary>
+    internal StaticConfigBuilder CheckDirectoryVariables(IFileSystem files) =>
+        AddDirectoryErrors(HiddenDataDirectory.FindErrors(_values, _fileValues, files));
 
     /// <summary>
     /// Sets a value unless a source with higher precedence has set it. With equal precedence, the later call wins.
@@ -149,7 +157,38 @@ public sealed class StaticConfigBuilder
         return this;
     }
 
-    public StaticConfig Build() => new(_values, _errors, _warnings) { Providers = _providers };
+    public StaticConfig Build() =>
+        new(_values, _errors, _warnings)
+        {
+            Providers = _providers,
+            Variables = FindConfigVariables(),
+            MissesDataDirectory = _missesDataDirectory,
+        };
+
+    private StaticConfigBuilder AddDirectoryErrors(IEnumerable<string> errors)
+    {
+        foreach (var error in errors)
+        {
+            _errors.Add(error);
+            _missesDataDirectory = true;
+        }
+
+        return this;
+    }
+
+    private List<ConfigVariable> FindConfigVariables()
+    {
+        List<ConfigVariable> variables = [];
+        foreach (var (name, value) in _environmentValues)
+        {
+            var inFile = _fileValues.GetValueOrDefault(name);
+            var applies = _values.GetValueOrDefault(name)?.Origin == value.Origin;
+            if (applies && inFile?.Text.Trim() != value.Text.Trim())
+                variables.Add(new ConfigVariable(value.Origin.Place, name, value.Text, inFile));
+        }
+
+        return variables;
+    }
 
     /// <summary>Two variables can set the same config, such as KAFKA_NODE_ID and KAFKA_CFG_NODE_ID.</summary>
     private void RejectConflictingVariable(string name, string variable, string value)
@@ -160,7 +199,7 @@ public sealed class StaticConfigBuilder
             return;
 
         _errors.Add(
-            PropertyWarnings.IsSecret(name)
+            Secrets.IsSecret(name)
                 ? $"{other.Origin.Place} and {variable} both set {name}. Remove one of them."
                 : $"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Remove one of them."
         );
@@ -181,6 +220,7 @@ public sealed class StaticConfigBuilder
                 _errors.Add($"{property.Name}: {fault}. ({origin})");
             else if (PropertyWarnings.For(property, isUtf8) is { } warning)
                 _warnings.Add($"{warning} ({origin})");
+            _fileValues[property.Name] = new StaticValue(property.Value, origin);
             Add(property.Name, property.Value, origin);
         }
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Ottla.Broker;
 using Ottla.Cli;
 using Ottla.Cli.Tools;
 using Ottla.Configuration.Containers;
@@ -14,8 +15,8 @@ namespace Ottla;
 /// </summary>
 internal static partial class ContainerStart
 {
-    /// <returns>Why the node cannot start, or null.</returns>
-    public static string? Prepare(
+    /// <exception cref="BrokerStartException">A variable is invalid, or the volume cannot be formatted.</exception>
+    public static void Prepare(
         ContainerVariables container,
         NodeSettings node,
         IFileSystem files,
@@ -24,7 +25,7 @@ internal static partial class ContainerStart
     )
     {
         if (container.Errors is [var error, ..])
-            return error;
+            throw new BrokerStartException(error);
         foreach (var note in container.Notes)
             LogNote(log, note);
         using var context = new CliContext(
@@ -44,7 +45,8 @@ internal static partial class ContainerStart
         var outcome = FirstFormat.Run(node, container, context);
         foreach (var line in outcome.Lines)
             LogFormat(log, line);
-        return outcome.Error;
+        if (outcome.Error is not null)
+            throw new BrokerStartException(outcome.Error);
     }
 
     /// <summary>The log line that test harnesses for Kafka's images wait for.</summary>

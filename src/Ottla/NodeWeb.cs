@@ -40,16 +40,11 @@ internal static partial class NodeWeb
     {
         console = null;
         var node = settings.Node;
-        if (node is { IsBroker: true, HttpListener: null } && ConsoleOidcLoader.IsConfigured(settings.Config.Static))
-            throw new BrokerStartException(
-                $"{ConsoleSettings.OidcPrefix}client.id: single sign-on needs {OwnConfig.HttpListenerName}."
-            );
+        RequirePrerequisites(settings);
         if (node.HttpListener is not { } address)
             return null;
         var logs = host.Logs;
         var log = logs.CreateLogger(nameof(NodeWeb));
-        if (node.Console.Users.Count > 0 && OpenSsl.IsMissing)
-            throw new BrokerStartException($"{ConsoleSettings.UsersName}: {OpenSsl.Advice}");
         try
         {
             var server = WebServer.Listen(host.Transport, address.Host, address.Port, host.Time, logs);
@@ -88,6 +83,42 @@ internal static partial class NodeWeb
             LogWithout(log, address.ToString());
             return null;
         }
+    }
+
+    /// <summary>
+    /// Returns why <see cref="Open"/> would fail, apart from a port that is in use. It serves nothing.
+    /// </summary>
+    public static async Task<string?> FindError(BrokerSettings settings, BrokerHost host)
+    {
+        var node = settings.Node;
+        try
+        {
+            RequirePrerequisites(settings);
+            if (node.HttpListener is not { } address)
+                return null;
+            if (StartValidation.WhyNotLocal(address.Host, address.Port, host.Transport) is { } reason)
+                return node.NeedsHttpListener ? $"{OwnConfig.HttpListenerName}={address}: {reason}" : null;
+
+            await using var server = WebServer.Listen(host.Transport, address.Host, port: 0, host.Time, host.Logs);
+            server.Proxy = node.HttpProxy;
+            new NodeConsoleOptionsFactory(settings, host, getRunningBroker: static () => null).CreateOptions(server);
+            return null;
+        }
+        catch (BrokerStartException refused)
+        {
+            return refused.Message;
+        }
+    }
+
+    private static void RequirePrerequisites(BrokerSettings settings)
+    {
+        var node = settings.Node;
+        if (node is { IsBroker: true, HttpListener: null } && ConsoleOidcLoader.IsConfigured(settings.Config.Static))
+            throw new BrokerStartException(
+                $"{ConsoleSettings.OidcPrefix}client.id: single sign-on needs {OwnConfig.HttpListenerName}."
+            );
+        if (node.HttpListener is not null && node.Console.Users.Count > 0 && OpenSsl.IsMissing)
+            throw new BrokerStartException($"{ConsoleSettings.UsersName}: {OpenSsl.Advice}");
     }
 
     /// <summary>Logs why no console is served, or how access to it is unprotected.</summary>

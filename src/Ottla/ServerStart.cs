@@ -1,3 +1,4 @@
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
 
 namespace Ottla;
@@ -28,9 +29,7 @@ internal static class ServerStart
             return await Start.Run(args);
         try
         {
-            var folder = Variables.OfProcess().GetValueOrDefault("LOG_DIR", "logs");
-            var file = Path.Combine(Path.GetFullPath(folder), OutputFile);
-            new OsFileSystem().CreateDirectory(folder);
+            var file = ChooseOutputFile();
             var process = new OsProgram().StartDetached(["start", .. args], file);
             System.Console.Error.WriteLine(
                 $"ottla: the node runs as process {process} and writes to {file}; stop it with ottla server-stop"
@@ -41,6 +40,25 @@ internal static class ServerStart
         {
             System.Console.Error.WriteLine(refused.Message);
             return 1;
+        }
+    }
+
+    /// <summary>An unwritable LOG_DIR must not stop a start, so the temporary directory is the fallback.</summary>
+    private static string ChooseOutputFile()
+    {
+        var folder = Variables.OfProcess().GetValueOrDefault(ServerLog.FolderVariable);
+        var file = Path.GetFullPath(Path.Combine(string.IsNullOrWhiteSpace(folder) ? "logs" : folder, OutputFile));
+        try
+        {
+            var files = new OsFileSystem();
+            files.CreateDirectory(Path.GetDirectoryName(file)!);
+            files.Open(file, OpenFor.WritingOrCreating).Dispose();
+            return file;
+        }
+        catch (IOException refused)
+        {
+            System.Console.Error.WriteLine($"ottla: cannot write to {file}: {refused.Message}");
+            return Path.Combine(Path.GetTempPath(), $"{Machine.NewToken()}-{OutputFile}");
         }
     }
 }

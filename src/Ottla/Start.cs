@@ -3,8 +3,8 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker;
 using Ottla.Cli;
-using Ottla.Cli.Tools;
 using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
@@ -18,11 +18,10 @@ namespace Ottla;
 /// <remarks>
 /// The exit status is 0 after a clean stop, 1 if the node could not start, and 70 (EX_SOFTWARE) after a fatal error.
 /// </remarks>
-internal static partial class Start
+internal static class Start
 {
     private const int StartFailedExitCode = 1;
     private const int FatalErrorExitCode = 70;
-    private const int FirstRegularUserId = 1000;
 
     /// <summary>
     /// Disk space reserved for when the disk is full. The metadata log of an idle quorum grows by about 0.5 MiB an
@@ -30,38 +29,56 @@ internal static partial class Start
     /// </summary>
     private const int DiskReserveBytes = 4 << 20;
 
-    /// <summary>
-    /// The system account that the node runs as, or null for root and ordinary users. The suggested format command
-    /// names it, because an administrator runs that command from another account.
-    /// </summary>
-    private static string? ServiceUser =>
-        OperatingSystem.IsLinux() && Machine.UserId is > 0 and < FirstRegularUserId ? Environment.UserName : null;
-
     public static async Task<int> Run(string[] args)
     {
         var files = new OsFileSystem();
-        var arguments = StartArguments.Read(args, files, Variables.OfProcess(), out var problem);
+        var variables = Variables.OfProcess();
+        var arguments = StartArguments.Read(args, files, variables, out var problem);
         if (arguments is null)
         {
             System.Console.Error.WriteLine(problem);
-            return StartFailedExitCode;
-        }
-
-        if (arguments.Loaded.Settings is not { } settings)
-        {
-            foreach (var error in arguments.Loaded.Errors)
-                System.Console.Error.WriteLine(error);
+            if (!args.Contains("--healthy"))
+                new ServerLog(StaticConfig.Empty, variables, files).RecordErrors([problem!]);
             return StartFailedExitCode;
         }
 
         if (arguments.IsHealthCheck)
+            return await CheckHealth(arguments.Loaded);
+
+        var serverLog = new ServerLog(arguments.Loaded.Config, variables, files);
+        try
+        {
+            if (arguments.Loaded.Settings is { } settings)
+                return await RunNode(arguments, settings, files, serverLog);
+
+            await StartRefusal.Print(arguments, failure: null, serverLog);
+        }
+        catch (BrokerStartException failure)
+        {
+            await StartRefusal.Print(arguments, failure, serverLog);
+        }
+
+        return StartFailedExitCode;
+    }
+
+    private static async Task<int> CheckHealth(LoadedSettings loaded)
+    {
+        if (loaded.Settings is { } settings)
             return await HealthCheck.Run(settings);
 
-        return await RunNode(arguments, settings, files);
+        foreach (var error in loaded.Errors)
+            System.Console.Error.WriteLine(error);
+        return StartFailedExitCode;
     }
 
     /// <summary>Sets up the process (logging, fatal errors, I/O and signals), and runs the node in it.</summary>
-    private static async Task<int> RunNode(StartArguments arguments, BrokerSettings settings, OsFileSystem files)
+    /// <exception cref="BrokerStartException">The node cannot start.</exception>
+    private static async Task<int> RunNode(
+        StartArguments arguments,
+        BrokerSettings settings,
+        OsFileSystem files,
+        ServerLog serverLog
+    )
     {
         // The AWS SDK hashes segments and makes blocking reads on whichever thread completes its previous read, so that
         // must not be a socket polling thread.
@@ -70,22 +87,21 @@ internal static partial class Start
 
         // Open standard error now, so that running out of file descriptors can still be reported.
         using var standardError = System.Console.OpenStandardError();
-        var logOutputs = CreateLogOutputs(settings, files, out var logFileError);
-        using var logs = new LogSink(TimeProvider.System, LogLevel.Information, logOutputs);
-        AppDomain.CurrentDomain.UnhandledException += (_, fault) =>
-            ExitOnFatalError((Exception)fault.ExceptionObject, logs, standardError);
+        using var logs = new LogSink(TimeProvider.System, LogLevel.Information, serverLog.Outputs);
+        AppDomain.CurrentDomain.UnhandledException += (_, fault) => OnFatalError((Exception)fault.ExceptionObject);
 
         using var stop = new CancellationTokenSource();
 
         // Disk I/O blocks thread pool threads, so the pool must be able to add threads without delay.
         PoolScheduler.AllowBlocking();
         using var transport = new OsTransport();
-        var otlp = new OtlpSettings(Variables.OfProcess());
+        var variables = Variables.OfProcess();
+        var otlp = new OtlpSettings(variables);
 
         // In `ottla lab`, the local practice cluster, the file system can simulate a slow or hung disk.
         using var labDisk = LabDisk.Of(settings);
         var disk = labDisk?.Files ?? files;
-        var host = CreateHost(arguments, settings, disk, transport, logs, standardError, otlp.IsEnabled);
+        var host = CreateHost(arguments, settings, disk, transport, logs, OnFatalError, otlp.IsEnabled);
 
         var exitStatus = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
@@ -95,11 +111,10 @@ internal static partial class Start
         {
             var log = logs.CreateLogger(nameof(Start));
             ConfigurationLog.Report(log, arguments.Loaded);
-            if (logFileError is not null)
-                LogWithoutFile(log, settings.Node.OwnLogDir!, logFileError);
-
-            if (!TryPrepareContainer(arguments, settings, files, transport, log))
-                return StartFailedExitCode;
+            serverLog.WarnIfUnusable(log);
+            EnvironmentNotices.Log(log, arguments, variables);
+            if (arguments.Container is { } container)
+                ContainerStart.Prepare(container, settings.Node, files, transport, log);
 
             return await ServeUntilStopped(arguments, settings, host, otlp, log, exitStatus.Task, stop.Token);
         }
@@ -108,11 +123,8 @@ internal static partial class Start
             // The node was stopped while it was still waiting for its quorum.
             return await exitStatus.Task;
         }
-        catch (BrokerStartException failure)
-        {
-            PrintStartFailure(failure, arguments, settings);
-            return StartFailedExitCode;
-        }
+
+        void OnFatalError(Exception fault) => ExitOnFatalError(fault, logs, serverLog, standardError);
 
         void OnStopSignal(PosixSignalContext signal)
         {
@@ -130,19 +142,19 @@ internal static partial class Start
         IFileSystem disk,
         OsTransport transport,
         LogSink logs,
-        Stream standardError,
+        Action<Exception> onFatalError,
         bool pushesMetrics
     )
     {
         var status = new NodeStatus();
         // The revocation lists of `ottla.ssl.crl.location`, if it is set, also apply to connections to S3.
         var revokedCertificates = status.RevokedCertificatesOf(settings);
-        return new BrokerHost(disk, transport, TimeProvider.System, Machine.NewRandom(), logs, OnFatalError)
+        return new BrokerHost(disk, transport, TimeProvider.System, Machine.NewRandom(), logs, onFatalError)
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
             DiskReserveBytes = DiskReserveBytes,
             Levels = logs.Levels,
-            OpenBucket = bucket => new S3Store(bucket, PoolScheduler.Shared, OnFatalError)
+            OpenBucket = bucket => new S3Store(bucket, PoolScheduler.Shared, onFatalError)
             {
                 NewHttpHandler = revokedCertificates is null ? null : revokedCertificates.NewHttpHandler,
             },
@@ -151,29 +163,6 @@ internal static partial class Start
             Initial = arguments.Container?.Initial,
             IsMeasured = pushesMetrics || settings.Node.HttpListener is not null,
         };
-
-        void OnFatalError(Exception fault) => ExitOnFatalError(fault, logs, standardError);
-    }
-
-    /// <summary>
-    /// In a container, formats an empty volume. Prints the reason and returns false if the node cannot start.
-    /// </summary>
-    private static bool TryPrepareContainer(
-        StartArguments arguments,
-        BrokerSettings settings,
-        OsFileSystem files,
-        OsTransport transport,
-        ILogger log
-    )
-    {
-        if (arguments.Container is not { } container)
-            return true;
-
-        var problem = ContainerStart.Prepare(container, settings.Node, files, transport, log);
-        if (problem is not null)
-            System.Console.Error.WriteLine(problem);
-
-        return problem is null;
     }
 
     /// <summary>
@@ -231,49 +220,15 @@ internal static partial class Start
         return await exitStatus;
     }
 
-    private static void PrintStartFailure(
-        BrokerStartException failure,
-        StartArguments arguments,
-        BrokerSettings settings
-    )
-    {
-        System.Console.Error.WriteLine(failure.Message);
-        if (failure.NeedsFormat && arguments.File is { } file)
-            System.Console.Error.WriteLine(FormatCommand.For(file, settings.Node, failure.ClusterId, ServiceUser));
-    }
-
-    /// <summary>Returns standard output, and a rolling log file if `ottla.log.dir` is set.</summary>
-    /// <param name="logFileError">Why the log file could not be opened, or null. The node starts without it.</param>
-    private static ILogOutput[] CreateLogOutputs(BrokerSettings settings, OsFileSystem files, out string? logFileError)
-    {
-        logFileError = null;
-        try
-        {
-            return settings.Node.OwnLogDir is { } folder
-                ? [new StandardOutput(), new RollingFile(files, folder)]
-                : [new StandardOutput()];
-        }
-        catch (IOException fault)
-        {
-            logFileError = fault.Message.TrimEnd('.');
-            return [new StandardOutput()];
-        }
-    }
-
-    [LoggerMessage(
-        EventId = 17,
-        Level = LogLevel.Warning,
-        Message = "Logging to standard output only, not to ottla.log.dir={Folder}: {Why}"
-    )]
-    private static partial void LogWithoutFile(ILogger logger, string folder, string why);
-
     /// <summary>Reports a bug or the failure of an essential disk, and ends the process immediately.</summary>
-    private static void ExitOnFatalError(Exception fault, LogSink logs, Stream standardError)
+    private static void ExitOnFatalError(Exception fault, LogSink logs, ServerLog serverLog, Stream standardError)
     {
         try
         {
             logs.Dispose();
-            standardError.Write(Encoding.UTF8.GetBytes($"ottla {Verbs.Version} is exiting: {FaultText.Of(fault)}\n"));
+            var message = $"ottla {Verbs.Version} is exiting: {FaultText.Of(fault)}";
+            standardError.Write(Encoding.UTF8.GetBytes(message + "\n"));
+            serverLog.RecordErrors([message]);
         }
         catch (IOException)
         {

@@ -107,7 +107,7 @@ internal sealed record StartArguments(string? File, bool HasNoPropertiesFile, Lo
         if (file is null)
             builder.AddEmbeddedDefaults();
         else
-            builder.AddFile(Path.GetFileName(file), ReadFile(file, files));
+            builder.AddFile(Path.GetFileName(file), ReadFile(file, files)).CheckDirectoryVariables(files);
         return Load(file, builder, files, variables);
     }
 

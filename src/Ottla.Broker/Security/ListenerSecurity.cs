@@ -2,7 +2,9 @@ using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Patterns;
 using Ottla.Configuration.Settings;
 using Ottla.Runtime.Network;
+using Ottla.Runtime.Platform;
 using Ottla.Security.Jaas;
+using Ottla.Security.KeyStores;
 using Ottla.Security.Principals;
 using Ottla.Security.Sasl;
 using Ottla.Security.Settings;
@@ -54,28 +56,30 @@ internal sealed class ListenerSecurity
         LoginMemory = new ConnectionBudget(Math.Max(LoginMemoryBytes, LoginBytesMax));
         if (UsesTls(protocol))
         {
-            Tls = new ReloadableTls(properties);
-            PrincipalRules = ParsePrincipalRules(properties);
+            Tls = LoadTls(properties);
+            PrincipalRules = Environment.Errors.Load(() => ParsePrincipalRules(properties));
 
             // As in Kafka, a SASL_SSL listener applies ssl.client.auth only if it is set with the listener's prefix
             // (KIP-684).
             var clientAuth = UsesSasl(protocol)
                 ? properties.PrefixedText(ClientAuthName)
                 : properties.Text(ClientAuthName);
-            ClientAuth = Enum.Parse<ClientAuth>(clientAuth ?? "none", ignoreCase: true);
+            ClientAuth = ParseClientAuth(clientAuth ?? "none", properties);
         }
 
         if (!UsesSasl(protocol))
             return;
+        MechanismNames = [.. properties.List(MechanismsName, SaslMechanisms.Default).Distinct()];
+        if (MechanismNames.Count == 0)
+            throw properties.Invalid(MechanismsName, $"listener {name} uses SASL, so it needs at least one mechanism");
         Mechanisms =
         [
-            .. properties
-                .List(MechanismsName, SaslMechanisms.Default)
-                .Distinct()
-                .Select(mechanism => CreateEnabledMechanism(mechanism, properties, parts)),
+            .. MechanismNames
+                .Select(mechanism =>
+                    Environment.Errors.Load(() => CreateEnabledMechanism(mechanism, properties, parts))
+                )
+                .OfType<EnabledMechanism>(),
         ];
-        if (Mechanisms.Count == 0)
-            throw properties.Invalid(MechanismsName, $"listener {name} uses SASL, so it needs at least one mechanism");
     }
 
     public string Name { get; }
@@ -110,6 +114,26 @@ internal sealed class ListenerSecurity
     /// <summary>Empty without SASL.</summary>
     public IReadOnlyList<EnabledMechanism> Mechanisms { get; } = [];
 
+    /// <summary>The items of `sasl.enabled.mechanisms`; empty without SASL.</summary>
+    public IReadOnlyList<string> MechanismNames { get; } = [];
+
+    /// <summary>Loads a listener's stores. Returns null if that fails and errors are collected.</summary>
+    public static ReloadableTls? LoadTls(SecurityProperties properties, bool isServer = true)
+    {
+        var errors = properties.Environment.Errors;
+        if (errors.Load(() => new ReloadableTls(properties, isServer)) is { } tls)
+            return tls;
+
+        // Loading stops at its first error, so either store may have another one.
+        if (!OpenSsl.IsMissing)
+        {
+            errors.Load(() => KeyStoreLoader.LoadKeyStore(properties));
+            errors.Load(() => KeyStoreLoader.LoadTrustStore(properties));
+        }
+
+        return null;
+    }
+
     public static bool UsesTls(SecurityProtocol protocol) =>
         protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl;
 
@@ -119,6 +143,11 @@ internal sealed class ListenerSecurity
     public void RecordLogin(LoginOutcome outcome) => Interlocked.Increment(ref _loginCountsByOutcome[(int)outcome]);
 
     public long CountOf(LoginOutcome outcome) => Volatile.Read(ref _loginCountsByOutcome[(int)outcome]);
+
+    private static ClientAuth ParseClientAuth(string text, SecurityProperties properties) =>
+        Enum.TryParse<ClientAuth>(text, ignoreCase: true, out var clientAuth)
+            ? clientAuth
+            : throw properties.Invalid(ClientAuthName, "it must be required, requested or none");
 
     private static SslPrincipalRules ParsePrincipalRules(SecurityProperties properties)
     {
@@ -143,7 +172,7 @@ internal sealed class ListenerSecurity
         var createServer = SaslMechanisms.CreateServer(
             mechanism,
             properties,
-            JaasLogin.OfServer(properties, mechanism, Name),
+            JaasLogin.OfServerOrPlaceholder(properties, mechanism, Name),
             parts
         );
         return new(mechanism, createServer, properties.Number("connections.max.reauth.ms", 0));

@@ -36,7 +36,7 @@ internal sealed partial class NodeSecurity : IDisposable
     private readonly List<JwtValidator> _jwtValidators = [];
     private EffectiveConfig _config;
 
-    private NodeSecurity(BrokerSettings settings, BrokerHost host)
+    private NodeSecurity(BrokerSettings settings, BrokerHost host, SecurityErrors errors, AuditLog? audit)
     {
         _config = settings.Config;
 
@@ -48,9 +48,9 @@ internal sealed partial class NodeSecurity : IDisposable
         {
             Random = host.SecureRandom,
             Workers = new CryptoWorkers(host.Loops, cryptoWorkerCount),
+            Errors = errors,
         };
-        if (AuditSettings.IsEnabled(_config.Static))
-            Audit = new AuditLog(settings.NodeId.Value, AuditSettings.FileOf(_config.Static), host);
+        Audit = audit;
         _log = new SecurityLog(host.Logs, host.Time, Audit);
         Certificates = new CertificateWatcher(host.Time, _log.Authentication);
         TokenSecret = DelegationTokenSecret.Of(_config.Static);
@@ -121,7 +121,11 @@ internal sealed partial class NodeSecurity : IDisposable
         CancellationToken cancellation
     )
     {
-        var security = new NodeSecurity(settings, host);
+        var config = settings.Config.Static;
+        var audit = AuditSettings.IsEnabled(config)
+            ? new AuditLog(settings.NodeId.Value, AuditSettings.FileOf(config), host)
+            : null;
+        var security = new NodeSecurity(settings, host, SecurityErrors.Throw, audit);
         try
         {
             security.Configure(settings.Node);
@@ -141,6 +145,31 @@ internal sealed partial class NodeSecurity : IDisposable
                 throw;
             throw new BrokerStartException(failure.Message, failure);
         }
+    }
+
+    /// <summary>
+    /// Returns every error at which <see cref="Load"/> could stop. It writes no file and contacts no identity provider.
+    /// </summary>
+    public static async Task<List<string>> FindErrors(BrokerSettings settings, BrokerHost host)
+    {
+        List<string> messages = [];
+        var errors = SecurityErrors.Collect(messages);
+        using var security = new NodeSecurity(settings, host, errors, audit: null);
+        try
+        {
+            security.Configure(settings.Node);
+            foreach (var validator in security._jwtValidators)
+            {
+                if (validator.Keys is { IsFile: true } keys)
+                    await keys.Load().ConfigureAwait(false);
+            }
+        }
+        catch (SecurityConfigException invalid)
+        {
+            errors.Report(invalid);
+        }
+
+        return messages;
     }
 
     /// <summary>
@@ -244,26 +273,26 @@ internal sealed partial class NodeSecurity : IDisposable
         if (TokenSecret is not null)
             PropertiesOf("", _config).RequireCryptography(DelegationTokenSecret.Name);
         WarnOfJvmRevocationOptions();
+        var errors = _environment.Errors;
         if (_environment.RevokedCertificates is not null)
-            Certificates.Watch(new RevocationFile(PropertiesOf("", _config), _log.Authentication));
+        {
+            var revocations = errors.Load(() => new RevocationFile(PropertiesOf("", _config), _log.Authentication));
+            if (revocations is not null)
+                Certificates.Watch(revocations);
+        }
+
         foreach (var listener in node.Listeners)
-            GetOrCreateListener(listener);
-        if (node.HttpUsesTls)
-            Certificates.Watch(
-                OwnConfig.HttpListenerName,
-                new ReloadableTls(PropertiesOf(OwnConfig.HttpListenerName, _config))
-            );
+            errors.Load(() => GetOrCreateListener(listener));
+        if (node.HttpUsesTls && ListenerSecurity.LoadTls(PropertiesOf(OwnConfig.HttpListenerName, _config)) is { } http)
+            Certificates.Watch(OwnConfig.HttpListenerName, http);
         if (node.Registry.UsesTls)
         {
             const string name = RegistrySettings.ListenerName;
-            RegistryTls = new ListenerSecurity(
-                name,
-                SecurityProtocol.Ssl,
-                PropertiesOf(name, _config),
-                _saslParts,
-                _log
+            RegistryTls = errors.Load(() =>
+                new ListenerSecurity(name, SecurityProtocol.Ssl, PropertiesOf(name, _config), _saslParts, _log)
             );
-            Certificates.Watch(name, RegistryTls.Tls!);
+            if (RegistryTls?.Tls is { } registry)
+                Certificates.Watch(name, registry);
         }
 
         ConfigureOutgoingConnections(node);
@@ -362,8 +391,9 @@ internal sealed partial class NodeSecurity : IDisposable
         ReloadableTls? tls = localListener?.Tls;
         if (tls is null && ListenerSecurity.UsesTls(protocol))
         {
-            tls = new ReloadableTls(properties, isServer: false);
-            Certificates.Watch(listener, tls);
+            tls = ListenerSecurity.LoadTls(properties, isServer: false);
+            if (tls is not null)
+                Certificates.Watch(listener, tls);
         }
 
         // This marks the stores as used between nodes. The peers' listeners are assumed to have the same
@@ -371,7 +401,7 @@ internal sealed partial class NodeSecurity : IDisposable
         tls?.ClientAuthBetweenNodes = localListener?.ClientAuth ?? ClientAuth.None;
 
         var sasl = ListenerSecurity.UsesSasl(protocol)
-            ? CreateSaslClient(listener, localListener, properties, mechanismConfigName)
+            ? _environment.Errors.Load(() => CreateSaslClient(listener, localListener, properties, mechanismConfigName))
             : null;
 
         var failureLogLimiter = new SparseLog(_environment.Time, TimeSpan.FromSeconds(10));
@@ -395,13 +425,13 @@ internal sealed partial class NodeSecurity : IDisposable
     {
         var mechanism = properties.Text(mechanismConfigName) ?? SaslMechanisms.Default;
         SaslMechanisms.RequireKnown(properties, mechanismConfigName, mechanism);
-        if (localListener is not null && !localListener.Mechanisms.Any(enabled => enabled.Name == mechanism))
+        if (localListener is not null && !localListener.MechanismNames.Contains(mechanism))
             throw properties.Invalid(
                 mechanismConfigName,
                 $"{mechanism} is not in sasl.enabled.mechanisms of listener {listener}"
             );
         var mechanismProperties = properties.OfMechanism(mechanism);
-        var login = JaasLogin.OfServer(mechanismProperties, mechanism, listener);
+        var login = JaasLogin.OfServerOrPlaceholder(mechanismProperties, mechanism, listener);
         return SaslMechanisms.CreateClient(mechanism, mechanismProperties, login);
     }
 

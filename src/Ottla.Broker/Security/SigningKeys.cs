@@ -39,6 +39,9 @@ internal sealed partial class SigningKeys : IDisposable
 
     public bool IsEmpty => _keys.Length == 0;
 
+    /// <summary>Whether the keys come from a local file instead of a provider.</summary>
+    public bool IsFile => _endpoint.Url.IsFile;
+
     /// <summary>
     /// Starts the first fetch. This method waits for the result only if the URL names a local file, because a
     /// provider's outage must not keep a node from starting.
@@ -47,7 +50,7 @@ internal sealed partial class SigningKeys : IDisposable
     public async Task Load()
     {
         var fetching = Refresh();
-        if (!_endpoint.Url.IsFile)
+        if (!IsFile)
             return;
         var failure = await fetching.ConfigureAwait(false);
         if (failure is not null)

@@ -13,6 +13,7 @@ using Ottla.Protocol.Wire;
 using Ottla.Raft.Messages;
 using Ottla.Raft.Voters;
 using Ottla.Runtime.Capacity;
+using Ottla.Runtime.Files;
 using Ottla.Runtime.Metering;
 
 namespace Ottla.Broker.Storage;
@@ -78,9 +79,7 @@ internal sealed class NodeDirectories : IDisposable
                 properties = MetaPropertiesEnsemble.Load(host.Files, paths, metadataDir, unwritable);
             }
 
-            if (OrphanedData.MetadataElsewhere(host.Files, paths, metadataDir) is { } misplacedMetadataError)
-                throw new BrokerStartException(misplacedMetadataError);
-            RequireFormattedFor(node, properties, paths);
+            RequireFormattedFor(node, properties, paths, host.Files);
 
             // Assign missing directory IDs and upgrade old files. A directory that cannot be written is marked as
             // failed.
@@ -101,8 +100,26 @@ internal sealed class NodeDirectories : IDisposable
         }
     }
 
-    private static void RequireFormattedFor(NodeSettings node, MetaPropertiesEnsemble properties, List<string> paths)
+    /// <summary>Makes the checks of <see cref="Open"/> that need no lock and write nothing.</summary>
+    /// <exception cref="BrokerStartException">A directory is not formatted, or belongs to another node.</exception>
+    public static void Verify(NodeSettings node, IFileSystem files)
     {
+        var paths = node.LogDirs.Select(Path.GetFullPath).ToList();
+        var properties = MetaPropertiesEnsemble.Load(files, paths, Path.GetFullPath(node.MetadataLogDir));
+        RequireFormattedFor(node, properties, paths, files);
+        RequireUsableDirectory(properties, paths);
+    }
+
+    private static void RequireFormattedFor(
+        NodeSettings node,
+        MetaPropertiesEnsemble properties,
+        List<string> paths,
+        IFileSystem files
+    )
+    {
+        if (OrphanedData.MetadataElsewhere(files, paths, properties.MetadataLogDir) is { } misplacedMetadataError)
+            throw new BrokerStartException(misplacedMetadataError);
+
         if (properties.Verify(clusterId: null, node.Id) is { } verificationError)
         {
             throw new BrokerStartException(verificationError)

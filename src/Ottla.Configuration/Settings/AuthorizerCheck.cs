@@ -12,12 +12,22 @@ public static class AuthorizerCheck
 
     public static bool IsConfigured(StaticConfig config) => !string.IsNullOrWhiteSpace(config[Name]);
 
+    /// <summary>Why a node does not start with this authorizer, or null if it does.</summary>
+    internal static string? WhyRefused(string className) =>
+        className.Trim() switch
+        {
+            "" or Standard => null,
+            "kafka.security.authorizer.AclAuthorizer" or "kafka.security.auth.SimpleAclAuthorizer" =>
+                $"Ottla cannot run this Java class. Use {Standard}, which applies the same ACLs in KRaft mode",
+            _ => $"Ottla cannot run this Java class. Use {Standard}, and first turn the class's rules into ACLs",
+        };
+
     internal static void Validate(StaticConfig config, ConfigDiagnostics findings)
     {
         if (!IsConfigured(config))
             return;
-        if (config[Name]!.Trim() != Standard)
-            findings.AddError(Name, $"Ottla cannot run this Java class. Use {Standard}");
+        if (WhyRefused(config[Name]!) is { } reason)
+            findings.AddError(Name, reason);
         if (config[AllowEveryone]?.Trim() is { Length: > 0 } text && !bool.TryParse(text, out _))
             findings.AddError(AllowEveryone, "it must be true or false");
         if (SuperUsersOf(config).Any(IsMalformedPrincipal))

@@ -6,15 +6,24 @@ namespace Ottla.Configuration.Settings;
 /// <summary>
 /// Collects the errors and warnings of a static config, so that the operator sees all of them at once.
 /// </summary>
+/// <remarks>
+/// An invalid value is read as its default, which would make later checks report misleading errors. Those checks use
+/// <see cref="HasLayoutError"/> and <see cref="MentionsInvalidConfig"/> to leave out what depends on such a value.
+/// </remarks>
 internal sealed class ConfigDiagnostics(StaticConfig config)
 {
+    private readonly HashSet<string> _invalidNames = new(StringComparer.Ordinal);
+
     public List<string> Errors { get; } = [.. config.Errors];
 
     public List<string> Warnings { get; } = [.. config.Warnings];
 
     public List<string> NoEffectNotices { get; } = [];
 
-    public void AddError(ConfigError error) => Errors.Add(error.Explain(OriginOf(error.Name)));
+    /// <summary>Whether the node's ID, roles, listeners, quorum or directories are invalid or unknown.</summary>
+    public bool HasLayoutError => _invalidNames.Any(IsLayoutConfig);
+
+    public void AddError(ConfigError error) => Add(error.Name, error.Explain(OriginOf(error.Name)));
 
     /// <summary>
     /// Reports an invalid or missing config. <paramref name="reason"/> follows a colon in the message and must not end
@@ -23,16 +32,43 @@ internal sealed class ConfigDiagnostics(StaticConfig config)
     public void AddError(string name, string reason)
     {
         if (config[name] is { } text)
-            Errors.Add($"{name}={text} is not allowed: {reason}. ({OriginOf(name)})");
+            Add(name, $"{name}={Secrets.WithoutUserInfo(text)} is not allowed: {reason}. ({OriginOf(name)})");
         else
-            Errors.Add($"{name} is not set: {reason}.");
+            Add(name, $"{name} is not set: {reason}.");
     }
 
     /// <summary>Reports an invalid config whose value must not be logged.</summary>
     public void AddRedactedError(string name, string reason) =>
-        Errors.Add($"{name}=[hidden] is not allowed: {reason}. ({OriginOf(name)})");
+        Add(name, $"{name}={Secrets.Hidden} is not allowed: {reason}. ({OriginOf(name)})");
 
     public void Warn(string text) => Warnings.Add(text);
 
     public string? OriginOf(string name) => config.OriginOf(name)?.ToString();
+
+    /// <summary>Whether a text names a config that already has an error.</summary>
+    public bool MentionsInvalidConfig(string text) =>
+        _invalidNames.Any(name => text.Contains(name, StringComparison.Ordinal));
+
+    private void Add(string name, string error)
+    {
+        _invalidNames.Add(name);
+        Errors.Add(error);
+    }
+
+    private static bool IsLayoutConfig(string name) =>
+        name
+            is "node.id"
+                or "broker.id"
+                or "process.roles"
+                or "listeners"
+                or "advertised.listeners"
+                or "listener.security.protocol.map"
+                or "controller.listener.names"
+                or "inter.broker.listener.name"
+                or "security.inter.broker.protocol"
+                or "controller.quorum.voters"
+                or "controller.quorum.bootstrap.servers"
+                or "log.dirs"
+                or "log.dir"
+                or "metadata.log.dir";
 }

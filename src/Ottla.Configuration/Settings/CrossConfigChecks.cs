@@ -12,7 +12,9 @@ internal static class CrossConfigChecks
 
     public static void Validate(EffectiveConfig config, ConfigDiagnostics diagnostics)
     {
-        foreach (var violation in FindViolations(config))
+        var independentViolations = FindViolations(config)
+            .FindAll(violation => !diagnostics.MentionsInvalidConfig($"{violation.Name} {violation.Reason}"));
+        foreach (var violation in independentViolations)
             diagnostics.AddError(violation.Name, violation.Reason);
     }
 

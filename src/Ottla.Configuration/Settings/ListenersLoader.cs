@@ -47,7 +47,7 @@ internal sealed class ListenersLoader(
         CheckEarlyStartListeners(boundListeners, controllerNames);
 
         var (advertised, advertisedControllers) = LoadAdvertised(boundListeners, controllerNames, protocols);
-        if (diagnostics.Errors.Count > 0)
+        if (diagnostics.HasLayoutError)
             return null;
         var interBroker = LoadInterBrokerName(advertised, controllerNames, protocols);
         if (interBroker is null)
@@ -155,7 +155,7 @@ internal sealed class ListenersLoader(
         foreach (var listener in validatedListeners)
             ValidateAdvertised(listener, boundListeners, isConfigured);
 
-        if (isBroker && brokerListeners.Count == 0 && diagnostics.Errors.Count == 0)
+        if (isBroker && brokerListeners.Count == 0 && !diagnostics.HasLayoutError)
             diagnostics.AddError(name, "a broker needs a listener that is not in controller.listener.names");
         // A controller listener that is not in advertised.listeners is advertised with an address derived from its own.
         foreach (var listener in boundListeners)

@@ -1,3 +1,5 @@
+using Ottla.Configuration.Sources;
+
 namespace Ottla.Configuration.Settings;
 
 /// <summary>The result of loading and validating a node's static config.</summary>
@@ -12,4 +14,14 @@ public sealed record LoadedSettings(
     IReadOnlyList<string> Errors,
     IReadOnlyList<string> Warnings,
     IReadOnlyList<string> WithoutEffect
-);
+)
+{
+    /// <summary>The config that was loaded.</summary>
+    internal StaticConfig Config { get; init; } = StaticConfig.Empty;
+
+    /// <summary>
+    /// The settings with defaults in place of invalid values, with which validation continues after an error. No node
+    /// may run with them. Null if the node's ID, roles, listeners, quorum or directories are invalid.
+    /// </summary>
+    internal BrokerSettings? Draft { get; init; }
+}

@@ -44,7 +44,7 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
         var balancer = BalancerSettings.Load(config.Static, diagnostics);
         var console = ConsoleSettings.Load(config.Static, diagnostics);
         var proxy = ProxySettings.Load(config.Static, http is not null, diagnostics);
-        if (diagnostics.Errors.Count > 0 || listeners is null)
+        if (diagnostics.HasLayoutError || listeners is null)
             return null;
         return new NodeSettings
         {
@@ -117,7 +117,7 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
                 "controller.quorum.auto.join.enable",
                 "only a node with the controller role can join the voters"
             );
-        if (!knowsControllers && diagnostics.Errors.Count == 0)
+        if (!knowsControllers && !diagnostics.HasLayoutError)
             diagnostics.AddError(
                 "controller.quorum.voters",
                 "set it or controller.quorum.bootstrap.servers so that the node can find the controllers"

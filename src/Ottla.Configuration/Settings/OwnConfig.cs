@@ -223,7 +223,8 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
         new(
             "ottla.log.dir",
             null,
-            "Directory for the node's server.log, which is written in addition to standard output."
+            "Directory for the node's server.log, which is written in addition to standard output. If it is not set, "
+                + "the variable LOG_DIR applies."
         ),
         new(
             MetricsSettings.PartitionsMaxName,

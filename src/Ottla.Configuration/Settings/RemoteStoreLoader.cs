@@ -13,6 +13,8 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
 {
     private const int DefaultChunkBytes = 4 << 20;
     private const int DefaultMetadataPartitions = 50;
+    private const string StoreClassName = "remote.log.storage.manager.class.name";
+    private const string MetadataClassName = "remote.log.metadata.manager.class.name";
     private const string AivenPackage = "io.aiven.kafka.tieredstorage.";
     private const string AivenPluginClass = AivenPackage + "RemoteStorageManager";
     private const string S3BackendClass = AivenPackage + "storage.s3.S3Storage";
@@ -37,6 +39,19 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
             config["remote.log.metadata.manager.impl.prefix"] ?? "rlmm.config.",
             StringComparison.Ordinal
         );
+
+    /// <summary>Why a broker with tiered storage refuses this value of a config that names a plugin, or null.</summary>
+    public static string? WhyPluginRefused(string name, string className) =>
+        name switch
+        {
+            StoreClassName when className != AivenPluginClass =>
+                $"Ottla cannot run Java plugins, and reads only the object layout of {AivenPluginClass}. "
+                    + KeepKafkaAdvice,
+            MetadataClassName when className != Catalogs.BrokerConfigs.DefaultRemoteLogMetadataManager =>
+                "Ottla cannot run Java plugins, and reads segment metadata only from __remote_log_metadata. "
+                    + KeepKafkaAdvice,
+            _ => null,
+        };
 
     /// <summary>
     /// Adds all problems to the diagnostics instead of throwing. Returns null if an unsupported plugin is configured.
@@ -116,20 +131,17 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
 
     private bool UsesSupportedPlugins()
     {
-        const string storeClass = "remote.log.storage.manager.class.name";
-        const string metadataClass = "remote.log.metadata.manager.class.name";
-        var errorCountBefore = diagnostics.Errors.Count;
-        if (ReadText(storeClass) is not (null or AivenPluginClass))
-            diagnostics.AddError(
-                storeClass,
-                $"Ottla cannot run Java plugins, and reads only the object layout of {AivenPluginClass}. {KeepKafkaAdvice}"
-            );
-        if (ReadText(metadataClass) is not (null or Catalogs.BrokerConfigs.DefaultRemoteLogMetadataManager))
-            diagnostics.AddError(
-                metadataClass,
-                $"Ottla cannot run Java plugins, and reads segment metadata only from __remote_log_metadata. {KeepKafkaAdvice}"
-            );
-        return diagnostics.Errors.Count == errorCountBefore;
+        var isSupported = true;
+        foreach (var name in (string[])[StoreClassName, MetadataClassName])
+        {
+            if (ReadText(name) is not { } className || WhyPluginRefused(name, className) is not { } reason)
+                continue;
+
+            diagnostics.AddError(name, reason);
+            isSupported = false;
+        }
+
+        return isSupported;
     }
 
     private void RejectUnsupportedFormats()

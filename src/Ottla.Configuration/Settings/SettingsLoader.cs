@@ -17,42 +17,46 @@ internal static class SettingsLoader
     public static LoadedSettings Load(StaticConfig config)
     {
         var diagnostics = new ConfigDiagnostics(config);
-        if (config["zookeeper.connect"] is not null && config["process.roles"] is null)
-        {
-            // Report only this error, because all others in such a file follow from it.
+        var isForZooKeeper = config["zookeeper.connect"] is not null && config["process.roles"] is null;
+        if (isForZooKeeper)
             diagnostics.AddError("zookeeper.connect", ZooKeeperModeError);
-            return new LoadedSettings(null, diagnostics.Errors, diagnostics.Warnings, diagnostics.NoEffectNotices);
-        }
 
         foreach (var (name, value) in config.Values)
             ValidateEntry(name, value, config, diagnostics);
-        CheckRequiredConfigs(config, diagnostics);
         AuthorizerCheck.Validate(config, diagnostics);
         AuditSettings.Validate(config, diagnostics);
-        var effective = new EffectiveConfig(config);
-        NodeSettings? node = null;
 
-        // Skip these checks after an error: an invalid value would be read as its default and cause misleading errors.
-        if (diagnostics.Errors.Count == 0)
-            node = new NodeSettingsLoader(effective, diagnostics).Load();
-        if (diagnostics.Errors.Count == 0)
-            CrossConfigChecks.Validate(effective, diagnostics);
+        // In a file for ZooKeeper mode, all errors about roles, voters and listeners would follow from that one.
+        var draft = isForZooKeeper ? null : LoadDraft(config, diagnostics);
+        var settings = diagnostics.Errors.Count == 0 ? draft : null;
+        return new LoadedSettings(settings, diagnostics.Errors, diagnostics.Warnings, diagnostics.NoEffectNotices)
+        {
+            Config = config,
+            Draft = draft,
+        };
+    }
+
+    /// <summary>Builds the settings, with defaults in place of invalid values. Null after a layout error.</summary>
+    private static BrokerSettings? LoadDraft(StaticConfig config, ConfigDiagnostics diagnostics)
+    {
+        CheckRequiredConfigs(config, diagnostics);
+        var effective = new EffectiveConfig(config);
+        var node = diagnostics.HasLayoutError ? null : new NodeSettingsLoader(effective, diagnostics).Load();
+        CrossConfigChecks.Validate(effective, diagnostics);
         if (node is not null)
             SecurityNameCheck.Validate(effective, node, diagnostics);
 
         // Only brokers load the remote store's settings. A controller stores no records, and needs tiered storage
         // enabled only so that it accepts the configs of tiered topics.
-        var isTiered = node is { IsBroker: true } && effective.ValueOf(TieringSettings.EnableName).AsBoolean();
+        var isBroker = config["process.roles"]?.Contains("broker", StringComparison.Ordinal) == true;
+        var isTiered = isBroker && effective.ValueOf(TieringSettings.EnableName).AsBoolean();
         var remoteStore = isTiered ? new RemoteStoreLoader(effective, diagnostics).Load() : null;
-        BrokerSettings? settings = null;
-        if (diagnostics.Errors.Count == 0 && node is not null)
-        {
-            foreach (var warning in CrossConfigChecks.FindWarnings(effective, node))
-                diagnostics.Warn(warning);
-            settings = new BrokerSettings(effective, node, remoteStore);
-        }
+        if (node is null)
+            return null;
 
-        return new LoadedSettings(settings, diagnostics.Errors, diagnostics.Warnings, diagnostics.NoEffectNotices);
+        foreach (var warning in CrossConfigChecks.FindWarnings(effective, node))
+            diagnostics.Warn(warning);
+        return new BrokerSettings(effective, node, remoteStore);
     }
 
     private static void ValidateEntry(
@@ -107,6 +111,8 @@ internal static class SettingsLoader
                     $"{name} has no effect: {TieringSettings.EnableName} is not true. ({value.Origin})"
                 );
         }
+        else if (StoredConfigReview.ReviewRemoved(ConfigResourceType.Broker, name) is { } removed)
+            diagnostics.Warn($"{name} {removed.Explanation} ({value.Origin})");
         else
             diagnostics.Warn(UnknownConfigMessage(name, value, "Apache Kafka"));
     }

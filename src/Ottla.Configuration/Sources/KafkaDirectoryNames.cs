@@ -15,14 +15,17 @@ internal static class KafkaDirectoryNames
     /// <summary>The text that Kafka reads from the UTF-8 bytes of <paramref name="text"/>.</summary>
     public static string AsKafkaReads(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
 
+    /// <summary>The names of the configs that select the node's directories, given which configs are set.</summary>
+    public static string[] SelectingConfigs(IReadOnlyDictionary<string, StaticValue> values) =>
+        [values.ContainsKey("log.dirs") ? "log.dirs" : "log.dir", "metadata.log.dir"];
+
     /// <summary>
     /// Returns an error for each configured log directory that is not formatted, although the directory that Kafka
     /// would use for the same config is formatted.
     /// </summary>
     public static IEnumerable<string> FindConflicts(IReadOnlyDictionary<string, StaticValue> values, IFileSystem files)
     {
-        var logDirsName = values.ContainsKey("log.dirs") ? "log.dirs" : "log.dir";
-        foreach (var name in new[] { logDirsName, "metadata.log.dir" })
+        foreach (var name in SelectingConfigs(values))
         {
             // Only non-ASCII text in the properties file is read differently.
             if (values.GetValueOrDefault(name) is not { Origin.Kind: OriginKind.File } value)
@@ -52,7 +55,7 @@ internal static class KafkaDirectoryNames
     /// An unreadable log directory is not reported as a conflict, because it must not stop startup. The broker takes
     /// such a directory offline later.
     /// </summary>
-    private static bool IsUnreadableOrFormatted(string directory, IFileSystem files)
+    public static bool IsUnreadableOrFormatted(string directory, IFileSystem files)
     {
         try
         {

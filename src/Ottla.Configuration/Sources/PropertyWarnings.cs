@@ -29,7 +29,9 @@ internal static class PropertyWarnings
             .Replace("\n", "<LF>", StringComparison.Ordinal)
             .Replace("\r", "<CR>", StringComparison.Ordinal)
             .Replace("\f", "<FF>", StringComparison.Ordinal);
-        return IsSecret(entry.Name) ? $"{entry.Name}: {cause}." : $"{entry.Name} is read as '{shown}': {cause}.";
+        return Secrets.IsSecret(entry.Name)
+            ? $"{entry.Name}: {cause}."
+            : $"{entry.Name} is read as '{Secrets.WithoutUserInfo(shown)}': {cause}.";
     }
 
     private static string? FindLikelyMistake(PropertyEntry entry, bool isUtf8)
@@ -86,11 +88,6 @@ internal static class PropertyWarnings
 
         return false;
     }
-
-    public static bool IsSecret(string name) =>
-        name.Contains("password", StringComparison.Ordinal)
-        || name.Contains("secret", StringComparison.Ordinal)
-        || HasEnding(name, "jaas.config", ".key", ".passphrase", ".users", ".info", ".token", ".headers");
 
     private static bool HasEnding(string name, params ReadOnlySpan<string> endings)
     {

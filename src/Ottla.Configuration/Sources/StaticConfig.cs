@@ -42,6 +42,15 @@ public sealed class StaticConfig
     /// <summary>Null if `config.providers` is not set.</summary>
     internal ConfigProviders? Providers { get; init; }
 
+    /// <summary>The environment variables that give a config another value than the properties file does.</summary>
+    internal IReadOnlyList<ConfigVariable> Variables { get; init; } = [];
+
+    /// <summary>
+    /// Whether one of the <see cref="Errors"/> says that the node's data is in another directory than the configured
+    /// one. No other message may then suggest formatting.
+    /// </summary>
+    internal bool MissesDataDirectory { get; init; }
+
     /// <summary>The raw value, or null if the config is not set.</summary>
     public string? this[string name] => _values.GetValueOrDefault(name)?.Text;
 

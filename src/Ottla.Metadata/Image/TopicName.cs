@@ -5,6 +5,9 @@ namespace Ottla.Metadata.Control;
 /// <summary>The rules for topic names.</summary>
 public static class TopicName
 {
+    internal const string ConsumerOffsets = "__consumer_offsets";
+    internal const string TransactionState = "__transaction_state";
+
     public const int LengthMax = 249;
 
     /// <summary>The topic of the metadata log, which clients cannot create.</summary>
@@ -14,7 +17,7 @@ public static class TopicName
     /// The topics in which coordinators store their state, by the hash of a group or transactional ID.
     /// </summary>
     public static bool IsOfCoordinator(string name) =>
-        name is "__consumer_offsets" or "__transaction_state" or "__share_group_state";
+        name is ConsumerOffsets or TransactionState or "__share_group_state";
 
     /// <summary>
     /// The topics that brokers create for their own state. They are exempt from the partition limit and the operator's

@@ -74,4 +74,7 @@ internal sealed class StateKind
     /// <summary>The number of items that fit into this kind's share of a heap.</summary>
     public int DefaultMaxItems(long heapBytes) =>
         (int)Math.Clamp(heapBytes / 100 * _heapPercent / TypicalItemBytes, 1, int.MaxValue);
+
+    /// <summary>The heap whose default limit is this number of items.</summary>
+    public double HeapBytesFor(double items) => items * TypicalItemBytes * 100 / _heapPercent;
 }

@@ -25,7 +25,7 @@ namespace Ottla.Runtime.Capacity;
 /// </remarks>
 internal sealed partial class StateLimit
 {
-    private const int WarningPercent = 80;
+    public const int WarningPercent = 80;
 
     /// <summary>The reserve is a quarter of the limit.</summary>
     private const int ReserveDivisor = 4;

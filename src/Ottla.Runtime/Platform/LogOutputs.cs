@@ -54,26 +54,25 @@ public sealed class RollingFile : ILogOutput
     private readonly IFileSystem _files;
     private readonly string _path;
     private IStorageFile? _file;
-    private long _length;
 
     public RollingFile(IFileSystem files, string folder)
     {
         _files = files;
         files.CreateDirectory(folder);
         _path = Path.Combine(folder, "server.log");
-        _file = files.Open(_path, OpenFor.WritingOrCreating);
-        _length = _file.Length;
+        _file = OpenFile();
     }
 
     public void Write(ReadOnlySpan<byte> lines)
     {
         try
         {
-            if (_length >= FileBytesMax)
+            if (_file?.Length >= FileBytesMax)
                 Roll();
-            _file ??= _files.Open(_path, OpenFor.WritingOrCreating);
-            _file.Write(_length, lines);
-            _length += lines.Length;
+            _file ??= OpenFile();
+
+            // The length is read each time, because logrotate may truncate the file, and nodes may share a LOG_DIR.
+            _file.Write(_file.Length, lines);
         }
         catch (IOException)
         {
@@ -81,10 +80,31 @@ public sealed class RollingFile : ILogOutput
         }
     }
 
+    /// <exception cref="IOException">The file cannot be written, or is a pipe or a terminal.</exception>
+    private IStorageFile OpenFile()
+    {
+        var file = _files.Open(_path, OpenFor.WritingOrCreating);
+        try
+        {
+            _ = file.Length;
+            return file;
+        }
+        catch (NotSupportedException)
+        {
+            file.Dispose();
+            throw new IOException($"{_path} is not a regular file.");
+        }
+    }
+
     private void Roll()
     {
         _file?.Dispose();
         _file = null;
+
+        // Another process has already rolled the file.
+        if (_files.Status(_path) is not { Length: >= FileBytesMax })
+            return;
+
         for (var number = OldFilesMax - 1; number >= 1; number--)
         {
             if (_files.FileExists($"{_path}.{number}"))
@@ -92,6 +112,5 @@ public sealed class RollingFile : ILogOutput
         }
 
         _files.Rename(_path, $"{_path}.1");
-        _length = 0;
     }
 }

@@ -37,6 +37,14 @@ public sealed partial record JaasLogin(JaasModule Module, string Source)
     public static JaasLogin OfServer(SecurityProperties properties, string mechanism, string listener) =>
         Find(properties, mechanism, [$"{listener.ToLowerInvariant()}.KafkaServer", "KafkaServer"]);
 
+    /// <summary>
+    /// Like <see cref="OfServer"/>, but returns an empty placeholder after an error if errors are collected, so that
+    /// the mechanism's other settings are still validated.
+    /// </summary>
+    internal static JaasLogin OfServerOrPlaceholder(SecurityProperties properties, string mechanism, string listener) =>
+        properties.Environment.Errors.Load(() => OfServer(properties, mechanism, listener))
+        ?? new JaasLogin(new JaasModule("", new Dictionary<string, string>()), SecurityErrors.PlaceholderSource);
+
     /// <exception cref="SecurityConfigException">The option is not set.</exception>
     public string Require(string option) => Module[option] ?? throw Invalid($"the option {option} is missing");
 

@@ -211,9 +211,11 @@ internal static class KeyStoreLoader
         }
     }
 
+    internal static bool IsSupportedType(string type) => type.ToUpperInvariant() is "JKS" or "PKCS12" or "PEM";
+
     private static void CheckType(SecurityProperties properties, string name)
     {
-        if (properties.Text(name) is { } type && type.ToUpperInvariant() is not ("JKS" or "PKCS12" or "PEM"))
+        if (properties.Text(name) is { } type && !IsSupportedType(type))
             throw properties.Invalid(name, $"{type} is not supported; use PEM, PKCS12 or JKS");
     }
 

@@ -25,6 +25,8 @@ public sealed record SecurityEnvironment(IFileSystem Files, TimeProvider Time)
     /// <summary>Null if revocation is not checked.</summary>
     internal RevokedCertificates? RevokedCertificates { get; init; }
 
+    internal SecurityErrors Errors { get; init; } = SecurityErrors.Throw;
+
     public CryptoWorkers Workers
     {
         get => field ??= new(PoolScheduler.Shared, CryptoWorkers.DefaultCount);

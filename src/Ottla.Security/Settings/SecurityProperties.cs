@@ -114,11 +114,11 @@ public sealed class SecurityProperties(
         var simple = type[(type.LastIndexOf('.') + 1)..];
         if (type.StartsWith("org.apache.kafka.", StringComparison.Ordinal) && builtIn.Contains(simple))
             return simple;
-        throw Invalid(
-            name,
-            $"Ottla cannot run the Java class {type}. Remove the setting"
-                + (builtIn.Length == 0 ? "" : $", or use Apache Kafka's {string.Join(" or ", builtIn)}")
-        );
+
+        var alternative = builtIn.Length == 0 ? "" : $", or use Apache Kafka's {string.Join(" or ", builtIn)}";
+        var reason = $"Ottla cannot run the Java class {type}. Remove the setting{alternative}";
+        environment.Errors.Report(Invalid(name, reason));
+        return null;
     }
 
     /// <summary>

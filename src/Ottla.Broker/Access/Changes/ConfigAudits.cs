@@ -126,7 +126,7 @@ internal static class ConfigAudits
             ConfigResourceType.Topic => TopicConfigs.Catalog.Knows(name),
             ConfigResourceType.Group => GroupConfigs.Catalog.Knows(name),
             ConfigResourceType.ClientMetrics => ClientMetricsConfigs.Catalog.Knows(name),
-            ConfigResourceType.BrokerLogger => !PropertyWarnings.IsSecret(name),
+            ConfigResourceType.BrokerLogger => !Secrets.IsSecret(name),
             _ => OwnConfigNames.IsDynamic(name) || IsPublicBrokerConfig(ListenerConfigs.BaseNameOf(name)),
         };
 

@@ -28,28 +28,14 @@ internal sealed class LimitFeature(NodeParts node) : BrokerFeature
         if (topic is null)
             return;
         var self = node.Settings.NodeId.Value;
-        var (hosted, led, replicas) = (0, 0, 0);
+        var share = new CoordinatorShare();
         foreach (var partition in topic.Partitions)
         {
-            if (partition is null || !partition.Replicas.Contains(self))
-                continue;
-            hosted++;
-            replicas += partition.Replicas.Length;
-            if (partition.Leader == self)
-                led++;
-        }
-
-        var fraction = 1.0;
-        if (hosted > 0)
-        {
-            // A broker that leads few partitions still gets the even share, 1 / replication factor, because a single
-            // partition can hold a large group.
-            var ledShare = (double)led / hosted;
-            var evenShare = (double)hosted / replicas;
-            fraction = Math.Max(ledShare, evenShare);
+            if (partition is not null && partition.Replicas.Contains(self))
+                share.Add(partition.Replicas.Length, isLeader: partition.Leader == self);
         }
 
         foreach (var kind in kinds)
-            node.Limits[kind].ScaleDefaultLimit(fraction);
+            node.Limits[kind].ScaleDefaultLimit(share.Fraction);
     }
 }

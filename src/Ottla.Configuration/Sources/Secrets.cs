@@ -1,0 +1,42 @@
+using System.Text.RegularExpressions;
+
+namespace Ottla.Configuration.Sources;
+
+/// <summary>Keeps passwords, keys and tokens out of messages about configs.</summary>
+internal static partial class Secrets
+{
+    public const string Hidden = "[hidden]";
+
+    private static readonly string[] _secretWords = ["password", "secret", "license"];
+
+    private static readonly string[] _secretEndings =
+    [
+        "jaas.config",
+        ".key",
+        ".passphrase",
+        ".users",
+        ".info",
+        ".token",
+        ".headers",
+    ];
+
+    /// <summary>Whether a config's name suggests that its value is a secret.</summary>
+    /// <remarks>
+    /// A JAAS configuration that lacks a backslash at the end of a line turns its options, such as `user_alice`, into
+    /// properties of their own.
+    /// </remarks>
+    public static bool IsSecret(string name) =>
+        name.StartsWith("user_", StringComparison.Ordinal)
+        || Array.Exists(_secretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase))
+        || Array.Exists(_secretEndings, ending => name.EndsWith(ending, StringComparison.Ordinal));
+
+    /// <summary>A config's value as a message may show it.</summary>
+    public static string Show(string name, string value) => IsSecret(name) ? Hidden : WithoutUserInfo(value);
+
+    /// <summary>Hides the user and the password in a URL.</summary>
+    public static string WithoutUserInfo(string text) =>
+        text.Contains('@', StringComparison.Ordinal) ? UserInfo().Replace(text, $"://{Hidden}@") : text;
+
+    [GeneratedRegex(@"://[^/@\s,]+@")]
+    private static partial Regex UserInfo();
+}
