@@ -129,6 +129,9 @@ public sealed class CliContext : IDisposable
     /// <summary>Cancelled by Ctrl-C or SIGTERM to request a graceful exit.</summary>
     public CancellationToken Cancelled { get; init; }
 
+    /// <summary>Validates the arguments of `ottla start`. Null in a program that cannot run a node.</summary>
+    internal Func<string[], Task<StartReview>>? ReviewStart { get; init; }
+
     /// <summary>
     /// How much of standard output was written; null if the stream reports a failed write by an exception.
     /// </summary>

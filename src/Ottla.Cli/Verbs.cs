@@ -8,6 +8,7 @@ using Ottla.Cli.Tools.Checkup;
 using Ottla.Cli.Tools.Comparing;
 using Ottla.Cli.Tools.Configs;
 using Ottla.Cli.Tools.Groups;
+using Ottla.Cli.Tools.Migration;
 using Ottla.Cli.Tools.Moves;
 using Ottla.Cli.Tools.Performance;
 using Ottla.Cli.Tools.Rebalancing;
@@ -48,6 +49,12 @@ public static class Verbs
                     Create: null
                 ),
                 new("server-stop", "stop the nodes on this machine gracefully", static () => new ServerStop()),
+                new(
+                    "migration-check",
+                    "report what a move from Apache Kafka would refuse, lose or change",
+                    static () => new MigrationCheck(),
+                    IsOttlaOnly: true
+                ),
                 new("storage", "format or inspect a node's log directories", static () => new Storage()),
                 new(
                     "security",

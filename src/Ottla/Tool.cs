@@ -154,6 +154,7 @@ internal static class Tool
             Random = Machine.NewRandom(),
             Program = new OsProgram(),
             OpenBucket = static (bucket, fault) => new S3Store(bucket, PoolScheduler.Shared, fault),
+            ReviewStart = StartReviewer.Review,
             Variables = Variables.OfProcess(),
             HostName = static () => Machine.HostName,
             Interactive = !System.Console.IsInputRedirected,

@@ -37,6 +37,11 @@ internal static class Examples
                     $"restore {Bootstrap} --from backups --topic orders --rename orders=old"
                 ),
             ],
+            Migration.MigrationCheck =>
+            [
+                ("check a node of Apache Kafka and its cluster", $"migration-check server.properties {Bootstrap}"),
+                ("check a managed service for nodes with 2 GiB", $"migration-check {Bootstrap} --memory 2G"),
+            ],
             Topics =>
             [
                 ("create a topic", $"topics {Bootstrap} --create --topic orders --partitions 6"),

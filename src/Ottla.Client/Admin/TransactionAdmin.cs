@@ -190,22 +190,7 @@ public sealed class TransactionAdmin
         CancellationToken cancellation = default
     )
     {
-        var request = new DescribeProducersRequest
-        {
-            Topics =
-            [
-                .. partitions
-                    .GroupBy(partition => partition.Topic)
-                    .Select(topic => new DescribeProducersRequest.TopicRequest
-                    {
-                        Name = topic.Key,
-                        PartitionIndexes = [.. topic.Select(partition => partition.Partition)],
-                    }),
-            ],
-        };
-        var response = await _calls
-            .Call("describeProducers", Apis.DescribeProducers, request, _ => ErrorCode.None, cancellation, broker)
-            .ConfigureAwait(false);
+        var response = await DescribeProducersAt(broker, partitions, cancellation).ConfigureAwait(false);
         var producers =
             from topic in response.Topics
             from result in topic.Partitions
@@ -288,6 +273,36 @@ public sealed class TransactionAdmin
             )
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode);
+    }
+
+    /// <summary>Sends DescribeProducers to one broker, and leaves the partitions' errors to the caller.</summary>
+    internal Task<DescribeProducersResponse> DescribeProducersAt(
+        int broker,
+        IEnumerable<TopicPartition> partitions,
+        CancellationToken cancellation
+    )
+    {
+        var request = new DescribeProducersRequest
+        {
+            Topics =
+            [
+                .. partitions
+                    .GroupBy(partition => partition.Topic)
+                    .Select(topic => new DescribeProducersRequest.TopicRequest
+                    {
+                        Name = topic.Key,
+                        PartitionIndexes = [.. topic.Select(partition => partition.Partition)],
+                    }),
+            ],
+        };
+        return _calls.Call(
+            "describeProducers",
+            Apis.DescribeProducers,
+            request,
+            _ => ErrorCode.None,
+            cancellation,
+            broker
+        );
     }
 
     private static ProducerDescription ToProducerDescription(DescribeProducersResponse.ProducerState p) =>

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
@@ -61,25 +60,12 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
         {
             await read().WaitAsync(Deadline);
         }
-        catch (BrokerException denied) when (denied.Code.IsDenial())
+        catch (Exception failed) when (SkippedCheck.IsFailedRead(failed))
         {
-            SkipCheckAsDenied(checkName, permission);
-        }
-        catch (BrokerException unsupported) when (unsupported.Code == ErrorCode.UnsupportedVersion)
-        {
-            SkipCheck(checkName, "the brokers are too old to report it");
-        }
-        catch (Exception failed) when (failed is BrokerException or MalformedMessageException or JsonException)
-        {
-            Cluster.SkippedChecks.Enqueue(
-                new SkippedCheck(checkName, $"a request failed: {failed.Message.TrimEnd('.')}", isRequired)
-            );
-        }
-        catch (OperationCanceledException)
-        {
-            Cluster.SkippedChecks.Enqueue(
-                new SkippedCheck(checkName, "the cluster did not respond in time", isRequired)
-            );
+            var code = (failed as BrokerException)?.Code ?? ErrorCode.None;
+            var isRefusal = code.IsDenial() || code == ErrorCode.UnsupportedVersion;
+            var reason = SkippedCheck.ReasonFor(failed, permission);
+            Cluster.SkippedChecks.Enqueue(new SkippedCheck(checkName, reason, isRequired && !isRefusal));
         }
     }
 }

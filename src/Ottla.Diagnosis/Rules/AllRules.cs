@@ -54,7 +54,7 @@ internal static class AllRules
     private static bool IsAboutInternalTopic(Finding finding) =>
         finding.Subjects is [{ Kind: SubjectKind.Topic } topic, ..] && ClusterSnapshot.IsInternal(topic.Name);
 
-    private static string DescribeSkippedChecks(string reason, IEnumerable<string> checks)
+    private static string DescribeReason(string reason, IEnumerable<string> checks)
     {
         const int namesMax = 12;
         var names = checks.Distinct().Order(StringComparer.Ordinal).ToList();
@@ -62,18 +62,18 @@ internal static class AllRules
         return $"Skipped because {reason}: {string.Join("; ", names.Take(namesMax))}{more}.";
     }
 
+    private static Finding[] ReportSkippedChecks(ClusterSnapshot cluster) =>
+        cluster.SkippedChecks.IsEmpty ? [] : [DescribeSkippedChecks(cluster.SkippedChecks)];
+
     /// <summary>
     /// Returns one finding that lists everything that could not be read (the skipped checks), with a line per reason.
     /// </summary>
-    private static IEnumerable<Finding> ReportSkippedChecks(ClusterSnapshot cluster)
+    public static Finding DescribeSkippedChecks(IReadOnlyCollection<SkippedCheck> skippedChecks)
     {
-        if (cluster.SkippedChecks.IsEmpty)
-            yield break;
-
-        var checksByReason = cluster.SkippedChecks.GroupBy(skipped => skipped.Reason, skipped => skipped.CheckName);
-        var lines = checksByReason.Select(checks => DescribeSkippedChecks(checks.Key, checks));
-        var hasFailed = cluster.SkippedChecks.Any(skipped => skipped.IsFailure);
-        yield return new Finding(
+        var checksByReason = skippedChecks.GroupBy(skipped => skipped.Reason, skipped => skipped.CheckName);
+        var lines = checksByReason.Select(checks => DescribeReason(checks.Key, checks));
+        var hasFailed = skippedChecks.Any(skipped => skipped.IsFailure);
+        return new Finding(
             hasFailed ? Severity.Failure : Severity.Warning,
             SkippedChecksRule,
             "some checks were skipped"

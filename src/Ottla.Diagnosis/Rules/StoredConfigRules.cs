@@ -18,7 +18,9 @@ internal static class StoredConfigRules
             .OfType<UnappliedConfig>()
             .Where(config => config.Resources.Count > 0)
             .GroupBy(config => (config.Type, config.Name))
-            .Select(reports => Describe(cluster.Commands, [.. reports.GroupBy(config => config.Explanation).Select(Merge)]));
+            .Select(reports =>
+                Describe(cluster.Commands, [.. reports.GroupBy(config => config.Explanation).Select(Merge)])
+            );
 
     /// <summary>Every broker reports the cluster's topics and groups, but only its own broker configs.</summary>
     private static UnappliedConfig Merge(IEnumerable<UnappliedConfig> reports)
@@ -29,7 +31,7 @@ internal static class StoredConfigRules
     }
 
     /// <param name="variants">The same config with different explanations, such as different invalid values.</param>
-    private static Finding Describe(Commands commands, List<UnappliedConfig> variants)
+    public static Finding Describe(Commands commands, List<UnappliedConfig> variants)
     {
         var all = Merge(variants);
         var first = all.Resources[0];
@@ -38,11 +40,15 @@ internal static class StoredConfigRules
         {
             Subjects = [.. all.Resources.Select(name => SubjectOf(all.Type, name)).OfType<Subject>()],
             Cause = variants is [var only] ? $"It {only.Explanation}" : null,
-            Details = variants.Count == 1
-                ? []
-                : variants.ConvertAll(variant => $"On {variant.DescribeResources()}, it {variant.Explanation}"),
+            Details =
+                variants.Count == 1
+                    ? []
+                    : variants.ConvertAll(variant => $"On {variant.DescribeResources()}, it {variant.Explanation}"),
             Remedy = all.ResourceCount == 1 ? "Correct the config, or delete it." : "Correct or delete each one.",
-            Command = commands.Of("configs", ["--alter", .. EntityOptions(all.Type, first), "--delete-config", all.Name]),
+            Command = commands.Of(
+                "configs",
+                ["--alter", .. EntityOptions(all.Type, first), "--delete-config", all.Name]
+            ),
         };
     }
 

@@ -1,10 +1,13 @@
 using System.Collections.Concurrent;
+using System.Text.Json;
 using Ottla.Balancing.Admin;
+using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Diagnosis.Findings;
 using Ottla.Mirroring.Model;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime;
 
 namespace Ottla.Diagnosis.Snapshots;
@@ -16,6 +19,21 @@ namespace Ottla.Diagnosis.Snapshots;
 internal sealed record SkippedCheck(string CheckName, string Reason, bool IsFailure = false)
 {
     public const string GroupProgress = "the progress of groups";
+
+    /// <summary>Whether an exception comes from the cluster or the deadline, and not from a bug.</summary>
+    public static bool IsFailedRead(Exception failure) =>
+        failure is BrokerException or MalformedMessageException or JsonException or OperationCanceledException;
+
+    /// <summary>The reason for a read that has failed.</summary>
+    /// <param name="permission">The ACL that the read needs.</param>
+    public static string ReasonFor(Exception failure, string permission) =>
+        failure switch
+        {
+            BrokerException denied when denied.Code.IsDenial() => $"this user lacks {permission}",
+            BrokerException { Code: ErrorCode.UnsupportedVersion } => "the brokers are too old to report it",
+            OperationCanceledException => "the cluster did not respond in time",
+            _ => $"a request failed: {failure.Message.TrimEnd('.')}",
+        };
 }
 
 /// <param name="ClockSkewMs">By how much the leader's clock differs from this machine's, at least.</param>

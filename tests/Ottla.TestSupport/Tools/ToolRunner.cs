@@ -1,5 +1,9 @@
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
+using Ottla.Broker;
 using Ottla.Cli;
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
@@ -16,6 +20,8 @@ internal sealed record ToolRunner
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     public ITransport? Transport { get; init; }
+
+    public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 
     /// <summary>Cancels the tool, as Ctrl-C does.</summary>
     public CancellationToken Interrupt { get; init; }
@@ -46,6 +52,8 @@ internal sealed record ToolRunner
                 Time = Time,
                 Random = new Random(1),
                 Program = new OsProgram(),
+                Variables = Variables,
+                ReviewStart = startArguments => ReviewStart(startArguments, transport),
                 Cancelled = cancellation.Token,
             }
         )
@@ -67,5 +75,22 @@ internal sealed record ToolRunner
         {
             Bytes = bytes,
         };
+    }
+
+    /// <summary>
+    /// Validates `FILE [--override=NAME=VALUE]...` as the executable does, apart from its web server.
+    /// </summary>
+    private Task<StartReview> ReviewStart(string[] startArguments, ITransport transport)
+    {
+        var file = startArguments[0];
+        var builder = new StaticConfigBuilder()
+            .AddEnvironment(Variables)
+            .AddFile(Path.GetFileName(file), Files.ReadAll(file, int.MaxValue))
+            .CheckDirectoryVariables(Files);
+        foreach (var setting in startArguments[1..])
+            builder.AddOverride(setting["--override=".Length..]);
+
+        var host = new BrokerHost(Files, transport, Time, new Random(1), NullLoggerFactory.Instance, _ => { });
+        return StartValidation.Run(BrokerSettings.Load(builder.Build()), host, formatsIfNeeded: false);
     }
 }

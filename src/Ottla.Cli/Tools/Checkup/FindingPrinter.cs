@@ -7,20 +7,21 @@ using Ottla.Protocol.Wire;
 
 namespace Ottla.Cli.Tools.Checkup;
 
-/// <summary>Prints the findings of `ottla doctor`, as text or as one JSON object each.</summary>
+/// <summary>Prints the findings of `doctor` and `migration-check`, as text or as one JSON object each.</summary>
 internal sealed class FindingPrinter(CliContext context)
 {
     private const int LabelWidth = 8;
 
-    public void Print(Finding finding)
+    /// <param name="kind">A further JSON field, which in text replaces the label of a finding that is not ok.</param>
+    public void Print(Finding finding, string? kind = null)
     {
         if (context.Format == OutputFormat.Json)
-            context.Out.WriteLine(JsonOutput.Text(json => WriteJson(json, finding)));
+            context.Out.WriteLine(JsonOutput.Text(json => WriteJson(json, finding, kind)));
         else
-            PrintText(finding);
+            PrintText(finding, kind);
     }
 
-    private static void WriteJson(Utf8JsonWriter json, Finding finding)
+    private static void WriteJson(Utf8JsonWriter json, Finding finding, string? kind)
     {
         var verdict = finding.Severity switch
         {
@@ -37,6 +38,8 @@ internal sealed class FindingPrinter(CliContext context)
         json.WriteString("what", finding.Summary);
         json.WriteString("advice", advice);
         json.WriteString("rule", finding.Rule);
+        if (kind is not null)
+            json.WriteString("kind", kind);
         json.WriteString("effect", finding.Effect);
         json.WriteString("cause", finding.Cause);
         json.WriteString("command", finding.Command);
@@ -70,7 +73,7 @@ internal sealed class FindingPrinter(CliContext context)
     /// </summary>
     private static string Clean(string text) => Printable.Of(text, Quote.MessageCharsMax);
 
-    private void PrintText(Finding finding)
+    private void PrintText(Finding finding, string? kind)
     {
         // An outage is printed as every other tool prints it.
         if (finding.Rule == QuorumRules.OutageRule)
@@ -82,8 +85,8 @@ internal sealed class FindingPrinter(CliContext context)
         var (colour, label) = finding.Severity switch
         {
             Severity.Ok => (Colours.Good, "ok"),
-            Severity.Warning => (Colours.Warning, "warning"),
-            _ => (Colours.Bad, "failure"),
+            Severity.Warning => (Colours.Warning, kind ?? "warning"),
+            _ => (Colours.Bad, kind ?? "failure"),
         };
         context.Out.WriteLine(context.Colorize(colour, label.PadRight(LabelWidth)) + Clean(finding.Summary));
         PrintIndented("Effect: ", finding.Effect);

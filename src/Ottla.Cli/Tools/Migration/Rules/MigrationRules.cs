@@ -1,0 +1,79 @@
+using Ottla.Cli.Tools.Migration.Facts;
+using Ottla.Diagnosis.Findings;
+using Ottla.Diagnosis.Rules;
+using Ottla.Runtime.Text;
+
+namespace Ottla.Cli.Tools.Migration.Rules;
+
+/// <summary>Turns the facts of `ottla migration-check` into its report.</summary>
+internal static class MigrationRules
+{
+    public static MigrationReport Apply(MigrationFacts facts)
+    {
+        var report = new MigrationReport();
+        new BlockerRules(facts, report).Apply();
+        new MonitoringRules(facts, report).Apply();
+        new ExtensionRules(facts, report).Apply();
+        new ChangeRules(facts, report).Apply();
+        new CapacityRules(facts, report).Apply();
+        ReportOldData(facts, report);
+        ReportSkippedChecks(facts, report);
+        return report;
+    }
+
+    private static void ReportOldData(MigrationFacts facts, MigrationReport report)
+    {
+        const string rule = "old-message-format";
+        List<string> methods = [];
+        if (facts.Disk.Formats is { } disk)
+            methods.Add($"the oldest and the newest segment of {Share(disk)} on this node");
+        if (facts.Cluster.Formats is { SampledPartitions: > 0 } cluster)
+            methods.Add($"the oldest batch of {Share(cluster)} in the cluster");
+        if (methods.Count == 0)
+            return;
+
+        var method = $"Sampled: {string.Join(", and ", methods)}.";
+        var topics = (facts.Disk.Formats?.OldTopics ?? []).Union(facts.Cluster.Formats?.OldTopics ?? []).ToList();
+        if (topics.Count == 0)
+        {
+            report.Add(
+                FindingKind.OldData,
+                Finding.Ok(rule, "the sample has no records in message format 0 or 1") with
+                {
+                    Details = [method],
+                }
+            );
+            return;
+        }
+
+        var summary = $"there are records in message format 0 or 1 in {Phrases.Named("topic", topics)}";
+        report.Add(
+            FindingKind.OldData,
+            new Finding(Severity.Warning, rule, summary)
+            {
+                Subjects = [.. topics.Select(Subject.Topic)],
+                Effect = "Ottla serves them unchanged, as Kafka 4 does.",
+                Details = [method],
+            }
+        );
+
+        static string Share(FormatSample sample) =>
+            sample.SampledPartitions == sample.AllPartitions
+                ? Amounts.Count(sample.AllPartitions, "partition")
+                : $"{sample.SampledPartitions:N0} of {Amounts.Count(sample.AllPartitions, "partition")}";
+    }
+
+    private static void ReportSkippedChecks(MigrationFacts facts, MigrationReport report)
+    {
+        if (facts.Node is null)
+            facts.Skip("properties, key stores, the environment and connections", SkipReasons.NoNode);
+        else
+            facts.Skip("ports, identity providers and object stores", "only a start uses them");
+
+        if (facts.RemoteClusterId is null && facts.ClusterError is null)
+            facts.Skip("the other brokers' configs, groups, offsets and transactional IDs", SkipReasons.NoCluster);
+
+        var finding = AllRules.DescribeSkippedChecks(facts.Skipped);
+        report.Add(FindingKind.Note, finding);
+    }
+}

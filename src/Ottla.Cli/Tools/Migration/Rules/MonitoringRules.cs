@@ -1,0 +1,113 @@
+using Ottla.Cli.Tools.Migration.Facts;
+using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
+using Ottla.Diagnosis.Findings;
+
+namespace Ottla.Cli.Tools.Migration.Rules;
+
+/// <summary>
+/// Finds the monitoring and logging that depend on the JVM, and suggests the lines that replace them.
+/// </summary>
+internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport report)
+{
+    private const string RulesFileName = "ottla.metrics.rules.file";
+
+    /// <summary>The usual port of Prometheus's JMX exporter.</summary>
+    private const string DefaultMetricsAddress = "0.0.0.0:9404";
+
+    private readonly ILookup<JvmFeature, JvmOption> _options = (
+        facts.Node is null ? [] : JvmOptions.Find(facts.Variables)
+    ).ToLookup(option => option.Feature);
+
+    private bool HasHttpListener => !string.IsNullOrWhiteSpace(facts.Config[OwnConfig.HttpListenerName]);
+
+    public void Apply()
+    {
+        // An agent comes first, because its address is the one that Prometheus already scrapes.
+        foreach (var agent in _options[JvmFeature.MetricsAgent].OrderBy(agent => agent.Exporter is null))
+            ReportAgent(agent);
+
+        if (_options.Contains(JvmFeature.JmxPort))
+            ReportLostMetrics("jmx", $"the JMX port closes ({NamesOf(JvmFeature.JmxPort)})");
+
+        foreach (var agent in _options[JvmFeature.OtherAgent])
+            report.AddWarning(FindingKind.Loss, "java-agent", $"{agent.Name} has no effect, because Ottla has no JVM");
+
+        ReportReporters();
+        ReportLog4j();
+    }
+
+    private void ReportAgent(JvmOption agent)
+    {
+        if (agent.Exporter is not { } exporter)
+        {
+            ReportLostMetrics("java-agent", $"{agent.Name} has no effect, because Ottla has no JVM and no JMX");
+            return;
+        }
+
+        SuggestHttpListener(exporter.Address ?? DefaultMetricsAddress);
+        if (facts.Config[RulesFileName] is null)
+            report.LinesToAdd.TryAdd(RulesFileName, exporter.RulesFile);
+
+        report.AddWarning(
+            FindingKind.Loss,
+            "java-agent",
+            $"the JMX exporter does not run ({agent.Name})",
+            $"{OwnConfig.HttpListenerName} serves /metrics and the console, and {RulesFileName} applies the "
+                + "exporter's rules, so that dashboards and alerts keep their names. Metrics of the JVM end."
+        );
+    }
+
+    private void ReportReporters()
+    {
+        var lists = facts.ValuesOf("metric.reporters").Concat(facts.ValuesOf("kafka.metrics.reporters"));
+        var reporters = lists
+            .SelectMany(list => list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+            .Where(reporter => reporter != "org.apache.kafka.common.metrics.JmxReporter")
+            .Distinct();
+        foreach (var reporter in reporters)
+            ReportLostMetrics("metric-reporter", $"the metric reporter {reporter} does not run");
+    }
+
+    private void ReportLostMetrics(string rule, string summary)
+    {
+        SuggestHttpListener(DefaultMetricsAddress);
+        report.AddWarning(
+            FindingKind.Loss,
+            rule,
+            summary,
+            $"Scrape /metrics on {OwnConfig.HttpListenerName} with Prometheus, or push metrics by setting "
+                + "OTEL_EXPORTER_OTLP_ENDPOINT."
+        );
+    }
+
+    private void SuggestHttpListener(string address)
+    {
+        if (!HasHttpListener)
+            report.LinesToAdd.TryAdd(OwnConfig.HttpListenerName, address);
+    }
+
+    private void ReportLog4j()
+    {
+        var source = _options.Contains(JvmFeature.Log4j) ? NamesOf(JvmFeature.Log4j) : facts.Log4jFile;
+        if (source is null)
+            return;
+
+        var hasServerLog = facts.Config["ottla.log.dir"] is not null || facts.Variables.ContainsKey("LOG_DIR");
+        var destination = hasServerLog
+            ? "Ottla logs to standard output and server.log."
+            : "Ottla logs to standard output. Set LOG_DIR or ottla.log.dir to get a server.log.";
+        var audit = AuthorizerCheck.IsConfigured(facts.Config)
+            ? "ottla.audit.file replaces the authorizer's log."
+            : null;
+        report.AddWarning(
+            FindingKind.Loss,
+            "log4j",
+            $"log4j's appenders, layouts and levels do not apply ({source})",
+            Phrases.Join(destination, "Change levels with ottla configs --entity-type broker-loggers.", audit)
+        );
+    }
+
+    private string NamesOf(JvmFeature feature) => string.Join(", ", _options[feature].Select(option => option.Name));
+}
