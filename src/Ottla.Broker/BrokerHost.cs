@@ -42,6 +42,9 @@ public sealed record BrokerHost(
     /// </summary>
     internal InitialState? Initial { get; init; }
 
+    /// <summary>The pauses of the process's garbage collector. Null if the node does not own its process.</summary>
+    internal CollectionPauses? CollectionPauses { get; init; }
+
     /// <summary>Whether metrics are exposed. Requests are timed only if they are.</summary>
     public bool IsMeasured { get; init; }
 

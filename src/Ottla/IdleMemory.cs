@@ -13,10 +13,15 @@ namespace Ottla;
 /// </remarks>
 internal sealed class IdleMemory : IDisposable
 {
+    /// <summary>The young garbage that a lightly loaded node may hold, apart from that of one period.</summary>
+    private const long YoungGarbageBytesMax = 3 << 20;
+
     private readonly IdleMemoryPolicy _policy = new();
     private readonly Lock _lock = new();
     private readonly ITimer _timer;
     private TimeSpan _cpu;
+    private int _collectionCount;
+    private long _allocatedBytesAtCollection;
 
     public IdleMemory() =>
         _timer = TimeProvider.System.CreateTimer(_ => Check(), null, IdleMemoryPolicy.Period, IdleMemoryPolicy.Period);
@@ -26,6 +31,8 @@ internal sealed class IdleMemory : IDisposable
     private void Check()
     {
         using var locked = _lock.EnterScope();
+        CollectYoungGarbageIfLoadIsLight();
+
         var cpuBefore = _cpu;
         _cpu = ProcessUsage.Cpu;
         var isIdle = _policy.EndPeriod(_cpu - cpuBefore);
@@ -36,5 +43,22 @@ internal sealed class IdleMemory : IDisposable
         ProcessMemory.GiveBack();
         ProcessMemory.GiveBackProgram();
         _policy.RecordCollection(ProcessUsage.TryMeasureMemory() ?? usage);
+    }
+
+    /// <summary>
+    /// The young generation is large, so that a busy node collects it rarely. A light load would fill it slowly and
+    /// keep all its pages, so it is collected early if a whole period has passed without a collection.
+    /// </summary>
+    private void CollectYoungGarbageIfLoadIsLight()
+    {
+        var allocatedBytes = GC.GetTotalAllocatedBytes();
+        var hasCollected = GC.CollectionCount(0) != _collectionCount;
+        if (!hasCollected && allocatedBytes - _allocatedBytesAtCollection < YoungGarbageBytesMax)
+            return;
+
+        if (!hasCollected)
+            GC.Collect(0);
+        _collectionCount = GC.CollectionCount(0);
+        _allocatedBytesAtCollection = allocatedBytes;
     }
 }

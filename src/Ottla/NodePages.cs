@@ -38,8 +38,7 @@ internal static class NodePages
         async Task WriteBody(Stream body, CancellationToken cancellation)
         {
             await metrics.Write(body, names.Count == 0 ? null : names, cancellation).ConfigureAwait(false);
-            // Collect the scrape's garbage now. On an idle node, no collection would run until 4 MiB of garbage had
-            // accumulated.
+            // Collect the scrape's garbage now. An idle node would otherwise keep its pages for a long time.
             GC.Collect(0);
         }
     }

@@ -101,7 +101,11 @@ internal static class Start
         // In `ottla lab`, the local practice cluster, the file system can simulate a slow or hung disk.
         using var labDisk = LabDisk.Of(settings);
         var disk = labDisk?.Files ?? files;
-        var host = CreateHost(arguments, settings, disk, transport, logs, OnFatalError, otlp.IsEnabled);
+        using var pauses = CollectorTuning.Begin(logs.CreateLogger("GarbageCollector"));
+        var host = CreateHost(arguments, settings, disk, transport, logs, OnFatalError, otlp.IsEnabled) with
+        {
+            CollectionPauses = pauses,
+        };
 
         var exitStatus = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);

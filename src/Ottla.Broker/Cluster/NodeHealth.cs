@@ -12,6 +12,7 @@ using Ottla.Network;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Cluster;
 
@@ -41,6 +42,13 @@ internal sealed partial class NodeHealth : IDisposable
     /// <summary>Identifies this node as the origin of the controller operations below.</summary>
     private static readonly Asker _requester = Asker.Self("failure detection");
 
+    /// <summary>A shorter pause cannot make peers report this node as silent.</summary>
+    private static readonly TimeSpan _silencingPause = TimeSpan.FromSeconds(1);
+
+    /// <summary>The longest hold-down period has ended by then, so a demotion would have another cause.</summary>
+    private static readonly TimeSpan _demotionAfterPauseMax = TimeSpan.FromSeconds(45);
+
+    private readonly CollectionPauses? _collectionPauses;
     private readonly BrokerSettings _settings;
     private readonly NodeSecurity _security;
     private readonly ControllerService _controller;
@@ -64,6 +72,7 @@ internal sealed partial class NodeHealth : IDisposable
     private readonly long[] _eventCounts = new long[(int)HealthEventKind.Restored + 1];
     private volatile ReplicaHealthSnapshot _replicaHealth = ReplicaHealthSnapshot.None;
     private volatile string? _isolationAlert;
+    private volatile bool _allowsWatchLimit;
 
     /// <summary>The metadata end offset of the last image in which topics or partitions changed.</summary>
     private long _topicsChangedOffset;
@@ -89,6 +98,7 @@ internal sealed partial class NodeHealth : IDisposable
             search
         );
         _onUnexpectedException = host.Fault;
+        _collectionPauses = host.CollectionPauses;
         _log = host.Logs.CreateLogger(nameof(FailureDetector));
         var detector = new FailureDetector(
             settings.NodeId,
@@ -101,6 +111,8 @@ internal sealed partial class NodeHealth : IDisposable
 
     /// <summary>Set before the node starts; null on a node that is only a controller.</summary>
     public IReplicaHealth? Replicas { get; set; }
+
+    public LeaderResponses LeaderResponses { get; } = new();
 
     /// <summary>The current demotions and slow followers, which partition leaders use in their ISR decisions.</summary>
     public ReplicaHealthSnapshot ReplicaHealth => _replicaHealth;
@@ -135,6 +147,22 @@ internal sealed partial class NodeHealth : IDisposable
                 select $"Broker {_settings.NodeId} cannot write to {directory.Path}: the disk is full. "
                     + "Enlarge the volume, or delete topics or records. Never delete log files by hand.";
             return _replicaHealth.Alerts.Concat(fullDiskAlerts).Concat(NotReadyReason is { } outage ? [outage] : []);
+        }
+    }
+
+    /// <summary>Describes the garbage collection that a current demotion for silence can follow from, if any.</summary>
+    public IEnumerable<string> RecentPause
+    {
+        get
+        {
+            if (_collectionPauses?.LastLongPause is not { } pause || pause.Duration < _silencingPause)
+                return [];
+
+            var age = TimeProvider.System.GetElapsedTime(pause.Timestamp);
+            var text =
+                $"A garbage collection stopped it for {pause.Duration.TotalMilliseconds:0} ms, "
+                + $"{age.TotalSeconds:0} s ago, with a heap of {pause.HeapBytes >> 20} MiB.";
+            return age <= _demotionAfterPauseMax ? [text] : [];
         }
     }
 
@@ -221,7 +249,7 @@ internal sealed partial class NodeHealth : IDisposable
             report?.NeedsLeadersAfterOffset is { } knownOffset
             && knownOffset.Value < Volatile.Read(ref _topicsChangedOffset);
         var update = hasNewLeaders ? LeaderUpdate.For(request.BrokerId, _controller.Image) : LeaderUpdate.Empty;
-        response.UnknownTags = [update.ToTag()];
+        response.UnknownTags = _allowsWatchLimit ? [PingTags.WatchLimit, update.ToTag()] : [update.ToTag()];
     }
 
     /// <summary>
@@ -241,14 +269,20 @@ internal sealed partial class NodeHealth : IDisposable
 
     public void Dispose() => _monitor.Dispose();
 
-    private void OnHeartbeatResponse(LeaderUpdate? update, bool isFenced) =>
+    /// <exception cref="Protocol.Wire.MalformedMessageException">A tagged field is invalid.</exception>
+    private void OnHeartbeatResponse(BrokerHeartbeatResponse response)
+    {
+        var update = LeaderUpdate.Read(response.UnknownTags);
+        var allowsWatchLimit = PingTags.WatchLimit.IsIn(response.UnknownTags);
+        var isFenced = response.IsFenced;
         _monitor.Post(
             (detector, now) =>
             {
-                detector.OnControllerResponse(update, now);
+                detector.OnControllerResponse(update, allowsWatchLimit, now);
                 GiveUpLostLeaderships(update, isFenced);
             }
         );
+    }
 
     /// <summary>
     /// Stops leading the partitions that this broker has lost according to a heartbeat response. The broker does not
@@ -308,6 +342,7 @@ internal sealed partial class NodeHealth : IDisposable
         {
             MetadataCall = MostOverdueMetadataCall,
             IsMetadataDiskFull = _controller.IsDiskFull,
+            RespondingLeaders = LeaderResponses.Take(),
         };
 
     private void Perform(HealthAction action)
@@ -370,6 +405,9 @@ internal sealed partial class NodeHealth : IDisposable
             case HealthAction.PublishReplicaHealth(var replicaHealth):
                 _replicaHealth = replicaHealth;
                 Replicas?.OnReplicaHealthChanged();
+                break;
+            case HealthAction.AllowWatchLimit(var isAllowed):
+                _allowsWatchLimit = isAllowed;
                 break;
             case HealthAction.Log(var loggedEvent):
                 CountAndLog(loggedEvent);

@@ -1,9 +1,11 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Forwarding;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Cluster.Restarts;
 using Ottla.Broker.Net;
 using Ottla.Broker.Telemetry;
 using Ottla.Metadata.Features;
+using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Security.Authorization;
@@ -28,6 +30,9 @@ namespace Ottla.Broker.Handlers;
 /// connect to it. This node then makes a connection attempt (a probe), and returns the result in the response.
 /// </para>
 /// <para>
+/// A node that only checks whether this one responds adds <see cref="PingTags.Ping"/>, and gets an empty response.
+/// </para>
+/// <para>
 /// v3: the client's software name and version, which must be valid (KIP-511), and the supported and finalized features
 /// (KIP-584).
 /// </para>
@@ -43,6 +48,10 @@ internal sealed class ApiVersions(
 ) : IHandler<ApiVersionsRequest, ApiVersionsResponse>
 {
     private Endpoints? _endpoints;
+
+    // All responses share these lists, which are replaced and never modified.
+    private volatile List<ApiVersionsResponse.ApiVersion> _apiKeys = [];
+    private volatile FeatureLists? _features;
 
     public static VersionRange Versions => new(0, 5);
 
@@ -67,8 +76,10 @@ internal sealed class ApiVersions(
         if (context.ApiVersion >= 5 && IsForOtherNode(request))
             return new(new ApiVersionsResponse { ErrorCode = ErrorCode.RebootstrapRequired });
 
-        var response = new ApiVersionsResponse();
-        AddApiKeys(response);
+        if (PingTags.Ping.IsIn(request.UnknownTags))
+            return new(new ApiVersionsResponse());
+
+        var response = new ApiVersionsResponse { ApiKeys = CurrentApiKeys() };
         if (context.ApiVersion >= 3)
             AddFeatures(response);
 
@@ -79,28 +90,62 @@ internal sealed class ApiVersions(
         IsValidSoftwareNameOrVersion(request.ClientSoftwareName)
         && IsValidSoftwareNameOrVersion(request.ClientSoftwareVersion);
 
-    private void AddApiKeys(ApiVersionsResponse response)
+    private List<ApiVersionsResponse.ApiVersion> CurrentApiKeys()
     {
-        foreach (var (key, servedVersions) in _endpoints!.Advertised)
+        var apiKeys = _apiKeys;
+        if (IsCurrent(apiKeys))
+            return apiKeys;
+
+        apiKeys = [];
+        foreach (var api in _endpoints!.Advertised)
         {
-            var isTelemetryApi = key is ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry;
-            if (isTelemetryApi && telemetry?.HasSubscriptions != true)
-                continue;
-            // For an API that is forwarded to the controller, the result is null if the two nodes share no version. The
-            // API is then omitted.
-            var versions = ForwardedApis.Contains(key)
-                ? ForwardedApis.IntersectVersions(servedVersions, controllerVersionsOf?.Invoke(key))
-                : servedVersions;
-            if (versions is { } common)
-                response.ApiKeys.Add(
+            if (VersionsToAdvertise(api) is { } versions)
+                apiKeys.Add(
                     new()
                     {
-                        ApiKey = (short)key,
-                        MinVersion = common.Min,
-                        MaxVersion = common.Max,
+                        ApiKey = (short)api.Key,
+                        MinVersion = versions.Min,
+                        MaxVersion = versions.Max,
                     }
                 );
         }
+
+        return _apiKeys = apiKeys;
+    }
+
+    /// <summary>The list changes with the controller's versions and with the telemetry subscriptions.</summary>
+    private bool IsCurrent(List<ApiVersionsResponse.ApiVersion> apiKeys)
+    {
+        var advertised = _endpoints!.Advertised;
+        var matchedCount = 0;
+        for (var index = 0; index < advertised.Count; index++)
+        {
+            if (VersionsToAdvertise(advertised[index]) is not { } versions)
+                continue;
+            if (matchedCount == apiKeys.Count)
+                return false;
+
+            var listed = apiKeys[matchedCount++];
+            var hasSameVersions = listed.MinVersion == versions.Min && listed.MaxVersion == versions.Max;
+            if (listed.ApiKey != (short)advertised[index].Key || !hasSameVersions)
+                return false;
+        }
+
+        return matchedCount == apiKeys.Count;
+    }
+
+    /// <summary>
+    /// Returns null for an API that is omitted, such as one of which the controller shares no version.
+    /// </summary>
+    private VersionRange? VersionsToAdvertise(AdvertisedApi api)
+    {
+        var isTelemetryApi = api.Key is ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry;
+        if (isTelemetryApi && telemetry?.HasSubscriptions != true)
+            return null;
+
+        return ForwardedApis.Contains(api.Key)
+            ? ForwardedApis.IntersectVersions(api.Versions, controllerVersionsOf?.Invoke(api.Key))
+            : api.Versions;
     }
 
     /// <summary>
@@ -123,25 +168,14 @@ internal sealed class ApiVersions(
 
     private void AddFeatures(ApiVersionsResponse response)
     {
-        foreach (var (feature, levels) in FeatureCatalog.Supported)
-            response.SupportedFeatures.Add(
-                new()
-                {
-                    Name = feature,
-                    MinVersion = levels.Min,
-                    MaxVersion = levels.Max,
-                }
-            );
         var image = cluster.Image;
-        foreach (var (name, level) in image.Features.Finalized())
-            response.FinalizedFeatures.Add(
-                new()
-                {
-                    Name = name,
-                    MinVersionLevel = level,
-                    MaxVersionLevel = level,
-                }
-            );
+        var lists = _features;
+        if (!ReferenceEquals(lists?.Source, image.Features))
+            _features = lists = new FeatureLists(image.Features);
+
+        response.SupportedFeatures = lists!.Supported;
+        response.FinalizedFeatures = lists.Finalized;
+
         // The epoch only has to grow when the features change, so the metadata offset serves as the epoch.
         response.FinalizedFeaturesEpoch = image.Provenance.EndOffset.Value;
     }
@@ -162,5 +196,32 @@ internal sealed class ApiVersions(
         }
 
         return true;
+    }
+
+    private sealed class FeatureLists(FeaturesImage source)
+    {
+        public FeaturesImage Source { get; } = source;
+
+        public List<ApiVersionsResponse.SupportedFeatureKey> Supported { get; } =
+        [
+            .. FeatureCatalog.Supported.Select(feature => new ApiVersionsResponse.SupportedFeatureKey
+            {
+                Name = feature.Name,
+                MinVersion = feature.Levels.Min,
+                MaxVersion = feature.Levels.Max,
+            }),
+        ];
+
+        public List<ApiVersionsResponse.FinalizedFeatureKey> Finalized { get; } =
+        [
+            .. source
+                .Finalized()
+                .Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
+                {
+                    Name = feature.Name,
+                    MinVersionLevel = feature.Level,
+                    MaxVersionLevel = feature.Level,
+                }),
+        ];
     }
 }

@@ -130,6 +130,7 @@ internal sealed class DescribeConfigs(
             .. blockedTombstoneRemovals,
             .. _unappliedConfigs.Describe(settings.Current, image.Configs, configNames),
             .. healthAlerts,
+            .. StatusEntry.Describe(HealthSettings.PauseName, health.RecentPause, configNames),
             .. damagedSegments,
         ];
     }

@@ -27,6 +27,12 @@ internal sealed record HealthSettings(
     /// </remarks>
     public const string AlertsName = "ottla.health.alerts";
 
+    /// <summary>
+    /// A read-only broker entry for tools. It describes a recent garbage collection that was long enough for a
+    /// demotion.
+    /// </summary>
+    public const string PauseName = "ottla.health.pause";
+
     public const string AllowedValues = "true or false";
 
     public static HealthSettings Disabled { get; } =

@@ -42,6 +42,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
     private static readonly string[] _configNames =
     [
         HealthSettings.AlertsName,
+        HealthSettings.PauseName,
         ScrubSettings.DamageName,
         ScrubSettings.HistoryName,
         LimitSettings.ReachedName,

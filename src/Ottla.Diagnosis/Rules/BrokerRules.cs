@@ -54,18 +54,24 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             (broker.Directories ?? []).Any(directory => ReportsFullDisk(alert, broker.Id, directory.Path))
         );
 
-    private static Finding HealthFinding(string alert)
+    private Finding HealthFinding(string alert)
     {
-        var isFull = alert.Contains(" is full", StringComparison.Ordinal);
-        var action = isFull
-            ? "Free space on that disk, or enlarge the volume."
-            : "Check that broker's disk and network.";
+        var brokerId = AlertBrokerIdPattern.Match(alert).Groups[1];
+        var broker = cluster.Brokers.Values.FirstOrDefault(candidate => $"{candidate.Id}" == brokerId.Value);
+        var wasSilent = alert.Contains("had no response from it", StringComparison.Ordinal);
+        var pause = wasSilent ? broker?.Configs.Lines(HealthSettings.PauseName).FirstOrDefault() : null;
+
+        var action = "Check that broker's disk and network.";
+        if (pause is not null)
+            action = "If the heap is near its limit, give that broker more memory. Otherwise check for swapping.";
+        else if (alert.Contains(" is full", StringComparison.Ordinal))
+            action = "Free space on that disk, or enlarge the volume.";
+
         return new Finding(Severity.Failure, DemotionRule, alert)
         {
-            Subjects = AlertBrokerIdPattern.Match(alert) is { Success: true } match
-                ? [new Subject(SubjectKind.Broker, match.Groups[1].Value)]
-                : [],
+            Subjects = brokerId.Success ? [new Subject(SubjectKind.Broker, brokerId.Value)] : [],
             Effect = "Other replicas take over its work where they can.",
+            Cause = pause,
             Remedy = $"{action} The broker returns by itself once it has been healthy for a while.",
         };
     }

@@ -15,7 +15,7 @@ internal readonly record struct MemoryUsage(long ResidentBytes, long PrivateByte
 /// collection. It is not thread-safe.
 /// </summary>
 /// <remarks>
-/// A collection pauses the node for a time that grows with its live objects, so it must be likely to free enough.
+/// A collection takes CPU time that grows with the live objects, so it must be likely to free enough.
 /// </remarks>
 internal sealed class IdleMemoryPolicy
 {

@@ -5,7 +5,7 @@ namespace Ottla.Runtime.Platform;
 /// state.
 /// </summary>
 /// <remarks>
-/// It is thread-safe. The collection pauses the process for a time that grows with its live objects
+/// It is thread-safe. The collection takes CPU time that grows with the live objects
 /// (<see cref="ProcessMemory.GiveBack"/>), so it runs once, after loading has ended, and not for small loads.
 /// </remarks>
 public sealed class LoadingGarbage

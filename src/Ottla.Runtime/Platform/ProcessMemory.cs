@@ -8,17 +8,31 @@ public static partial class ProcessMemory
 {
     private const int MadvDontNeed = 4;
 
+    /// <summary>Compacting this many bytes of small objects stops the process for about 50 ms.</summary>
+    private const long CompactedBytesMax = 32 << 20;
+
+    private const int BackgroundPollMs = 20;
+    private const int BackgroundWaitMsMax = 10_000;
+
     /// <summary>
     /// The most that the managed heap can hold: its hard limit, 75 % of a container's limit, or the machine's memory.
     /// </summary>
     public static long HeapBytesMax { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>
-    /// Runs a full compacting collection and returns free pages to the operating system. The pause grows with the live
-    /// objects, about 100 ms for 100,000 partitions, so call it only after a burst of work has ended.
+    /// Collects all garbage and returns free pages to the operating system, without a long pause. It blocks only the
+    /// calling thread, for as long as a background collection takes.
     /// </summary>
-    public static void GiveBack() =>
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    /// <remarks>
+    /// Only a compacting collection returns all free pages, but it stops every thread for a time that grows with the
+    /// live objects. So a large heap is first collected in the background, and compacted only if little has survived.
+    /// </remarks>
+    public static void GiveBack()
+    {
+        var isSmall = IsSmall(GC.GetGCMemoryInfo()) || (CollectInBackground() is { } result && IsSmall(result));
+        if (isSmall)
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+    }
 
     /// <summary>Whether the process is Ottla's own program. It is false where an application embeds a node.</summary>
     public static bool IsOwnProcess { get; set; }
@@ -50,6 +64,36 @@ public static partial class ProcessMemory
         {
             return 0;
         }
+    }
+
+    /// <summary>Large buffers are left out, because they take no time to trace.</summary>
+    private static bool IsSmall(GCMemoryInfo collection)
+    {
+        var smallObjectBytes = 0L;
+        foreach (var generation in collection.GenerationInfo[..(GC.MaxGeneration + 1)])
+            smallObjectBytes += generation.SizeAfterBytes - generation.FragmentationAfterBytes;
+        return smallObjectBytes <= CompactedBytesMax;
+    }
+
+    /// <summary>Returns the result of the collection, or null if none has ended in time.</summary>
+    private static GCMemoryInfo? CollectInBackground()
+    {
+        var before = GC.GetGCMemoryInfo().Index;
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        for (var waitedMs = 0; waitedMs < BackgroundWaitMsMax; waitedMs += BackgroundPollMs)
+        {
+            // The runtime makes a blocking collection instead if background collections are turned off.
+            foreach (var kind in (ReadOnlySpan<GCKind>)[GCKind.Background, GCKind.FullBlocking])
+            {
+                var collection = GC.GetGCMemoryInfo(kind);
+                if (collection.Index > before)
+                    return collection;
+            }
+
+            Thread.Sleep(BackgroundPollMs);
+        }
+
+        return null;
     }
 
     private static long ReleaseFileMappings(IEnumerable<string> smapsLines)

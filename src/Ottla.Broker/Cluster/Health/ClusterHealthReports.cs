@@ -23,8 +23,8 @@ internal sealed record Diagnosis(DemotionState State, IReadOnlyList<Uuid> Direct
 /// <para><see cref="Diagnose"/> looks for three faults, in this order:</para>
 /// <list type="number">
 /// <item>
-/// Unreachable: a majority of the other nodes, and at least two, report the broker as unresponsive. These nodes are the
-/// witnesses.
+/// Unreachable: a majority of the nodes that watch the broker, and at least two, report it as unresponsive. These nodes
+/// are the witnesses.
 /// </item>
 /// <item>SlowDisk: the broker reports a hung disk or a much slower one than the others, most of which are fast.</item>
 /// <item>FullDisk: the broker reports a full disk.</item>
@@ -50,12 +50,18 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
 
     private readonly Dictionary<BrokerId, Heartbeat> _heartbeats = [];
 
+    /// <summary>False if no heartbeat reports a silent peer.</summary>
+    private bool _hasSilentPeers;
+
     /// <summary>This node's observations. They count even if it is not a broker.</summary>
     public HealthReport LocalReport { get; set; } = new();
 
     /// <param name="report">Null from a broker that sends none, such as Apache Kafka.</param>
-    public void RecordHeartbeat(BrokerId id, BrokerEpoch epoch, HealthReport? report, long now) =>
+    public void RecordHeartbeat(BrokerId id, BrokerEpoch epoch, HealthReport? report, long now)
+    {
         _heartbeats[id] = new Heartbeat(epoch, report, now, IsRecent: true);
+        _hasSilentPeers |= report is { SilentPeers.Count: > 0 };
+    }
 
     /// <summary>
     /// Removes the heartbeats of past broker epochs, and marks old heartbeats as no longer recent. Must be called with
@@ -70,9 +76,26 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
             else if (now - heartbeat.AtMs > reportAgeMsMax)
                 _heartbeats[id] = heartbeat with { IsRecent = false };
         }
+
+        _hasSilentPeers = _heartbeats.Values.Any(heartbeat => heartbeat.Report is { SilentPeers.Count: > 0 });
     }
 
     public void Clear() => _heartbeats.Clear();
+
+    /// <summary>
+    /// Whether no broker is known to run Apache Kafka or an older Ottla. A broker that has sent no heartbeat to this
+    /// controller yet does not count, so that a failover does not make all brokers ping each other for a moment.
+    /// </summary>
+    public bool DoAllSupportWatchLimit()
+    {
+        foreach (var heartbeat in _heartbeats.Values)
+        {
+            if (heartbeat.Report is not { SupportsWatchLimit: true })
+                return false;
+        }
+
+        return true;
+    }
 
     public bool HasRecentHeartbeat(BrokerId id) => id == self || _heartbeats.GetValueOrDefault(id).IsRecent;
 
@@ -133,6 +156,10 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
     /// </summary>
     private List<BrokerId> FindWitnesses(BrokerRegistration broker, HealthLevel level, HealthView view)
     {
+        // This runs for every broker in every tick, and usually no report names any.
+        if (!_hasSilentPeers && LocalReport.SilentPeers.Count == 0)
+            return [];
+
         var observers = OtherUnfencedBrokers(broker, view).Select(other => other.Id);
         var isDedicatedController = view.Broker(self) is null;
         if (isDedicatedController)
@@ -142,8 +169,9 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
 
     /// <summary>
     /// Whether the witnesses outnumber the dissenters, which are the remaining unfenced brokers apart from the
-    /// suspected one. A broker without a recent heartbeat is a dissenter too. A broker whose heartbeats carry no health
-    /// report counts on neither side. A dedicated controller counts only if it is a witness.
+    /// suspected one. A broker without a recent heartbeat is a dissenter too. A broker counts on neither side if
+    /// its heartbeats carry no health report, or if it does not watch the suspected one. A dedicated controller counts
+    /// only if it is a witness.
     /// </summary>
     private bool IsMajority(List<BrokerId> witnesses, BrokerRegistration broker, HealthView view)
     {
@@ -153,7 +181,8 @@ internal sealed class ClusterHealthReports(BrokerId self, long reportAgeMsMax)
             .Count(other => !witnesses.Contains(other.Id) && !Abstains(other.Id));
         return witnesses.Count > dissenters;
 
-        bool Abstains(BrokerId id) => HasRecentHeartbeat(id) && RecentReportOf(id) is null;
+        bool Abstains(BrokerId id) =>
+            LastReportOf(id) is { } report ? !report.Watches(broker.Id) : HasRecentHeartbeat(id);
     }
 
     /// <summary>

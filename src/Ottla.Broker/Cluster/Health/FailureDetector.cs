@@ -48,7 +48,8 @@ internal sealed class FailureDetector
     /// </summary>
     private HealthView _view = new(MetadataImage.Empty, Demotions.None, HealthSettings.Disabled);
 
-    // Every node probes and pings the other brokers and the quorum leader.
+    // Every node probes the other brokers and the quorum leader, and pings those that it watches.
+    private readonly WatchPolicy _watching;
     private readonly PeerProbes _probes = new();
     private IReadOnlyList<ProbeTarget> _brokerTargets = [];
     private ProbeTarget? _remoteQuorumLeader;
@@ -69,13 +70,15 @@ internal sealed class FailureDetector
     private readonly DeadBrokerDetector _deadBrokers;
     private readonly DemotionScheduler _demotionScheduler;
     private readonly ResignationPolicy _resignation;
+    private bool _allowsWatchLimit;
 
     public FailureDetector(BrokerId self, StaticConfig staticConfig, int heartbeatIntervalMs, int sessionTimeoutMs)
     {
         (_self, _staticConfig) = (self, staticConfig);
         var reportAgeMsMax = (long)heartbeatIntervalMs + HeartbeatDelayMs;
         _reports = new ClusterHealthReports(self, reportAgeMsMax);
-        _ownHealth = new OwnHealthReporter(self, staticConfig, _disks, _reports, _actions);
+        _watching = new WatchPolicy(self);
+        _ownHealth = new OwnHealthReporter(self, staticConfig, _disks, _reports, _watching, _actions);
         _isolation = new IsolationDetector(self, staticConfig, sessionTimeoutMs);
         _slowFollowers = new SlowFollowerDetector(self);
         _deadBrokers = new DeadBrokerDetector(self);
@@ -113,6 +116,8 @@ internal sealed class FailureDetector
             return;
 
         _demotionScheduler.RequestPlanning();
+        _watching.SetCluster(_view);
+        UpdateWatchLimit();
         _deadBrokers.SetBrokers([.. _view.MonitoredBrokers.Select(broker => (broker.Id, broker.Epoch))]);
         var otherBrokers = _view.MonitoredBrokers.Where(broker => broker.Id != _self);
         _brokerTargets = [.. otherBrokers.Select(targetOf).OfType<ProbeTarget>()];
@@ -131,6 +136,8 @@ internal sealed class FailureDetector
         _demotionScheduler.OnQuorumChanged(isActiveController, now);
         _resignation.OnQuorumChanged();
         _remoteQuorumLeader = leader;
+        _watching.IsStandby = !isActiveController;
+        UpdateWatchLimit();
         UpdateProbeTargets(now);
     }
 
@@ -176,6 +183,7 @@ internal sealed class FailureDetector
     public bool OnHeartbeatAccepted(AcceptedHeartbeat heartbeat, long now)
     {
         _reports.RecordHeartbeat(heartbeat.Broker, heartbeat.Epoch, heartbeat.Report, now);
+        UpdateWatchLimit();
 
         // Comparing all reports takes quadratic time, so only a report of a fault triggers planning at once. Other
         // heartbeats wait for the next tick.
@@ -191,8 +199,10 @@ internal sealed class FailureDetector
     }
 
     /// <summary>This broker's heartbeat got a response.</summary>
-    public void OnControllerResponse(LeaderUpdate? update, long now)
+    public void OnControllerResponse(LeaderUpdate? update, bool allowsWatchLimit, long now)
     {
+        _watching.IsLimitAllowed = allowsWatchLimit;
+
         // A controller that supports demotions includes an update, possibly empty, in every response.
         _controllerSupportsDemotions = update is not null;
         _ownHealth.OnControllerResponse(update, now);
@@ -218,7 +228,7 @@ internal sealed class FailureDetector
         var peers = _probes.GetLatencies(now);
         if (!wasPaused)
             ObserveDisksAndFollowers(samples, peers, now);
-        OnProbeInput(new ProbeInput.PingsDue(), now);
+        OnProbeInput(new ProbeInput.PingsDue(_watching.BrokersToPing(peers, samples)), now);
         if (!wasPaused)
             CheckIsolation(samples, peers, now);
         CheckQuorumLeader(peers, now);
@@ -239,6 +249,20 @@ internal sealed class FailureDetector
         HealthAction[] actions = [.. _actions];
         _actions.Clear();
         return actions;
+    }
+
+    /// <summary>On the active controller, decides whether each broker may watch only some of its peers.</summary>
+    private void UpdateWatchLimit()
+    {
+        var isActive = _demotionScheduler.IsActiveController;
+        var isAllowed = isActive && _watching.IsLargeCluster && _reports.DoAllSupportWatchLimit();
+        if (isActive)
+            _watching.IsLimitAllowed = isAllowed;
+        if (isAllowed == _allowsWatchLimit)
+            return;
+
+        _allowsWatchLimit = isAllowed;
+        _actions.Add(new HealthAction.AllowWatchLimit(isAllowed));
     }
 
     private void FenceDeadBrokers(long now)

@@ -91,5 +91,8 @@ internal abstract record HealthAction
     /// <summary>Informs this broker's partition leaders which followers to keep out of their ISRs.</summary>
     public sealed record PublishReplicaHealth(ReplicaHealthSnapshot ReplicaHealth) : HealthAction;
 
+    /// <summary>Sets whether this controller's heartbeat responses carry <see cref="PingTags.WatchLimit"/>.</summary>
+    public sealed record AllowWatchLimit(bool IsAllowed) : HealthAction;
+
     public sealed record Log(HealthEvent Event) : HealthAction;
 }

@@ -40,6 +40,7 @@ internal sealed class HealthMonitor : IDisposable
             node,
             platformOf,
             _loop,
+            _time,
             input => RunDetector((_, now) => _detector.OnProbeInput(input, now)),
             host.Fault
         );
@@ -85,6 +86,9 @@ internal sealed class HealthMonitor : IDisposable
         if (_isDisposed)
             return;
         var now = _time.MonotonicMs();
+
+        while (_peers.TakeResponse() is { } response)
+            _detector.OnProbeInput(response, now);
 
         // Run a due tick before the input. A very late tick shows the detector that this process was paused, so that it
         // does not blame its peers for the silence.

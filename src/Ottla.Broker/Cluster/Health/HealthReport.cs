@@ -68,7 +68,17 @@ internal sealed record HealthReport
 
     public IReadOnlyList<SilenceReport> SilentPeers { get; init; } = [];
 
+    /// <summary>False if the report comes from a release in which every broker watches all others.</summary>
+    public bool SupportsWatchLimit { get; init; } = true;
+
+    /// <summary>
+    /// The brokers whose silence the sender would report, or null for all (<see cref="WatchPolicy"/>).
+    /// </summary>
+    public IReadOnlyList<BrokerId>? WatchedBrokers { get; init; }
+
     public HealthLevel WorstDiskLevel => Disks.Count == 0 ? HealthLevel.Healthy : Disks.Max(disk => disk.Level);
+
+    public bool Watches(BrokerId broker) => WatchedBrokers?.Contains(broker) != false;
 
     /// <summary>How unresponsive the sender found the broker. Healthy if the report does not list it.</summary>
     public HealthLevel SilenceLevelOf(BrokerId broker, BrokerEpoch epoch) =>
@@ -88,6 +98,14 @@ internal sealed record HealthReport
             return true;
 
         if (MetadataLogLevel != earlier.MetadataLogLevel || !SilentPeers.SequenceEqual(earlier.SilentPeers))
+            return true;
+
+        // Until the controller knows that a broker no longer watches a peer, it counts that broker as a dissenter.
+        var watchesSameBrokers =
+            WatchedBrokers is null || earlier.WatchedBrokers is null
+                ? WatchedBrokers == earlier.WatchedBrokers
+                : WatchedBrokers.SequenceEqual(earlier.WatchedBrokers);
+        if (!watchesSameBrokers)
             return true;
 
         var diskStates = Disks.Select(disk => (disk.Level, disk.IsHung));
@@ -121,11 +139,19 @@ internal sealed record HealthReport
             writer.WriteUInt8((byte)silence.Level);
         }
 
-        // These disk fields come last, so that Ottla 0.1.0, which does not know them, can read the rest.
+        // Later fields come last, so that a release that does not know them can read the rest.
         foreach (var disk in Disks)
         {
             writer.WriteBool(disk.IsFull);
             writer.WriteString(disk.HungCall ?? "", flexible: true);
+        }
+
+        if (SupportsWatchLimit)
+        {
+            writer.WriteBool(WatchedBrokers is not null);
+            writer.WriteArrayLength(WatchedBrokers?.Count ?? 0, flexible: true);
+            foreach (var broker in WatchedBrokers ?? [])
+                writer.WriteInt32(broker.Value);
         }
 
         return new(Tag, writer.WrittenSpan.ToArray());
@@ -148,7 +174,24 @@ internal sealed record HealthReport
         var disks = ReadDisks(ref reader);
         var silences = ReadSilences(ref reader);
         ReadOptionalDiskFields(ref reader, disks);
-        return report with { Disks = disks, SilentPeers = silences };
+        var supportsWatchLimit = reader.Remaining > 0;
+        return report with
+        {
+            Disks = disks,
+            SilentPeers = silences,
+            SupportsWatchLimit = supportsWatchLimit,
+            WatchedBrokers = supportsWatchLimit ? ReadWatchedBrokers(ref reader) : null,
+        };
+    }
+
+    private static List<BrokerId>? ReadWatchedBrokers(ref MessageReader reader)
+    {
+        var isLimited = reader.ReadBool();
+        var count = reader.ReadArrayLength(flexible: true, sizeof(int));
+        var brokers = new List<BrokerId>(count);
+        for (var i = 0; i < count; i++)
+            brokers.Add(new BrokerId(reader.ReadInt32()));
+        return isLimited ? brokers : null;
     }
 
     private static List<DiskReport> ReadDisks(ref MessageReader reader)
@@ -183,7 +226,7 @@ internal sealed record HealthReport
         return silences;
     }
 
-    /// <summary>Adds the last fields of the report to the disks. Ottla 0.1.0 does not write them.</summary>
+    /// <summary>Adds the later fields of the report to the disks. Ottla 0.1.0 does not write them.</summary>
     private static void ReadOptionalDiskFields(ref MessageReader reader, List<DiskReport> disks)
     {
         for (var i = 0; i < disks.Count && reader.Remaining > 0; i++)

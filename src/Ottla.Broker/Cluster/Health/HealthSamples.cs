@@ -39,4 +39,7 @@ internal sealed record HealthSamples(
     public PendingCall MetadataCall { get; init; }
 
     public bool IsMetadataDiskFull { get; init; }
+
+    /// <summary>The brokers that have responded to this broker's fetches since the previous tick.</summary>
+    public IReadOnlyList<BrokerId> RespondingLeaders { get; init; } = [];
 }

@@ -22,6 +22,7 @@ internal sealed class OwnHealthReporter(
     StaticConfig staticConfig,
     LocalDiskHealth disks,
     ClusterHealthReports reports,
+    WatchPolicy watching,
     List<HealthAction> actions
 )
 {
@@ -90,11 +91,12 @@ internal sealed class OwnHealthReporter(
     private HealthReport CreateReport(List<PeerLatency> peers, HealthView view)
     {
         var settings = view.Settings;
+        var watched = watching.WatchedBrokers;
         var silences = new List<SilenceReport>();
         foreach (var peer in peers)
         {
-            var isSilentBroker = peer.Target.Role == ProcessRole.Broker && peer.Level != HealthLevel.Healthy;
-            if (settings.FencesEarly && isSilentBroker)
+            var isWatched = watched?.Contains(peer.Target.Id) != false;
+            if (settings.FencesEarly && peer.IsSilentBroker && isWatched)
                 silences.Add(new SilenceReport(peer.Target.Id, new BrokerEpoch(peer.Target.Epoch), peer.Level));
         }
 
@@ -106,6 +108,7 @@ internal sealed class OwnHealthReporter(
             NeedsLeadersAfterOffset = _metadataStall.NeedsLeadersAfterOffset,
             Disks = disks.Reports,
             SilentPeers = [.. silences],
+            WatchedBrokers = watched,
         };
     }
 }

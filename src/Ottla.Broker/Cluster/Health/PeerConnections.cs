@@ -1,8 +1,10 @@
+using System.Collections.Concurrent;
 using Ottla.Network;
 using Ottla.Network.Connections;
 using Ottla.Network.Links;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 
 namespace Ottla.Broker.Cluster.Health;
@@ -17,11 +19,12 @@ namespace Ottla.Broker.Cluster.Health;
 /// too.
 /// </remarks>
 /// <param name="platformOf">Returns the network stack for connecting to a broker or to a controller.</param>
-/// <param name="report">Called on the loop with each outcome.</param>
+/// <param name="report">Called on the loop with each outcome except responses to pings.</param>
 internal sealed class PeerConnections(
     BrokerId node,
     Func<ProcessRole, NetworkPlatform> platformOf,
     EventLoop loop,
+    TimeProvider time,
     Action<ProbeInput> report,
     Action<Exception> fault
 ) : IDisposable
@@ -36,11 +39,30 @@ internal sealed class PeerConnections(
     {
         ClientSoftwareName = "ottla",
         ClientSoftwareVersion = "0",
+        UnknownTags = [PingTags.Ping],
     };
 
     private readonly LinkOptions _options = new() { ClientId = $"node-{node}-watch", ConnectTimeoutMs = TimeoutMs };
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<ProbeTarget, PeerConnection> _peers = [];
+
+    /// <summary>
+    /// A response only ends a silence, which the detector judges in its ticks. So responses wait here for the
+    /// detector's next run, instead of waking a thread each. There is at most one for each connection.
+    /// </summary>
+    private readonly ConcurrentQueue<(PeerConnection Peer, ProbeInput.Responded Input)> _responses = new();
+
+    /// <summary>Returns the next response to a ping on a current connection, or null if there is none.</summary>
+    public ProbeInput.Responded? TakeResponse()
+    {
+        while (_responses.TryDequeue(out var response))
+        {
+            if (IsCurrent(response.Peer))
+                return response.Input;
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Starts the I/O for one output of the state machine, without awaiting it. An unexpected exception is passed to
@@ -118,7 +140,7 @@ internal sealed class PeerConnections(
     }
 
     /// <summary>
-    /// Sends a ping and reports its response. A failed ping closes the connection, which
+    /// Sends a ping and queues its response. A failed ping closes the connection, which
     /// <see cref="OnConnectionEnded"/> reports.
     /// </summary>
     private async Task Ping(PeerConnection peer)
@@ -126,12 +148,9 @@ internal sealed class PeerConnections(
         using var response = await peer.Connection!.Send(NodeApis.ApiVersions, _ping, TimeoutMs).ConfigureAwait(false);
         if (!response.HasMessage)
             return;
-        var throttleMs = response.Message.ThrottleTimeMs;
-        loop.Post(() =>
-        {
-            if (IsCurrent(peer))
-                report(new ProbeInput.Responded(peer.Target, throttleMs));
-        });
+
+        var nowMs = time.MonotonicMs();
+        _responses.Enqueue((peer, new ProbeInput.Responded(peer.Target, response.Message.ThrottleTimeMs, nowMs)));
     }
 
     /// <summary>

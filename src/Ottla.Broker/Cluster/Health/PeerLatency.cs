@@ -15,6 +15,8 @@ internal readonly record struct PeerLatency(ProbeTarget Target, long WaitingMs, 
 
     private const int SuspectMs = 700;
 
+    public bool IsSilentBroker => Target.Role == ProcessRole.Broker && Level != HealthLevel.Healthy;
+
     public HealthLevel Level =>
         WaitingMs switch
         {

@@ -24,10 +24,12 @@ internal abstract record ProbeInput
     /// <summary>
     /// A <see cref="ProbeOutput.Ping"/> got its response. A quota can mute the connection for a while after it.
     /// </summary>
-    public sealed record Responded(ProbeTarget Target, int ThrottleMs) : ProbeInput;
+    /// <param name="ReceivedAtMs">When the response arrived, if that was before this input.</param>
+    public sealed record Responded(ProbeTarget Target, int ThrottleMs, long? ReceivedAtMs = null) : ProbeInput;
 
-    /// <summary>The periodic signal to ping each connected peer.</summary>
-    public sealed record PingsDue : ProbeInput;
+    /// <summary>The periodic signal to ping the connected peers.</summary>
+    /// <param name="Brokers">The brokers that need a ping, or null for all. The quorum leader always gets one.</param>
+    public sealed record PingsDue(IReadOnlySet<BrokerId>? Brokers = null) : ProbeInput;
 
     /// <summary>
     /// This process did not run for a while, so the time that it has waited for responses is no evidence.
@@ -99,6 +101,9 @@ internal sealed class PeerProbes
     /// </summary>
     private const int BackoffResetMs = 10_000;
 
+    /// <summary>The interval of pings to a broker that needs none. They keep its connection from being idle.</summary>
+    private const int KeepAliveMs = 30_000;
+
     private readonly List<PeerState> _peers = [];
     private readonly List<ProbeOutput> _outputs = [];
 
@@ -160,12 +165,12 @@ internal sealed class PeerProbes
                 if (Find(target) is { } failed)
                     OnConnectFailed(failed, failure, now);
                 break;
-            case ProbeInput.Responded(var target, var throttleMs):
+            case ProbeInput.Responded(var target, var throttleMs, var receivedAtMs):
                 if (Find(target) is { } responded)
-                    OnResponse(responded, throttleMs, now);
+                    OnResponse(responded, throttleMs, receivedAtMs ?? now);
                 break;
-            case ProbeInput.PingsDue:
-                PingAll(now);
+            case ProbeInput.PingsDue(var brokers):
+                Ping(brokers, now);
                 break;
             case ProbeInput.Paused:
                 // This process could not receive responses during its pause, so the waits start again.
@@ -194,14 +199,18 @@ internal sealed class PeerProbes
         }
     }
 
-    private void PingAll(long now)
+    private void Ping(IReadOnlySet<BrokerId>? brokers, long now)
     {
         foreach (var peer in _peers)
         {
             var isPingPending = peer.WaitingSinceMs is not null;
             if (!peer.IsOpen || isPingPending || now < peer.ThrottledUntilMs)
                 continue;
+            var isNeeded = peer.Target.Role != ProcessRole.Broker || brokers?.Contains(peer.Target.Id) != false;
+            if (!isNeeded && now < peer.KeepAliveAtMs)
+                continue;
             peer.WaitingSinceMs = now;
+            peer.KeepAliveAtMs = now + KeepAliveMs;
             _outputs.Add(new ProbeOutput.Ping(peer.Target));
         }
     }
@@ -210,7 +219,7 @@ internal sealed class PeerProbes
     {
         if (!peer.IsOpen || peer.WaitingSinceMs is not { } since)
             return;
-        peer.RoundTripMs = now - since;
+        peer.RoundTripMs = Math.Max(0, now - since);
         peer.BestRoundTripMs = Math.Min(peer.BestRoundTripMs ?? long.MaxValue, peer.RoundTripMs);
         peer.WaitingSinceMs = null;
         peer.ThrottledUntilMs = now + throttleMs;
@@ -306,7 +315,16 @@ internal sealed class PeerProbes
         }
     }
 
-    private PeerState? Find(ProbeTarget target) => _peers.Find(state => state.Target == target);
+    private PeerState? Find(ProbeTarget target)
+    {
+        foreach (var peer in _peers)
+        {
+            if (peer.Target.Id == target.Id && peer.Target == target)
+                return peer;
+        }
+
+        return null;
+    }
 
     private enum ConnectionState
     {
@@ -339,6 +357,8 @@ internal sealed class PeerProbes
 
         /// <summary>The time of the oldest ping or connection attempt since the peer last responded.</summary>
         public long? WaitingSinceMs { get; set; }
+
+        public long KeepAliveAtMs { get; set; } = long.MinValue;
 
         public long RoundTripMs { get; set; }
 

@@ -77,12 +77,8 @@ internal sealed partial class BrokerMembership : IDisposable
         active.Changed += OnControllerChanged;
     }
 
-    /// <summary>
-    /// Raised on any thread after each successful heartbeat. The first argument lists new partition leaders for a
-    /// broker that cannot apply metadata, and is null if the controller does not send that field. The second is whether
-    /// the broker is fenced.
-    /// </summary>
-    public event Action<LeaderUpdate?, bool>? HeartbeatSucceeded;
+    /// <summary>Raised on any thread with the response of each successful heartbeat.</summary>
+    public event Action<BrokerHeartbeatResponse>? HeartbeatSucceeded;
 
     /// <summary>The broker epoch, or None before registration. Any thread.</summary>
     public BrokerEpoch Epoch => new(Interlocked.Read(ref _epoch));
@@ -243,7 +239,7 @@ internal sealed partial class BrokerMembership : IDisposable
         try
         {
             if (response.ErrorCode == ErrorCode.None)
-                HeartbeatSucceeded?.Invoke(LeaderUpdate.Read(response.UnknownTags), response.IsFenced);
+                HeartbeatSucceeded?.Invoke(response);
             return new LifecycleInput.HeartbeatResponded(
                 response.ErrorCode,
                 response.IsFenced,

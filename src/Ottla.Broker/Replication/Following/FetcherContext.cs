@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Ottla.Broker.Cluster.Health;
 using Ottla.Configuration.Settings;
 using Ottla.Network;
 using Ottla.Network.Links;
@@ -28,6 +29,8 @@ internal sealed class FetcherContext
 
     public bool HasRemoteStorage { get; init; }
 
+    public LeaderResponses LeaderResponses { get; init; } = new();
+
     public required ILogger Log { get; init; }
 
     public required Action<Exception> Fault { get; init; }
@@ -37,7 +40,8 @@ internal sealed class FetcherContext
         BrokerHost host,
         NetworkPlatform platform,
         Func<BrokerEpoch> selfEpoch,
-        ReplicationThrottles throttles
+        ReplicationThrottles throttles,
+        LeaderResponses leaderResponses
     ) =>
         new()
         {
@@ -65,6 +69,7 @@ internal sealed class FetcherContext
             },
             Platform = platform,
             Throttles = throttles,
+            LeaderResponses = leaderResponses,
             HasRemoteStorage = settings.Tiering is not null,
             Log = host.Logs.CreateLogger(nameof(ReplicaFetchers)),
             Fault = host.Fault,

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Ottla.Log;
 using Ottla.Network;
@@ -36,6 +37,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
     private readonly FetchResponseApplier _responseApplier;
     private readonly LeaderLink _link;
     private readonly FetcherContext _context;
+    private readonly StrongBox<bool> _hasLeaderResponded;
     private readonly int _leaderId;
     private readonly int _fetcherId;
     private readonly CancellationTokenSource _stopping = new();
@@ -55,6 +57,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
             ThrottledForMs = ThrottledForMs,
             OnPersistentError = (key, error) => LogFetchError(_partitions[key].Name, error),
         };
+        _hasLeaderResponded = context.LeaderResponses.FlagOf(leader);
         _link = new LeaderLink(address, context);
         _responseApplier = new FetchResponseApplier(this, _stateMachine, leader, context, _stopping.Token);
         _responseApplier.Start();
@@ -229,6 +232,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         }
 
         _responseCount++;
+        Volatile.Write(ref _hasLeaderResponded.Value, true);
         await _responseApplier.ApplyAll(response.Message, run).ConfigureAwait(false);
         if (run.IsReplaced)
             return;

@@ -72,7 +72,14 @@ internal sealed class ReplicationFeature : BrokerFeature
         IsrChangeCounters = replicaContext.IsrChangeCounters;
         var throttles = CreateThrottles(node);
         _fetchers = new ReplicaFetchers(
-            FetcherContext.Of(settings, host, node.Security.ToBrokers, node.OwnBrokerEpoch, throttles),
+            FetcherContext.Of(
+                settings,
+                host,
+                node.Security.ToBrokers,
+                node.OwnBrokerEpoch,
+                throttles,
+                node.ClusterMember.Health.LeaderResponses
+            ),
             settings.Node.InterBrokerListenerName,
             () => dynamicSettings.Current.Replication.NumFetchers
         );

@@ -19,6 +19,7 @@ internal sealed class DetectorFixture
 
     private readonly Dictionary<int, FailureDetector> _detectors = [];
     private readonly List<(int Node, ProbeTarget Target)> _pings = [];
+    private bool _allowsWatchLimit;
 
     public DetectorFixture(int brokers = 3, params (string, string)[] configs)
     {
@@ -58,6 +59,14 @@ internal sealed class DetectorFixture
     /// <summary>The fetch latencies of the followers, as measured by node 1.</summary>
     public Dictionary<int, LatencySample> Followers { get; } = [];
 
+    /// <summary>The brokers whose reports are those of a release without a limit on watchers.</summary>
+    public HashSet<int> OfOlderRelease { get; } = [];
+
+    /// <summary>The brokers that respond to the fetches of all others in every tick, unless they are frozen.</summary>
+    public HashSet<int> BusyLeaders { get; } = [];
+
+    public List<(int From, int To)> SentPings { get; } = [];
+
     public bool HasKafkaController { get; set; }
 
     public HashSet<int> WantFence { get; } = [];
@@ -76,6 +85,14 @@ internal sealed class DetectorFixture
             BrokerEpoch = id,
             Fenced = false,
         };
+
+    /// <summary>Registers each broker again, in the rack that the function names.</summary>
+    public void SetRacks(Func<int, string> rackOf)
+    {
+        var registrations = _detectors.Keys.Select(Registration).ToList();
+        registrations.ForEach(registration => registration.Rack = rackOf(registration.BrokerId));
+        Commit([.. registrations]);
+    }
 
     public FollowerHealthState HealthStateOf(int broker) => HealthStates.FollowerStateOf(broker, Uuid.Zero);
 
@@ -137,6 +154,10 @@ internal sealed class DetectorFixture
         {
             MetadataCall = MetadataCalls.GetValueOrDefault(id),
             IsMetadataDiskFull = Full.Contains(id),
+            RespondingLeaders =
+            [
+                .. BusyLeaders.Where(leader => Reaches(id, leader)).Select(leader => new BrokerId(leader)),
+            ],
         };
 
     private DirectorySample DirectoryOf(int id) =>
@@ -164,6 +185,10 @@ internal sealed class DetectorFixture
                 break;
             case HealthAction.Probe(ProbeOutput.Ping ping):
                 _pings.Add((id, ping.Target));
+                SentPings.Add((id, ping.Target.Id.Value));
+                break;
+            case HealthAction.AllowWatchLimit limit:
+                _allowsWatchLimit = limit.IsAllowed;
                 break;
             case HealthAction.SendReport report:
                 Heartbeat(id, report);
@@ -199,11 +224,17 @@ internal sealed class DetectorFixture
         if (WithoutController.Contains(id) || (!sent.IsUrgent && NowMs % 2_000 != 0))
             return;
         _ = sent.WantsFence ? WantFence.Add(id) : WantFence.Remove(id);
-        _detectors[id].OnControllerResponse(HasKafkaController ? null : LeaderUpdate.Empty, NowMs);
+        _detectors[id]
+            .OnControllerResponse(
+                HasKafkaController ? null : LeaderUpdate.Empty,
+                _allowsWatchLimit && !HasKafkaController,
+                NowMs
+            );
         if (HasKafkaController || Frozen.Contains(1))
             return;
+        var report = sent.Report with { SupportsWatchLimit = !OfOlderRelease.Contains(id) };
         _detectors[1]
-            .OnHeartbeatAccepted(new(new(id), new(id), [], HealthReport.Read([sent.Report.ToTag()]), default), NowMs);
+            .OnHeartbeatAccepted(new(new(id), new(id), [], HealthReport.Read([report.ToTag()]), default), NowMs);
         if (id != 1)
             Decide(1);
     }
