@@ -90,7 +90,7 @@ public sealed class DiagnosticsTests
     [InlineData("*  Name  []int32 = 1", "3:24 OTTLA106 '1' is no default of an array (only null is)")]
     [InlineData(
         "*  Name  string  old",
-        "3:22 OTTLA101 'old' says nothing about a field; expected '= DEFAULT', 'tag N' or 'ignorable'"
+        "3:22 OTTLA101 'old' says nothing about a field; expected '= DEFAULT', 'tag N', 'ignorable' or 'streamed'"
     )]
     [InlineData("*  Name  string  ignorable tag 1", "3:32 OTTLA101 'tag' stands where ',' is expected")]
     [InlineData("2+  Name  string  tag x", "3:27 OTTLA105 'x' is not a tag: a number from 0 to 10000")]

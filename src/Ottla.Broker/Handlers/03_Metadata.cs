@@ -165,45 +165,15 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
             Name = topic.Name,
             TopicId = topic.Id,
             IsInternal = TopicNames.IsInternal(topic.Name),
+            StreamedPartitions = new PartitionDescriptions(
+                topic,
+                image.Cluster,
+                context.ListenerName,
+                context.ApiVersion
+            ),
         };
-        for (var number = 0; number < topic.PartitionCount; number++)
-        {
-            if (topic.Partition(number) is { } partition)
-                described.Partitions.Add(DescribePartition(number, partition, image, context));
-        }
-
         if (request.IncludeTopicAuthorizedOperations)
             described.TopicAuthorizedOperations = context.AuthorizedOperationsOn(ResourceType.Topic, topic.Name);
-        return described;
-    }
-
-    private static MetadataResponse.MetadataResponsePartition DescribePartition(
-        int number,
-        PartitionRegistration partition,
-        MetadataImage image,
-        RequestContext context
-    )
-    {
-        var error = ErrorCode.None;
-        if (!partition.HasLeader)
-            error = ErrorCode.LeaderNotAvailable;
-        else if (image.Cluster.Broker(new BrokerId(partition.Leader))?.Endpoint(context.ListenerName) is null)
-            error = context.ApiVersion >= 6 ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;
-        var described = new MetadataResponse.MetadataResponsePartition
-        {
-            ErrorCode = error,
-            PartitionIndex = number,
-            LeaderId = error == ErrorCode.None ? partition.Leader : PartitionRegistration.NoLeader,
-            LeaderEpoch = partition.LeaderEpoch.Value,
-            ReplicaNodes = [.. partition.Replicas],
-            IsrNodes = [.. partition.Isr],
-        };
-        foreach (var replica in partition.Replicas)
-        {
-            if (!image.Cluster.CanServe(partition, replica))
-                described.OfflineReplicas.Add(replica);
-        }
-
         return described;
     }
 }

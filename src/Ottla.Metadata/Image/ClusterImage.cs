@@ -62,8 +62,17 @@ public sealed record BrokerRegistration
     internal static bool CanServeFrom(Uuid directory, IReadOnlyList<Uuid> online) =>
         DirectoryIds.IsReserved(directory) ? directory != DirectoryIds.Lost : online.Contains(directory);
 
-    public NodeEndpoint? Endpoint(string listener) =>
-        Endpoints.FirstOrDefault(endpoint => endpoint.Listener == listener);
+    public NodeEndpoint? Endpoint(string listener)
+    {
+        // A Metadata response calls this for every partition, so it must not allocate.
+        for (var index = 0; index < Endpoints.Count; index++)
+        {
+            if (Endpoints[index].Listener == listener)
+                return Endpoints[index];
+        }
+
+        return null;
+    }
 
     /// <summary>The online directories that are not cordoned, and so accept new replicas.</summary>
     public IReadOnlyList<Uuid> OpenDirectories

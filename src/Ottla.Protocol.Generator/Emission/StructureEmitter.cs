@@ -80,6 +80,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         }
         else
             code.Line($"public {type} {field.Name} {{ get; set; }}{FieldCode.Initializer(field)}");
+        if (field.IsStreamed)
+            code.Line($"internal IReadOnlyCollection<{field.Type.Structure}>? Streamed{field.Name} {{ get; set; }}");
         code.Line();
     }
 
@@ -185,6 +187,11 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
     private void EmitWriteUntagged(Field field)
     {
         var line = FieldCode.WriteStatement(field, FlexibleExpression);
+        if (field.IsStreamed)
+            line =
+                $"if (Streamed{field.Name} is {{ }} streamed{field.Name}) {{ "
+                + $"writer.WriteArrayLength(streamed{field.Name}.Count, {FlexibleExpression}); "
+                + $"foreach (var item in streamed{field.Name}) item.Write(writer, version); }} else {line}";
         var condition = FieldCode.VersionCondition(field.Versions, _presentVersions);
         if (condition is null)
         {

@@ -91,6 +91,9 @@ internal sealed record Field(
     string? Default
 )
 {
+    /// <summary>Whether the array's items may also be produced one at a time while it is written.</summary>
+    public bool IsStreamed { get; init; }
+
     public bool IsNullable => !NullableVersions.IsEmpty;
 
     public bool IsTagged => Tag >= 0;

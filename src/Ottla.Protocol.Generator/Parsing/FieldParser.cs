@@ -4,8 +4,8 @@ using Ottla.Protocol.Generator.Model;
 namespace Ottla.Protocol.Generator.Parsing;
 
 /// <summary>
-/// Parses one field line of a `.kmsg` message schema: `VERSIONS NAME TYPE [= DEFAULT] [tag N] [, ignorable]`, for
-/// example `1+ RackId string? = null`. A field without a tag gets the tag -1.
+/// Parses one field line of a `.kmsg` message schema: `VERSIONS NAME TYPE [= DEFAULT] [tag N] [, ignorable] [,
+/// streamed]`, for example `1+ RackId string? = null`. A field without a tag gets the tag -1.
 /// </summary>
 internal static class FieldParser
 {
@@ -51,18 +51,20 @@ internal static class FieldParser
     {
         var tag = -1;
         var tagAt = default(Token);
-        var ignorable = false;
+        var (ignorable, streamed) = (false, false);
         while (!tokens.AtEnd)
         {
-            if (tokens.Next("'tag' or 'ignorable'") is not { } token)
+            if (tokens.Next("'tag', 'ignorable' or 'streamed'") is not { } token)
                 break;
             if (token.Text == "ignorable")
                 ignorable = true;
+            else if (token.Text == "streamed")
+                streamed = true;
             else if (token.Text != "tag")
                 problems.Add(
                     Diagnostics.Syntax,
                     token,
-                    $"'{token.Text}' says nothing about a field; expected '= DEFAULT', 'tag N' or 'ignorable'"
+                    $"'{token.Text}' says nothing about a field; expected '= DEFAULT', 'tag N', 'ignorable' or 'streamed'"
                 );
             else if (tokens.Next("a tag's number") is { } number)
             {
@@ -72,7 +74,10 @@ internal static class FieldParser
             if (tokens.AtEnd || !tokens.Expect(","))
                 break;
         }
-        return new RawField(field.Name, field.Type, field.Versions, field.Default, tag, tagAt, ignorable);
+        return new RawField(field.Name, field.Type, field.Versions, field.Default, tag, tagAt, ignorable)
+        {
+            IsStreamed = streamed,
+        };
     }
 
     /// <summary>Returns the tag. If it is invalid, reports that and returns -1.</summary>

@@ -62,6 +62,8 @@ internal sealed class RawField(
 
     public bool Ignorable => ignorable;
 
+    public bool IsStreamed { get; init; }
+
     /// <summary>The indented fields below this field, which declare its structure type inline.</summary>
     public List<RawField> Fields { get; } = [];
 }

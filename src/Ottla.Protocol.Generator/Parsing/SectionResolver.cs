@@ -184,7 +184,13 @@ internal sealed class SectionResolver
             raw.Tag,
             raw.Ignorable,
             @default
-        );
+        )
+        {
+            IsStreamed = raw.IsStreamed,
+        };
+        var canBeStreamed = type is { Scalar: Scalar.Structure, IsArray: true } && !field.IsTagged;
+        if (field.IsStreamed && !canBeStreamed)
+            _problems.Add(Diagnostics.Syntax, raw.Name, "only an untagged array of structures can be streamed");
         if (type.Scalar == Scalar.Structure && type.IsArray)
             _draftsByName[type.StructureName].IsArrayElement = true;
         draft.Fields.Add((field, isStructure ? _draftsByName[type.StructureName] : null));
