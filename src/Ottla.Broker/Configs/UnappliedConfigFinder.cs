@@ -29,11 +29,14 @@ internal sealed class UnappliedConfigFinder(BrokerSettings settings, ConfigsImag
             where known.Value(resource, config.Key) != config.Value
             let problem = Review(resource.Type, config.Key, config.Value)
             where problem is not null
-            group resource.Name by (resource.Type, Name: config.Key, problem.Explanation) into same
+            group resource.Name by (resource.Type, Name: config.Key, Problem: problem) into same
             select new UnappliedConfig(
                 same.Key.Type,
                 Quote.Of(same.Key.Name)!,
-                same.Key.Explanation,
+                same.Key.Problem.Explanation,
+                same.Key.Problem is { Kind: StoredConfigProblemKind.Adjusted, AppliedValue: { } nearest }
+                    ? nearest
+                    : "",
                 [.. same.Order(StringComparer.Ordinal)],
                 same.Count()
             );
@@ -51,7 +54,9 @@ internal sealed class UnappliedConfigFinder(BrokerSettings settings, ConfigsImag
             return StoredConfigReview.Review(type, name, value, _config);
 
         // A listener that was added dynamically reads even those security configs that others read only at startup.
-        var problem = IsSecurityConfigOfDynamicListener(name) ? null : StoredConfigReview.Review(type, name, value, _config);
+        var problem = IsSecurityConfigOfDynamicListener(name)
+            ? null
+            : StoredConfigReview.Review(type, name, value, _config);
         if (problem is not null)
             return problem;
 

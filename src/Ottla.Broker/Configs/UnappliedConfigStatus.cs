@@ -31,7 +31,10 @@ internal sealed class UnappliedConfigStatus
         var cached = _cached;
         if (cached is null || !ReferenceEquals(cached.Configs, configs))
         {
-            var unapplied = new UnappliedConfigFinder(settings, configs).Find(configs.ByResource.Keys, ConfigsImage.Empty);
+            var unapplied = new UnappliedConfigFinder(settings, configs).Find(
+                configs.ByResource.Keys,
+                ConfigsImage.Empty
+            );
             _cached = cached = new Cached(configs, Format([.. unapplied.Take(LinesMax)]));
         }
 

@@ -56,8 +56,8 @@ internal static class ChangeMerger
     }
 
     /// <summary>
-    /// The merged configs that the changes have written. Only these are validated, so that a name or value that an older
-    /// cluster has stored does not block other changes.
+    /// The merged configs that the changes have written. Only these are validated, so that a name or value that an
+    /// older cluster has stored does not block other changes.
     /// </summary>
     public static IReadOnlyDictionary<string, string> WrittenBy(
         IReadOnlyList<ConfigChange> changes,

@@ -18,7 +18,8 @@ public static class GroupChanges
     {
         // No group config supports APPEND or SUBTRACT, so no default list is needed.
         var merged = ChangeMerger.Merge(current, changes, ChangeMerger.NotAListError, _ => null, out var refusal);
-        refusal ??= Validate(config, ChangeMerger.WrittenBy(changes, merged)) ?? ValidateSessionTimeouts(config, merged);
+        refusal ??= Validate(config, ChangeMerger.WrittenBy(changes, merged))
+            ?? ValidateSessionTimeouts(config, merged);
         return refusal is null ? ChangeOutcome.Accepted(current, merged) : ChangeOutcome.Refused(current, refusal);
     }
 

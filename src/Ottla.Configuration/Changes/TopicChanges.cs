@@ -49,7 +49,9 @@ public static class TopicChanges
         }
 
         var refusal = withoutValue is null
-            ? ChangeMerger.ValidateLengths(configs, EffectiveConfig.None) ?? ValidateValues(configs) ?? ValidateCombination(config, configs)
+            ? ChangeMerger.ValidateLengths(configs, EffectiveConfig.None)
+                ?? ValidateValues(configs)
+                ?? ValidateCombination(config, configs)
             : ConfigRefusal.InvalidConfig(
                 $"Null value not supported for topic configs: {string.Join(",", withoutValue)}"
             );
@@ -79,7 +81,10 @@ public static class TopicChanges
         return null;
     }
 
-    private static ConfigRefusal? ValidateCombination(EffectiveConfig config, IReadOnlyDictionary<string, string> configs)
+    private static ConfigRefusal? ValidateCombination(
+        EffectiveConfig config,
+        IReadOnlyDictionary<string, string> configs
+    )
     {
         var minLagMs = config.TopicValueOf("min.compaction.lag.ms", configs).AsLong();
         var maxLagMs = config.TopicValueOf("max.compaction.lag.ms", configs).AsLong();

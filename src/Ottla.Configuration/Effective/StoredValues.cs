@@ -3,14 +3,18 @@ using Ottla.Configuration.Definitions;
 
 namespace Ottla.Configuration.Effective;
 
-/// <summary>Reads dynamic configs from the metadata, where an older Kafka may have stored what is invalid today.</summary>
+/// <summary>
+/// Reads dynamic configs from the metadata, where an older Kafka may have stored what is invalid today.
+/// </summary>
 internal static class StoredValues
 {
     /// <summary>Returns the value that applies for a stored text, or false if the text is ignored.</summary>
     public static bool TryRead(ConfigDefinition definition, string text, out ConfigValue value) =>
         definition.TryParse(text, out value, out _) || TryRaiseToMinimum(definition, text, out value);
 
-    /// <summary>Whether a broker config can be set only in the properties. As in Kafka, a stored value is ignored.</summary>
+    /// <summary>
+    /// Whether a broker config can be set only in the properties. As in Kafka, a stored value is ignored.
+    /// </summary>
     public static bool IsStaticOnly(string brokerConfig) =>
         BrokerConfigs.Catalog.TryGet(brokerConfig, out var definition) && definition.Update == UpdateMode.ReadOnly;
 
@@ -32,7 +36,8 @@ internal static class StoredValues
 
     /// <summary>
     /// Whether the minimum has nearly the effect of a smaller value. Every negative retention meant no limit, for
-    /// example, so the default would delete records. For other configs, such as a connection limit, the default is safer.
+    /// example, so the default would delete records. For other configs, such as a connection limit, the default is
+    /// safer.
     /// </summary>
     private static bool IsMinimumSafe(string name) =>
         name

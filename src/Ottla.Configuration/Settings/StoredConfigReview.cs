@@ -14,7 +14,8 @@ internal static class StoredConfigReview
     /// <summary>Returns null if the config applies as stored.</summary>
     /// <param name="value">Null if a broker hides it. Only the name is reviewed then.</param>
     /// <param name="broker">
-    /// The config of the broker that would apply it, if known. It supplies the defaults and the bounds of group configs.
+    /// The config of the broker that would apply it, if known. It supplies the defaults and the bounds of group
+    /// configs.
     /// </param>
     public static StoredConfigProblem? Review(
         ConfigResourceType type,
@@ -42,7 +43,11 @@ internal static class StoredConfigReview
         // Only the broker that has the config provider can tell whether a reference is valid.
         if (value is null || (type == ConfigResourceType.Broker && ConfigProviderReferences.IsReference(value)))
             return null;
-        if (type == ConfigResourceType.Group && broker is not null && ReviewBounds(definition, value, broker) is { } bounded)
+        if (
+            type == ConfigResourceType.Group
+            && broker is not null
+            && ReviewBounds(definition, value, broker) is { } bounded
+        )
             return bounded;
         return ReviewValue(type, definition, value, broker);
     }

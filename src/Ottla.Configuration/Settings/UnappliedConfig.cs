@@ -6,17 +6,23 @@ namespace Ottla.Configuration.Settings;
 
 /// <summary>A stored config that a broker does not apply as stored, with the resources that have it.</summary>
 /// <param name="Explanation">See <see cref="StoredConfigProblem.Explanation"/>.</param>
+/// <param name="NearestValue">
+/// The allowed value that applies instead of one that is out of range; otherwise empty.
+/// </param>
 /// <param name="Resources">The names of the first resources, in order. The brokers' default has the empty name.</param>
 /// <param name="ResourceCount">How many resources there are in all.</param>
 internal sealed record UnappliedConfig(
     ConfigResourceType Type,
     string Name,
     string Explanation,
+    string NearestValue,
     IReadOnlyList<string> Resources,
     int ResourceCount
 )
 {
-    /// <summary>A read-only broker entry of DescribeConfigs, with one line for each such config. It cannot be set.</summary>
+    /// <summary>
+    /// A read-only broker entry of DescribeConfigs, with one line for each such config. It cannot be set.
+    /// </summary>
     public const string StatusName = "ottla.unapplied.configs";
 
     private const int ResourcesPerSentenceMax = 20;
@@ -39,10 +45,10 @@ internal sealed record UnappliedConfig(
         return $"{noun}{(ResourceCount > 1 ? "s" : "")} {string.Join(", ", named)}{more}";
     }
 
-    /// <summary>The line of the status entry: the type, the count, the name, the explanation and the resources.</summary>
+    /// <summary>The line of the status entry: its fields, separated by tabs.</summary>
     public string ToLine()
     {
-        string[] fields = [$"{(int)Type}", $"{ResourceCount}", Name, Explanation, .. Resources];
+        string[] fields = [$"{(int)Type}", $"{ResourceCount}", Name, Explanation, NearestValue, .. Resources];
         return string.Join(Separator, fields.Select(Escape));
     }
 
@@ -50,13 +56,13 @@ internal sealed record UnappliedConfig(
     public static UnappliedConfig? FromLine(string line)
     {
         var fields = Array.ConvertAll(line.Split(Separator), Uri.UnescapeDataString);
-        if (fields is not [var typeText, var countText, var name, var explanation, .. var resources])
+        if (fields is not [var typeText, var countText, var name, var explanation, var nearest, .. var resources])
             return null;
         if (!sbyte.TryParse(typeText, CultureInfo.InvariantCulture, out var type))
             return null;
         if (!int.TryParse(countText, CultureInfo.InvariantCulture, out var count))
             return null;
-        return new((ConfigResourceType)type, name, explanation, resources, count);
+        return new((ConfigResourceType)type, name, explanation, nearest, resources, count);
     }
 
     private static string Escape(string field) =>

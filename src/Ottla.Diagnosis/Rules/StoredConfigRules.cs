@@ -18,7 +18,9 @@ internal static class StoredConfigRules
             .OfType<UnappliedConfig>()
             .Where(config => config.Resources.Count > 0)
             .GroupBy(config => (config.Type, config.Name))
-            .Select(reports => Describe(cluster.Commands, [.. reports.GroupBy(config => config.Explanation).Select(Merge)]));
+            .Select(reports =>
+                Describe(cluster.Commands, [.. reports.GroupBy(config => config.Explanation).Select(Merge)])
+            );
 
     /// <summary>Every broker reports the cluster's topics and groups, but only its own broker configs.</summary>
     private static UnappliedConfig Merge(IEnumerable<UnappliedConfig> reports)
@@ -32,17 +34,25 @@ internal static class StoredConfigRules
     private static Finding Describe(Commands commands, List<UnappliedConfig> variants)
     {
         var all = Merge(variants);
-        var first = all.Resources[0];
-        var summary = $"the stored config {all.Name} on {all.DescribeResources()} is not applied";
+        var isOutOfRange = all.NearestValue.Length > 0;
+        var state = isOutOfRange ? "is out of range" : "has no effect";
+        var summary = $"the stored config {all.Name} on {all.DescribeResources()} {state}";
+
+        // Deleting a value that is out of range would apply the default, which may be a much shorter retention.
+        string[] change = isOutOfRange
+            ? ["--add-config", $"{all.Name}={all.NearestValue}"]
+            : ["--delete-config", all.Name];
+        var remedy = isOutOfRange ? "Set a value that is allowed" : "Correct or delete the config";
         return new Finding(Severity.Warning, "config-not-applied", summary)
         {
             Subjects = [.. all.Resources.Select(name => SubjectOf(all.Type, name)).OfType<Subject>()],
             Cause = variants is [var only] ? $"It {only.Explanation}" : null,
-            Details = variants.Count == 1
-                ? []
-                : variants.ConvertAll(variant => $"On {variant.DescribeResources()}, it {variant.Explanation}"),
-            Remedy = all.ResourceCount == 1 ? "Correct the config, or delete it." : "Correct or delete each one.",
-            Command = commands.Of("configs", ["--alter", .. EntityOptions(all.Type, first), "--delete-config", all.Name]),
+            Details =
+                variants.Count == 1
+                    ? []
+                    : variants.ConvertAll(variant => $"On {variant.DescribeResources()}, it {variant.Explanation}"),
+            Remedy = all.ResourceCount == 1 ? $"{remedy}." : $"{remedy}, on each of them.",
+            Command = commands.Of("configs", ["--alter", .. EntityOptions(all.Type, all.Resources[0]), .. change]),
         };
     }
 

@@ -1,0 +1,37 @@
+using System.Text;
+using Ottla.Broker.Configs;
+using Ottla.Configuration.Settings;
+using Ottla.Metadata.Image;
+using Ottla.TestSupport.Nodes;
+
+namespace Ottla.Broker.Tests.Configs;
+
+public sealed class UnappliedConfigStatusTests
+{
+    [Fact]
+    public void The_status_of_many_topics_fits_into_one_string_and_names_every_config()
+    {
+        var configs = ConfigsImage.Empty.ByResource;
+        for (var number = 0; number < 5_000; number++)
+        {
+            var stored = new Dictionary<string, string>
+            {
+                ["segment.bytes"] = $"{number}",
+                ["vendor.config"] = "secret",
+            };
+            configs = configs.SetItem(ConfigResource.Topic($"topic-{number}"), stored);
+        }
+
+        var entries = new UnappliedConfigStatus().Describe(
+            TestNode.Settings(),
+            new(configs),
+            [UnappliedConfig.StatusName]
+        );
+        var text = Assert.Single(entries).Value!;
+        Assert.InRange(Encoding.UTF8.GetByteCount(text), 1, short.MaxValue);
+        Assert.DoesNotContain("secret", text);
+        var reported = text.Split('\n').Select(line => UnappliedConfig.FromLine(line)!).ToList();
+        Assert.Equal("1048576", reported[0].NearestValue);
+        Assert.Equal(5_000, Assert.Single(reported, config => config.Name == "vendor.config").ResourceCount);
+    }
+}
