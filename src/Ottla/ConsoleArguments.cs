@@ -28,12 +28,18 @@ internal sealed class ConsoleArguments
         {
             if (option == "--read-only")
                 IsReadOnly = true;
-            else if (!words.TryDequeue(out var value) || !TrySet(option, value))
+            else if (!TryReadValue(option, words))
                 return option;
         }
 
         return null;
     }
+
+    /// <summary>Reads `--name=value`, or `--name` with the next word.</summary>
+    private bool TryReadValue(string option, Queue<string> words) =>
+        option.Split('=', 2) is [var name, var attached]
+            ? TrySet(name, attached)
+            : words.TryDequeue(out var value) && TrySet(option, value);
 
     private bool TrySet(string option, string value)
     {

@@ -221,7 +221,8 @@ internal sealed class CommandParser(string program, string description, params C
         word.Length > 1 && word[0] == '-' && Match(options, word) is not null;
 
     /// <summary>
-    /// Finds the option of `--name`, `-n`, `--name=value` or `-nvalue`. The value is null in the first two forms.
+    /// Finds the option of `--name`, `-n`, `--name=value`, `-n=value` or `-nvalue`. The value is null in the first two
+    /// forms.
     /// </summary>
     private static (CommandOption Option, string? Value)? Match(CommandOption[] options, string word)
     {
@@ -237,7 +238,7 @@ internal sealed class CommandParser(string program, string description, params C
             if (word.StartsWith(longPrefix, StringComparison.Ordinal))
                 return (option, word[longPrefix.Length..]);
             if (startsWithShortName)
-                return (option, word[2..]);
+                return (option, word[2] == '=' ? word[3..] : word[2..]);
         }
 
         return null;

@@ -116,7 +116,13 @@ public static class FirstFormat
             return [];
 
         var hasQuorumOption = container.FormatOptions.Any(static word =>
-            word is "--standalone" or "-s" or "--initial-controllers" or "-I" or "--no-initial-controllers" or "-N"
+            word.Split('=')[0]
+                is "--standalone"
+                    or "-s"
+                    or "--no-initial-controllers"
+                    or "-N"
+                    or "--initial-controllers"
+            || word.StartsWith("-I", StringComparison.Ordinal)
         );
         return hasQuorumOption ? [] : ["--standalone"];
     }

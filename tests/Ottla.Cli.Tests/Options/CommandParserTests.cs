@@ -28,6 +28,7 @@ public sealed class CommandParserTests : IDisposable
     [InlineData("make --file x -q --add 1 --add 2")]
     [InlineData("make --file=x --quiet -a 1 -a2")]
     [InlineData("make -fx --add=1 -a 2 -q")]
+    [InlineData("make -f=x -a=1 -a=2 -q")]
     public void Long_and_short_option_names_are_equivalent(string line)
     {
         var parsed = Parse(line)!;
