@@ -3,15 +3,11 @@ using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Broker.Security;
 using Ottla.Log;
-using Ottla.Log.Directories;
-using Ottla.Log.Segments;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
-using Ottla.Runtime.Files;
 using Ottla.Security.Authorization;
-using Ottla.Tiering;
-using Ottla.Tiering.Reading;
+using static Ottla.Broker.Fetching.PartitionResponses;
 
 namespace Ottla.Broker.Fetching;
 
@@ -74,20 +70,6 @@ internal sealed class FetchReader(
     /// such large arrays.
     /// </summary>
     private const int PoolingThreshold = 256;
-
-    /// <summary>The number of records at the end of a log that are assumed to be in the page cache.</summary>
-    private const int CachedTailRecords = 10_000;
-
-    /// <summary>
-    /// Remote records are copied into the response, so a response takes no more of them once it has this size.
-    /// </summary>
-    private const int RemoteBytesMax = 8 << 20;
-
-    /// <summary>
-    /// Bounds the further reads of one partition in search of a batch with records. Each read passes a segment or the
-    /// size limit, and at least one empty batch.
-    /// </summary>
-    private const int ReadsPastEmptyBatchesMax = 1_024;
 
     /// <summary>One result per entry of the plan, at the same index.</summary>
     private PartitionResult[] _results =
@@ -611,7 +593,17 @@ internal sealed class FetchReader(
         if (source.IsFollower && finder.LeaderThrottle.GetThrottleMs(partition, finder.Self, source.Replica) > 0)
             return response;
 
-        return ReadRecords(entry, partition, log, response, readableEnd, highWatermark, lastStableOffset);
+        var read = new PartitionRead(partition, log, readableEnd, highWatermark, lastStableOffset);
+        var recordReader = new PartitionRecordReader(source, finder, _recordBytes);
+        var remainingBytes = (int)Math.Max(0, bytesMax - _recordBytes);
+        response = recordReader.ReadRecords(
+            read,
+            entry.FetchOffset,
+            Math.Min(entry.MaxBytes, remainingBytes),
+            response
+        );
+        RemoteWaitMs = recordReader.RemoteWaitMs ?? RemoteWaitMs;
+        return response;
     }
 
     private ErrorCode CheckMayServe(FetchEntry entry, Partition partition)
@@ -632,186 +624,6 @@ internal sealed class FetchReader(
         return ErrorCode.None;
     }
 
-    /// <summary>
-    /// Adds records from the local log or from remote storage. Returns the response, or an error in its place.
-    /// </summary>
-    private FetchResponse.PartitionData ReadRecords(
-        FetchEntry entry,
-        Partition partition,
-        PartitionLog log,
-        FetchResponse.PartitionData response,
-        Offset readableEnd,
-        HighWatermark highWatermark,
-        LastStableOffset lastStableOffset
-    )
-    {
-        var diskReads = partition.Directory?.Reads;
-        if (MustAvoidDisk(diskReads, entry, readableEnd, highWatermark))
-            return response;
-
-        // Times the read, so that a slow or hung disk is detected.
-        using var readTiming = diskReads?.Begin() ?? default;
-        try
-        {
-            var remainingBytes = (int)Math.Max(0, bytesMax - _recordBytes);
-            var maxBytes = Math.Min(entry.MaxBytes, remainingBytes);
-            var read = new PartitionRead(partition, log, readableEnd, highWatermark, lastStableOffset);
-            response = ReadBatches(read, entry.FetchOffset, maxBytes, response);
-            return source.IsConsumer ? ReadPastEmptyBatches(read, maxBytes, response) : response;
-        }
-        catch (IOException fault)
-        {
-            return ErrorResponse(partition.ReportStorageFailure(log, fault, "reading"));
-        }
-    }
-
-    /// <summary>
-    /// If the response has only empty batches, extends it to the next records (see <see cref="EmptyBatchRun"/>).
-    /// </summary>
-    private FetchResponse.PartitionData ReadPastEmptyBatches(
-        in PartitionRead read,
-        int maxBytes,
-        FetchResponse.PartitionData response
-    )
-    {
-        if (response.Records.Source is not { } firstBatches || EmptyBatchRun.TryBegin(firstBatches) is not { } run)
-            return response;
-
-        for (var reads = 0; reads < ReadsPastEmptyBatchesMax; reads++)
-        {
-            if (run.HasReachedRecords || run.NextOffset >= read.ReadableEnd)
-                break;
-
-            // Empty batches have nothing to abort, and the next read may list the same transactions again.
-            response.AbortedTransactions?.Clear();
-            response.Records = Records.Empty;
-            response = ReadBatches(read, run.NextOffset, Math.Max(0, maxBytes - run.Length), response);
-
-            // The next records are damaged, still in remote storage, or too large for the rest of this response.
-            if (response.Records.Source is not { } nextBatches)
-                return response;
-            run.Add(nextBatches);
-        }
-
-        var isWithheld = !run.HasReachedRecords && source.NeedsRecordsInResponse;
-        response.Records = isWithheld ? Records.Empty : run.Batches;
-        return response;
-    }
-
-    /// <summary>
-    /// Adds batches of one local or remote segment. Returns the response, or an error in its place.
-    /// </summary>
-    private FetchResponse.PartitionData ReadBatches(
-        in PartitionRead read,
-        Offset from,
-        int maxBytes,
-        FetchResponse.PartitionData response
-    )
-    {
-        var (partition, log) = (read.Partition, read.Log);
-        var atLeastOneBatch = _recordBytes == 0;
-
-        // Repeats only to skip a range of remote storage that compaction has emptied.
-        while (true)
-        {
-            IReadOnlyList<AbortedTransaction> transactions = [];
-            // Captured before the read, to detect below whether compaction removed tombstones or markers during it.
-            var removalVersion = TombstoneRemovalGuard.RemovalVersionOf(log);
-            var slice = source.Isolation switch
-            {
-                FetchIsolation.LogEnd => log.ReadToEnd(from, maxBytes, atLeastOneBatch),
-                FetchIsolation.HighWatermark => log.Read(from, maxBytes, read.HighWatermark, atLeastOneBatch),
-                _ => log.Read(from, maxBytes, read.LastStableOffset, atLeastOneBatch, out transactions),
-            };
-
-            // Checked after the local read, because local retention can delete the segment at any moment.
-            var isOnlyRemote =
-                slice.Error == ErrorCode.OffsetOutOfRange
-                && from < log.LocalLogStartOffset
-                && from >= log.LogStartOffset;
-            if (isOnlyRemote)
-            {
-                var isReadCommitted = source.Isolation == FetchIsolation.Committed;
-                var remoteRequest = new RemoteRequest(
-                    from,
-                    maxBytes,
-                    read.ReadableEnd,
-                    atLeastOneBatch,
-                    isReadCommitted
-                );
-                if (ReadRemote(partition.Remote!, log, remoteRequest, response) is not { } afterEmptyRange)
-                    return response;
-                from = afterEmptyRange;
-                continue;
-            }
-
-            if (slice.Error != ErrorCode.None)
-                return ErrorResponse(slice.Error);
-            if (slice.Records is not { } range)
-                return response;
-            var needsNotice = source.IsFollower || source.IsRepair;
-            if (needsNotice && !TryAddNotice(response, partition, log, from, removalVersion))
-            {
-                // Compaction removed tombstones or markers during the read, so the records must not be sent.
-                range.Dispose();
-                return response;
-            }
-
-            // The file is read only when the response is sent, so the range carries its partition and the disk's
-            // read tracker.
-            (range.Owner, range.Reads) = (partition, partition.Directory?.Reads);
-            if (source.IsFollower)
-                RecordBytesSentToFollower(partition, range.Length);
-            SetRecords(response, range, transactions);
-            return response;
-        }
-    }
-
-    /// <summary>
-    /// Adds the <see cref="TombstoneRemovalNotice"/> for the records that were just read. Returns false if compaction
-    /// has removed tombstones or markers since <paramref name="removalVersion"/> was captured.
-    /// </summary>
-    private static bool TryAddNotice(
-        FetchResponse.PartitionData response,
-        Partition partition,
-        PartitionLog log,
-        Offset from,
-        int removalVersion
-    )
-    {
-        var notice = partition.TombstoneGuard.NoticeForRecords(log, from, removalVersion);
-        if (notice is null)
-            return false;
-
-        // This notice replaces the one that was added before the read, unless it has nothing to report.
-        response.UnknownTags = notice.Value.Write() ?? response.UnknownTags;
-        return true;
-    }
-
-    private void RecordBytesSentToFollower(Partition partition, int bytes)
-    {
-        finder.LeaderThrottle.Record(partition, finder.Self, bytes);
-        partition.Leader.RecordBytesSent(source.Replica.Value, bytes);
-    }
-
-    private bool MustAvoidDisk(
-        DiskActivity? diskReads,
-        FetchEntry entry,
-        Offset readableEnd,
-        HighWatermark highWatermark
-    )
-    {
-        // While the disk has many stalled reads, consumers of old records get none, which bounds the blocked threads.
-        var isLaggingConsumer = !source.IsFollower && readableEnd - entry.FetchOffset > CachedTailRecords;
-        if (isLaggingConsumer && diskReads?.IsSaturated == true)
-            return true;
-
-        // If a read of this disk hangs, a lagging follower gets no records from it. Its read could hang too, and hold
-        // up the partitions that it fetches from healthy directories.
-        var isLaggingFollower = source.IsFollower && entry.FetchOffset < highWatermark.Value;
-        return isLaggingFollower && diskReads?.OldestPendingMs > PendingCall.RequestLimitMs;
-    }
-
     /// <summary>Whether OFFSET_OUT_OF_RANGE would make the follower delete records that must be kept.</summary>
     /// <remarks>
     /// A follower whose log ends below the leader's log start offset discards its log. If recovery could not confirm
@@ -822,57 +634,6 @@ internal sealed class FetchReader(
     private static bool WouldDiscardRetainedRecords(FetchEntry entry, PartitionLog log) =>
         entry.FetchOffset < log.LogStartOffset
         && entry.FetchOffset > Offset.Max(entry.FollowerLogStartOffset, new Offset(log.State.ConfirmedLogStartOffset));
-
-    /// <summary>
-    /// Adds records from remote storage to the response, or extends the fetch's wait if they are still loading. A
-    /// follower gets OFFSET_MOVED_TO_TIERED_STORAGE instead (KIP-405).
-    /// </summary>
-    /// <returns>
-    /// A later offset at which to read again, if compaction has emptied the requested range. Otherwise null.
-    /// </returns>
-    private Offset? ReadRemote(
-        TieredPartition remote,
-        PartitionLog log,
-        in RemoteRequest request,
-        FetchResponse.PartitionData response
-    )
-    {
-        if (source.IsFollower)
-        {
-            // The response keeps its log start offset, which a Kafka follower starts its log with.
-            response.ErrorCode = ErrorCode.OffsetMovedToTieredStorage;
-            return null;
-        }
-
-        // If the response is full, read zero bytes anyway, so that the cache keeps this block for the next fetch.
-        var isResponseFull = _recordBytes >= RemoteBytesMax;
-        var slice = remote.Read(log, isResponseFull ? request with { MaxBytes = 0 } : request);
-        if (slice.IsPending)
-            RemoteWaitMs = remote.FetchMaxWaitMs;
-        if (slice.Records is not null)
-        {
-            SetRecords(response, slice.Records, slice.Aborted);
-            return null;
-        }
-
-        var isRangeEmpty = !slice.IsPending && slice.NextOffset > request.From;
-        return isRangeEmpty ? slice.NextOffset : null;
-    }
-
-    private static void SetRecords(
-        FetchResponse.PartitionData response,
-        IRecordsSource records,
-        IReadOnlyList<AbortedTransaction> transactions
-    )
-    {
-        response.Records = new Records(records);
-        if (response.AbortedTransactions is not { } aborted)
-            return;
-        foreach (var transaction in transactions)
-            aborted.Add(
-                new() { ProducerId = transaction.ProducerId.Value, FirstOffset = transaction.FirstOffset.Value }
-            );
-    }
 
     /// <summary>
     /// Sets the diverging epoch if the client's last fetched epoch ends earlier in this log, so that it truncates first
@@ -898,24 +659,6 @@ internal sealed class FetchReader(
         response.DivergingEpoch.EndOffset = end.Value;
         return ErrorCode.None;
     }
-
-    private static FetchResponse.PartitionData ErrorResponse(ErrorCode error) =>
-        new()
-        {
-            ErrorCode = error,
-            HighWatermark = -1,
-            Records = Records.Empty,
-        };
-
-    /// <summary>The log that is read, and the offsets that limit the read.</summary>
-    /// <param name="ReadableEnd">The limit that applies to the fetch's isolation level.</param>
-    private readonly record struct PartitionRead(
-        Partition Partition,
-        PartitionLog Log,
-        Offset ReadableEnd,
-        HighWatermark HighWatermark,
-        LastStableOffset LastStableOffset
-    );
 
     /// <summary>The result of reading one partition, and the partition's state at that time.</summary>
     private struct PartitionResult
