@@ -142,6 +142,7 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
         {
             Subjects = [Subject.Broker(broker)],
             Effect = "At the limit, requests that would create more of this state fail.",
-            Remedy = "Fix the application and delete what it left behind, or raise the limit or the broker's memory.",
+            Remedy =
+                "Raise the limit or the broker's memory. If a client is named, fix it and delete what it left behind.",
         };
 }

@@ -197,13 +197,13 @@ internal static class LogAppender
 
         // A follower keeps the offsets and the epoch that its leader assigned.
         var isFollower = origin == AppendOrigin.Replication;
-        var baseOffset = isFollower ? header.BaseOffset.Value : staged.NextOffset;
+        var baseOffset = isFollower ? FirstOffsetOf(header, staged.NextOffset) : staged.NextOffset;
 
         // Only a follower's batch can skip offsets. Record that the log has gaps, so that they are not mistaken for
         // damage.
         if (baseOffset > staged.NextOffset)
             log.Integrity.PersistHasOffsetGaps();
-        var lastOffset = baseOffset + header.LastOffsetDelta;
+        var lastOffset = isFollower ? header.LastOffset.Value : baseOffset + header.LastOffsetDelta;
         if (SegmentRolling.IsDue(log, staged.Bytes, header, lastOffset))
         {
             WriteAndPublish(log, batches, staged);
@@ -217,11 +217,8 @@ internal static class LogAppender
         }
 
         var completedTransaction = header.HasProducerId
-            ? log.Producers.State.Apply(header, marker, baseOffset, staged.Undo, log.Context.NowMs)
+            ? ApplyToProducer(log, header, marker, baseOffset, origin, staged)
             : null;
-        // Distinguish producers that this broker admitted as leader from those that came from replication or disk.
-        if (batch.IsOfNewProducer)
-            log.Producers.State.Find(header.ProducerId.Value)!.WasAdmittedAsLeader = true;
         var batchEpoch = isFollower ? header.PartitionLeaderEpoch : epoch;
         staged.Add(
             batch.Bytes,
@@ -231,6 +228,33 @@ internal static class LogAppender
         batch.LogAppendTime =
             header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : BatchHeader.NoTimestamp;
     }
+
+    private static CompletedTransaction? ApplyToProducer(
+        LogState log,
+        in BatchHeader header,
+        TransactionMarker? marker,
+        long baseOffset,
+        AppendOrigin origin,
+        StagedAppend staged
+    )
+    {
+        var producers = log.Producers.State;
+        var countBefore = producers.Count;
+        var completedTransaction = producers.Apply(header, marker, baseOffset, staged.Undo, log.Context.NowMs);
+
+        // A marker can create an entry too. Only the entries that are copied from another node count as inherited.
+        var isCopied = origin is AppendOrigin.Replication or AppendOrigin.Import or AppendOrigin.ImportAbort;
+        if (producers.Count > countBefore && !isCopied)
+            producers.MarkAdmitted(header.ProducerId.Value);
+        return completedTransaction;
+    }
+
+    /// <summary>
+    /// A compressed message of magic 0 or 1 is taken to begin at the log's end. A segment that began at the offset in
+    /// its header would hide all its records but the last.
+    /// </summary>
+    private static long FirstOffsetOf(in BatchHeader header, long logEnd) =>
+        header.HidesFirstOffset ? Math.Max(logEnd, header.LastOffset.Value - int.MaxValue) : header.BaseOffset.Value;
 
     /// <summary>
     /// Runs the checks that the batch's origin requires. Returns false if the batch must not be written, because it has

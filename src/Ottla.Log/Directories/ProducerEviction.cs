@@ -88,8 +88,8 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     }
 
     /// <summary>
-    /// Counts the replayed producers whose last record is old, and exempts them from the limit, up to a cap. Otherwise
-    /// they would leave no room for new producers.
+    /// Counts the replayed producers whose last record is old, and exempts them from the limit, so that they take no
+    /// room from new producers.
     /// </summary>
     /// <remarks>
     /// Record timestamps decide only which producers are exempt. Their eviction still follows the broker's clock.
@@ -103,11 +103,9 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         var replayed = 0L;
         if (HasUsageReached(limit, TrackIdlePercent))
             ForEachLog(log => replayed += log.Producers.StateOrNull?.Entries.Count(IsOldAndReplayed) ?? 0);
-        // The cap is the count above which a follower evicts producers even if they are not idle.
-        var exemptProducers = Math.Min(replayed, FollowerProducerEviction.Threshold(limit));
 
         // The limit is accounted in bytes, with a fixed size for each producer.
-        limit.ExemptBytes = exemptProducers * limit.Kind.TypicalItemBytes;
+        limit.ExemptBytes = replayed * limit.Kind.TypicalItemBytes;
 
         // An entry comes from replayed batches unless this broker has accepted the producer itself, as the leader.
         bool IsOldAndReplayed(ProducerEntry entry) => !entry.WasAdmittedAsLeader && entry.LastTimestamp <= idleCutoffMs;

@@ -37,6 +37,9 @@ internal sealed class ProducerState
 
     public int Count => _entries.Count;
 
+    /// <summary>How many entries have <see cref="ProducerEntry.WasAdmittedAsLeader"/>.</summary>
+    public int AdmittedCount { get; private set; }
+
     /// <summary>
     /// Producers that were removed since the active segment began. Crash recovery would load them again.
     /// </summary>
@@ -158,6 +161,21 @@ internal sealed class ProducerState
         return null;
     }
 
+    /// <summary>Records that this broker has just created the producer's entry as the leader.</summary>
+    public void MarkAdmitted(long producerId)
+    {
+        var entry = _entries[producerId];
+        Invariant.That(!entry.WasAdmittedAsLeader);
+        entry.WasAdmittedAsLeader = true;
+        AdmittedCount++;
+    }
+
+    private void Remove(ProducerEntry entry)
+    {
+        if (_entries.Remove(entry.ProducerId) && entry.WasAdmittedAsLeader)
+            AdmittedCount--;
+    }
+
     private void OpenTransaction(ProducerEntry entry, long firstOffset)
     {
         // The later batches of an open transaction need no verification.
@@ -177,7 +195,7 @@ internal sealed class ProducerState
         {
             var (entry, isNew) = undo.Restore(i);
             if (isNew)
-                _entries.Remove(entry.ProducerId);
+                Remove(entry);
         }
 
         lock (_transactionsLock)
@@ -266,7 +284,7 @@ internal sealed class ProducerState
         foreach (var entry in _entries.Values)
         {
             if (!entry.HasOpenTransaction && matches(entry))
-                _entries.Remove(entry.ProducerId);
+                Remove(entry);
         }
 
         // A dictionary never shrinks by itself, so release its memory once it is mostly empty.

@@ -24,18 +24,10 @@ internal static class FollowerProducerEviction
     /// <summary>Evicting fewer producers is not worth the segment roll that follows.</summary>
     private const int ProducersEvictedMin = 32;
 
-    private const int MultipleOfLimit = 2;
-
     /// <summary>
     /// A partition may grow to this percentage of the producers that it loaded at startup, whatever the limit is.
     /// </summary>
     private const long StartupAllowancePercent = 125;
-
-    /// <summary>
-    /// The node's producer count above which followers evict. It ignores a limit below the default, because the default
-    /// fits into the heap.
-    /// </summary>
-    public static long Threshold(StateLimit limit) => MultipleOfLimit * Math.Max(limit.MaxItems, limit.DefaultMaxItems);
 
     /// <summary>
     /// Returns true if it evicted producers. The caller then rolls the segment, which stores a snapshot without them.
@@ -50,7 +42,8 @@ internal static class FollowerProducerEviction
         if (log.Context.ProducerLimit is not { } limit)
             return false;
 
-        var excess = limit.UsedItems - Threshold(limit);
+        // Up to this count, the node still has its whole room for new producers.
+        var excess = limit.UsedItems - limit.UncountedItemsMax;
         var startupAllowance = log.Producers.ProducerCountAtStartup * StartupAllowancePercent / 100;
         if (excess <= 0 || producers.Count <= startupAllowance)
             return false;

@@ -26,6 +26,9 @@ internal sealed class ProducerStateManager
     /// <summary>How many producers of this log are currently included in the node's count.</summary>
     private int _reportedCount;
 
+    /// <summary>How many of those were reported as loaded from disk or copied from a leader.</summary>
+    private int _reportedInheritedCount;
+
     /// <summary>
     /// Temporarily rejects unknown producers, because some were evicted that may still retry a batch. Usually null.
     /// </summary>
@@ -73,12 +76,15 @@ internal sealed class ProducerStateManager
     /// </summary>
     public void UpdateNodeProducerCount(LogState log)
     {
-        var count = log.Folder.IsClosed ? 0 : _state?.Count ?? 0;
-        if (count == _reportedCount)
+        var state = log.Folder.IsClosed ? null : _state;
+        var count = state?.Count ?? 0;
+        var inherited = count - (state?.AdmittedCount ?? 0);
+        if (count == _reportedCount && inherited == _reportedInheritedCount)
             return;
-        var previousCount = Interlocked.Exchange(ref _reportedCount, count);
-        var added = count - previousCount;
-        log.Context.ProducerLimit?.AddUsedBytes((long)added * StateKind.ProducerIds.TypicalItemBytes);
+        long added = count - Interlocked.Exchange(ref _reportedCount, count);
+        long addedInherited = inherited - Interlocked.Exchange(ref _reportedInheritedCount, inherited);
+        log.Context.ProducerLimit?.AddInheritedBytes(addedInherited * StateKind.ProducerIds.TypicalItemBytes);
+        log.Context.ProducerLimit?.AddUsedBytes(added * StateKind.ProducerIds.TypicalItemBytes);
     }
 
     /// <summary>Whether the leader may accept a batch from a producer that the log does not know.</summary>

@@ -110,6 +110,11 @@ public readonly struct BatchHeader
 
     public bool IsCompressed => Compression != CompressionType.None;
 
+    /// <summary>
+    /// Whether this is a compressed message of magic 0 or 1, which may have records below <see cref="BaseOffset"/>.
+    /// </summary>
+    internal bool HidesFirstOffset => Magic < MagicLatest && IsCompressed;
+
     public TimestampType TimestampType
     {
         get
@@ -221,6 +226,16 @@ public readonly struct BatchHeader
 
     /// <summary>Adds <paramref name="count"/> to a sequence number, wrapping from 2^31-1 to 0.</summary>
     public static int AddToSequence(int sequence, int count) => (int)(((long)sequence + count) & int.MaxValue);
+
+    /// <summary>
+    /// Returns this header with the codec and the last offset of the message that it was converted from.
+    /// </summary>
+    internal BatchHeader WithCodecAndEndOf(in BatchHeader message) =>
+        this with
+        {
+            Attributes = (short)((Attributes & ~CompressionMask) | (int)message.Compression),
+            LastOffsetDelta = (int)(message.LastOffset - BaseOffset),
+        };
 
     internal static short ToAttributes(
         CompressionType compression,

@@ -14,6 +14,10 @@ namespace Ottla.Runtime.Capacity;
 /// limit, so that running applications keep working.
 /// </para>
 /// <para>
+/// State that the node could not refuse may exceed the limit, and still leaves room for new items. See
+/// <see cref="InheritedBytes"/>.
+/// </para>
+/// <para>
 /// The components that own the state check for room before they accept more from a client, and report all that they
 /// hold, even above the limit. The class is thread-safe, but these are separate steps, so each thread can exceed the
 /// limit by one request.
@@ -33,6 +37,9 @@ internal sealed partial class StateLimit
     /// <summary>One group or partition may hold a quarter of the unused reserve.</summary>
     private const int ReserveShareDivisor = 4;
 
+    /// <summary>Inherited state leaves at least a quarter of the limit for new items.</summary>
+    private const int GuaranteedRoomDivisor = 4;
+
     private readonly bool _hasConfiguredLimit;
     private readonly ILogger _log;
 
@@ -46,6 +53,7 @@ internal sealed partial class StateLimit
     private readonly TopCreators _creators;
     private long _maxBytes;
     private long _usedBytes;
+    private long _inheritedBytes;
     private long _refusals;
     private long _lastRefusedBytes;
 
@@ -82,6 +90,18 @@ internal sealed partial class StateLimit
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>
+    /// The part of <see cref="UsedBytes"/> that was loaded from disk or copied from another node. A node without this
+    /// limit, such as Apache Kafka, may have created it. It counts as at most three quarters of the limit.
+    /// </summary>
+    public long InheritedBytes => Volatile.Read(ref _inheritedBytes);
+
+    /// <summary>
+    /// The most items that may be left out of the count. A restart turns all items into inherited ones, so without this
+    /// bound, each restart would make more room. For producer IDs, four times the default is 24 % of the heap.
+    /// </summary>
+    public long UncountedItemsMax => Math.Max(2 * MaxItems, 4L * DefaultMaxItems);
+
     /// <summary>The limit, in items of typical size.</summary>
     public long MaxItems => MaxBytes / Kind.TypicalItemBytes;
 
@@ -101,7 +121,7 @@ internal sealed partial class StateLimit
         IsNearLimit && !HasRoom(Math.Max(Kind.TypicalItemBytes, Volatile.Read(ref _lastRefusedBytes)));
 
     /// <summary>Whether more than half of the reserve is in use.</summary>
-    public bool IsReserveLow => UsedBytes - ExemptBytes > MaxBytes + ReserveBytes / 2;
+    public bool IsReserveLow => CountedBytes > MaxBytes + ReserveBytes / 2;
 
     /// <summary>The error message for a refused client. It does not name other clients.</summary>
     public string RefusalMessage =>
@@ -109,7 +129,23 @@ internal sealed partial class StateLimit
 
     private long WarningBytes => MaxBytes * WarningPercent / 100;
 
-    public bool HasRoom(long bytes) => UsedBytes - ExemptBytes + bytes <= MaxBytes;
+    private long GuaranteedRoomBytes => MaxBytes / GuaranteedRoomDivisor;
+
+    /// <summary>The usage that is compared with the limit.</summary>
+    private long CountedBytes
+    {
+        get
+        {
+            var inheritedExcess = InheritedBytes - (MaxBytes - GuaranteedRoomBytes);
+            var uncounted = Math.Max(ExemptBytes, inheritedExcess);
+            return UsedBytes - Math.Min(uncounted, UncountedItemsMax * Kind.TypicalItemBytes);
+        }
+    }
+
+    /// <summary>Whether this node's clients have created too little of the state to be named as its cause.</summary>
+    private bool IsMostlyInherited => InheritedBytes > 0 && UsedBytes - InheritedBytes < GuaranteedRoomBytes / 2;
+
+    public bool HasRoom(long bytes) => CountedBytes + bytes <= MaxBytes;
 
     /// <summary>
     /// Whether an existing group or partition may grow by <paramref name="bytes"/>, if necessary into the reserve.
@@ -122,7 +158,7 @@ internal sealed partial class StateLimit
     /// <param name="heldBytes">The current size of the group or partition.</param>
     public bool HasRoomToGrow(long bytes, long heldBytes)
     {
-        var reserveLeft = MaxBytes + ReserveBytes + ExemptBytes - UsedBytes;
+        var reserveLeft = MaxBytes + ReserveBytes - CountedBytes;
         return HasRoom(bytes) || heldBytes + bytes <= reserveLeft / ReserveShareDivisor;
     }
 
@@ -135,7 +171,14 @@ internal sealed partial class StateLimit
         Invariant.That(used >= 0);
         var hasCrossedWarningLevel = used >= WarningBytes && used - bytes < WarningBytes;
         if (hasCrossedWarningLevel && _warningLogThrottle.MaySay(out _))
-            LogNear(_log, Describe());
+            LogNear(_log, Describe(), IsMostlyInherited ? "Raise" : "Fix the application, or raise");
+    }
+
+    /// <summary>Reports a change of <see cref="InheritedBytes"/>, before the same change of the usage.</summary>
+    public void AddInheritedBytes(long bytes)
+    {
+        var inherited = Interlocked.Add(ref _inheritedBytes, bytes);
+        Invariant.That(inherited >= 0);
     }
 
     /// <summary>Reports the total, for state that has a single owner.</summary>
@@ -169,13 +212,22 @@ internal sealed partial class StateLimit
     }
 
     /// <inheritdoc cref="TopCreators.Top"/>
-    public IReadOnlyList<(Creator Creator, double Fraction)> LargestCreators() => _creators.Top();
+    public IReadOnlyList<(Creator Creator, double Fraction)> LargestCreators() =>
+        IsMostlyInherited ? [] : _creators.Top();
 
     /// <summary>One line for operators, with the usage and the largest creators.</summary>
     public string Describe()
     {
         var usage =
             $"{UsedItems} of {MaxItems} {Kind.Noun} are in use ({UsedBytes * 100 / MaxBytes} % of {Kind.ConfigName}).";
+        if (InheritedBytes > 0)
+        {
+            var inherited = InheritedBytes / Kind.TypicalItemBytes;
+            var room = Math.Max(0, MaxBytes - CountedBytes) / Kind.TypicalItemBytes;
+            usage +=
+                $" {inherited} were loaded from disk or copied from other nodes, and there is room for {room} more.";
+        }
+
         var creators = string.Join(
             ", ",
             LargestCreators().Select(top => $"{NameOf(top.Creator)} ({(int)Math.Round(top.Fraction * 100)} %)")
@@ -191,9 +243,9 @@ internal sealed partial class StateLimit
     [LoggerMessage(
         EventId = 1050,
         Level = LogLevel.Warning,
-        Message = "{Usage} At the limit, new ones are refused. Fix the application, or raise the limit or the node's memory"
+        Message = "{Usage} At the limit, new ones are refused. {Advice} the limit or the node's memory"
     )]
-    private static partial void LogNear(ILogger logger, string usage);
+    private static partial void LogNear(ILogger logger, string usage, string advice);
 
     [LoggerMessage(
         EventId = 1051,

@@ -57,6 +57,10 @@ public sealed class StateLimitTests
         using var again = await restarted.Connect();
         await TestWait.Until(() => Metric(restarted, "used", kind), loaded => loaded == used);
         Assert.Equal(ErrorCode.None, await new StateRequests(again, topic).Create(way, 10));
+
+        // Loaded producers leave room for a quarter of the limit.
+        if (way == "producer")
+            Assert.Equal(ErrorCode.None, await new StateRequests(again, topic).Create(way, 99));
         Assert.Equal(refusal, await new StateRequests(again, topic).Create(way, 100));
     }
 

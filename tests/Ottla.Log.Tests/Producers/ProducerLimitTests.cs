@@ -97,6 +97,66 @@ public sealed class ProducerLimitTests
     }
 
     [Fact]
+    public void Loaded_producers_above_the_limit_leave_a_quarter_of_it_for_new_ones()
+    {
+        Fill(0, 100);
+        _max = 40;
+        _directories = _node.Start();
+        Fill(100, 10);
+        Assert.Equal(ErrorCode.PolicyViolation, Send(110).Error);
+        Assert.All(Enumerable.Range(0, 110), producer => Assert.True(Send(producer).IsDuplicate));
+    }
+
+    [Fact]
+    public void Recent_producers_from_a_leader_without_a_limit_leave_room_for_new_ones()
+    {
+        for (var producer = 0; producer < 150; producer++)
+            Replicate(producer);
+        Fill(1000, 25);
+        Assert.Equal(ErrorCode.PolicyViolation, Send(2000).Error);
+    }
+
+    [Fact]
+    public void Restarts_make_no_room_beyond_three_times_the_limit()
+    {
+        var next = 0;
+        for (var restart = 0; restart < 12; restart++)
+        {
+            while (Send(next).Error == ErrorCode.None)
+                next++;
+            _directories = _node.Start();
+        }
+
+        Assert.Equal(300, _limit.UsedItems);
+    }
+
+    [Fact]
+    public void No_client_is_named_for_loaded_producers()
+    {
+        Fill(0, 100);
+        _max = 10;
+        _directories = _node.Start();
+        _limit.RecordRefusal(new Creator("alice", "billing"), StateKind.ProducerIds.TypicalItemBytes);
+        Assert.Empty(_limit.LargestCreators());
+        Assert.EndsWith(
+            "100 were loaded from disk or copied from other nodes, and there is room for 0 more.",
+            _limit.Describe()
+        );
+    }
+
+    [Fact]
+    public void The_whole_limit_is_free_again_when_the_loaded_producers_are_gone()
+    {
+        Fill(0, 100);
+        _directories = _node.Start();
+        Tick(CheckMs);
+        Tick(IdleMs);
+        Assert.Equal(0, _limit.InheritedBytes);
+        Fill(100, 100);
+        Assert.Equal(ErrorCode.PolicyViolation, Send(200).Error);
+    }
+
+    [Fact]
     public void A_lowered_limit_drops_nothing_in_crash_recovery_or_on_a_follower()
     {
         Fill(0, 100);
