@@ -20,6 +20,17 @@ public sealed class FollowerTests
     }
 
     [Fact]
+    public void A_segment_that_begins_with_a_compressed_message_of_format_1_covers_all_its_records()
+    {
+        var fixture = new LogFixture();
+        fixture.Settings = fixture.Settings with { SegmentBytes = 60 };
+        var log = fixture.Create();
+        Append(log, 0, LegacyBatches.Plain(0, "k", "a"), LegacyBatches.Gzip(3, ("k", "b"), ("k", "c"), ("k", "d")));
+        Assert.Equal([0, 1], log.State.Segments.Select(segment => segment.BaseOffset));
+        Assert.Equal(["a", "b", "c", "d"], log.Values());
+    }
+
+    [Fact]
     public void Offsets_epochs_and_offset_gaps_are_preserved()
     {
         var fixture = new LogFixture();

@@ -123,6 +123,17 @@ public sealed class ImportTests
     }
 
     [Fact]
+    public async Task Messages_of_format_1_are_imported_at_their_offsets()
+    {
+        await using var cluster = await TestCluster.Start();
+        var import = await BeginImport(cluster);
+        var chunk = Chunk(LegacyBatches.Gzip(6, ("k", "a"), ("k", "b"), ("k", "c")), LegacyBatches.Plain(9, "k", "d"));
+        await import.Append([chunk with { Start = new(5) }], default);
+        await import.Finish(["t"], default);
+        Assert.Equal("5=b 6=c 9=d", await cluster.Read("t"));
+    }
+
+    [Fact]
     public async Task Only_the_import_can_append_and_its_state_survives_the_legacy_AlterConfigs()
     {
         await using var cluster = await TestCluster.Start();

@@ -9,7 +9,8 @@ namespace Ottla.Backup.Restoring;
 internal static class BatchEdits
 {
     /// <summary>
-    /// Converts messages from before Kafka 0.11, which brokers do not import. Other contents are returned as they are.
+    /// Converts messages from before Kafka 0.11, whose headers lack the first offset. Other contents are returned as
+    /// they are.
     /// </summary>
     public static ReadOnlyMemory<byte> ConvertLegacyMessages(ReadOnlyMemory<byte> batches)
     {
@@ -29,7 +30,7 @@ internal static class BatchEdits
                 converted.Write(batches.Span[..reader.CurrentPosition]);
             }
 
-            Convert(reader.Header, LegacyMessages.Read(reader.Current), converted);
+            converted.Write(LegacyMessages.ToBatch(reader.Header, reader.Current));
         }
 
         return converted?.WrittenMemory ?? batches;
@@ -49,24 +50,5 @@ internal static class BatchEdits
         }
 
         return batches;
-    }
-
-    private static void Convert(
-        in BatchHeader header,
-        IReadOnlyList<LegacyRecord> records,
-        ArrayBufferWriter<byte> target
-    )
-    {
-        using var builder = new BatchBuilder(
-            new BatchOptions
-            {
-                BaseOffset = records[0].Offset,
-                Compression = header.Compression,
-                LogAppendTimeMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : null,
-            }
-        );
-        foreach (var record in records)
-            builder.AppendAt(record.Offset, record.Timestamp, record.Key, record.Value);
-        target.Write(builder.Build().Span);
     }
 }

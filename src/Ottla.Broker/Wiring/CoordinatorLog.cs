@@ -194,11 +194,11 @@ internal sealed class CoordinatorLog(
             if (!BatchHeader.TryRead(bytes.Span, out var header) || header.SizeInBytes > bytes.Length)
                 throw new MalformedMessageException($"{log.Partition}: corrupt data after {batches.Count} batches");
             var batch = bytes.Span[..header.SizeInBytes];
-            if (header.Magic >= BatchHeader.MagicLatest && !header.HasValidCrc(batch))
+            if (!header.HasValidCrc(batch))
                 throw new MalformedMessageException(
                     $"{log.Partition}: the batch at offset {header.BaseOffset} has an invalid checksum"
                 );
-            batches.Add(header.IsControl ? ParseMarker(header, batch) : ParseBatch(header, batch));
+            batches.Add(header.IsControl ? ParseMarker(header, batch) : ParseBatch(batch));
             bytes = bytes[header.SizeInBytes..];
         }
 
@@ -225,10 +225,11 @@ internal sealed class CoordinatorLog(
         return builder.Build().ToArray();
     }
 
-    private static LogBatch ParseBatch(in BatchHeader header, ReadOnlySpan<byte> bytes)
+    private static LogBatch ParseBatch(ReadOnlySpan<byte> bytes)
     {
-        var records = new List<(Offset, RawRecord)>(Math.Max(0, header.RecordCount));
         using var opened = BatchRecords.Open(bytes);
+        var header = opened.Header;
+        var records = new List<(Offset, RawRecord)>(Math.Max(0, header.RecordCount));
         foreach (var record in opened)
         {
             if (record.Key.IsNull)

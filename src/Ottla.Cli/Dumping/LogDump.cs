@@ -104,17 +104,16 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
 
     private void PrintRecords(in BatchHeader batch, ReadOnlySpan<byte> bytes)
     {
-        if (batch.Magic != BatchHeader.MagicLatest)
-            return;
         try
         {
             using var records = BatchRecords.Open(bytes);
+            var checksums = batch.Magic == BatchHeader.MagicLatest ? null : LegacyChecksums(batch, bytes);
             foreach (var record in records)
             {
                 if (record.Offset.Value != _lastOffset + 1)
                     _gaps.Add((_lastOffset, record.Offset.Value));
                 _lastOffset = record.Offset.Value;
-                PrintRecord(batch, record);
+                PrintRecord(batch, record, checksums?.Dequeue());
             }
         }
         catch (MalformedMessageException malformed)
@@ -123,13 +122,20 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
         }
     }
 
-    private void PrintRecord(in BatchHeader batch, in Record record)
+    /// <summary>In formats 0 and 1, each record has a checksum. Those of compressed records were verified.</summary>
+    private static Queue<string> LegacyChecksums(in BatchHeader batch, ReadOnlySpan<byte> bytes)
+    {
+        var validity = FormatBoolean(batch.IsCompressed || batch.HasValidCrc(bytes));
+        return new(LegacyDecoder.ChecksumsOf(batch, bytes).Select(crc => $"isValid: {validity} crc: {crc}"));
+    }
+
+    private void PrintRecord(in BatchHeader batch, in Record record, string? legacyChecksum)
     {
         if (batch.IsControl && settings.SkipMetadata)
             return;
         _out.Write('|');
         if (!settings.SkipMetadata)
-            PrintRecordMetadata(batch, record);
+            PrintRecordMetadata(batch, record, legacyChecksum);
 
         if (batch.IsControl)
             PrintControl(record);
@@ -138,16 +144,21 @@ internal sealed class LogDump(CliContext context, DumpSettings settings)
         _out.WriteLine();
     }
 
-    private void PrintRecordMetadata(in BatchHeader batch, in Record record)
+    private void PrintRecordMetadata(in BatchHeader batch, in Record record, string? legacyChecksum)
     {
+        _out.Write($" offset: {record.Offset} {TimestampName(batch.TimestampType)}: {record.Timestamp} ");
+        _out.Write($"keySize: {SizeOrMinusOne(record.Key)} valueSize: {SizeOrMinusOne(record.Value)} ");
+        if (legacyChecksum is not null)
+        {
+            _out.Write(legacyChecksum);
+            return;
+        }
+
         var sequence =
             batch.BaseSequence == BatchHeader.None
                 ? BatchHeader.None
                 : BatchHeader.AddToSequence(batch.BaseSequence, (int)(record.Offset - batch.BaseOffset));
-        _out.Write($" offset: {record.Offset} {TimestampName(batch.TimestampType)}: {record.Timestamp} ");
-        _out.Write(
-            $"keySize: {SizeOrMinusOne(record.Key)} valueSize: {SizeOrMinusOne(record.Value)} sequence: {sequence} headerKeys: ["
-        );
+        _out.Write($"sequence: {sequence} headerKeys: [");
         var first = true;
         foreach (var header in record.Headers)
         {

@@ -163,11 +163,6 @@ internal sealed class FetchedRecords(
 
     private void Decode(in BatchHeader header, ReadOnlySpan<byte> batch, TransactionMark mark)
     {
-        if (header.Magic != BatchHeader.MagicLatest)
-            throw new BrokerException(
-                ErrorCode.UnsupportedForMessageFormat,
-                $"Partition {partition} has messages of format {header.Magic} at offset {header.BaseOffset}; this client reads format 2"
-            );
         using var records = BatchRecords.Open(batch);
         foreach (var record in records)
         {

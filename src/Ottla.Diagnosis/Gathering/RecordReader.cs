@@ -54,10 +54,10 @@ internal sealed class RecordReader(ReadScope scope)
             // The marker ends the aborted transaction, so this producer's later batches count again.
             if (isAborted && batch.IsControl)
                 aborted.RemoveAt(abortIndex);
-            var isVisibleToConsumer = !isAborted && !batch.IsControl && batch.RecordCount > 0;
+            var isVisibleToConsumer = !isAborted && !batch.IsControl && batch.RecordCount != 0;
             if (isVisibleToConsumer)
                 return new WaitingRecord(
-                    Math.Max(position.Offset, batch.BaseOffset.Value),
+                    Math.Max(position.Offset, batch.HidesFirstOffset ? nextOffset : batch.BaseOffset.Value),
                     batch.MaxTimestamp > 0 ? batch.MaxTimestamp : null
                 );
             nextOffset = batch.NextOffset.Value;

@@ -47,15 +47,6 @@ internal sealed class BatchFilter(
     /// <exception cref="MalformedMessageException">The batch can't be opened.</exception>
     public BatchFilterResult Filter(in BatchHeader header, ReadOnlySpan<byte> batch, PooledBytes target)
     {
-        if (header.Magic < BatchHeader.MagicLatest)
-            return LegacyFilter.Filter(
-                header,
-                batch,
-                ShouldRetain,
-                removals.NewDeleteHorizonMs,
-                decompressedBytesMax,
-                target
-            );
         _isFirstBatchOfEpoch = header.PartitionLeaderEpoch != _lastLeaderEpoch;
         _lastLeaderEpoch = header.PartitionLeaderEpoch;
         if (header.IsControl)
@@ -64,7 +55,8 @@ internal sealed class BatchFilter(
         if (isAborted)
             return DropBatchOrKeepHeader(header, target);
         using var records = BatchRecords.Open(batch, decompressedBytesMax);
-        return FilterRecords(header, batch, records, target);
+        // A message of magic 0 or 1 is rewritten with magic 2 if it changes, so this uses its converted header.
+        return FilterRecords(records.Header, batch, records, target);
     }
 
     public void Dispose() => _retainedRecords.Dispose();

@@ -52,23 +52,10 @@ internal sealed class KeyScan(
     {
         if (header.LastOffset.Value < firstDirty)
             return true;
-        if (header.Magic < BatchHeader.MagicLatest)
-            return TryAddLegacyRecords(batch);
         using var records = BatchRecords.Open(batch, decompressedBytesMax);
         foreach (var record in records)
         {
             if (!record.Key.IsNull && !TryAddKey(record.Key.Span, record.Offset.Value))
-                return false;
-        }
-
-        return true;
-    }
-
-    private bool TryAddLegacyRecords(ReadOnlySpan<byte> batch)
-    {
-        foreach (var record in LegacyMessages.Read(batch, decompressedBytesMax))
-        {
-            if (record.Key is { } key && !TryAddKey(key, record.Offset.Value))
                 return false;
         }
 

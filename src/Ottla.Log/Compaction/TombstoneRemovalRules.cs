@@ -35,7 +35,7 @@ internal sealed class TombstoneRemovalRules(
     /// The delete horizon that this compaction gives to batches that need one: now plus `delete.retention.ms`, capped
     /// to avoid an overflow.
     /// </summary>
-    public long NewDeleteHorizonMs { get; } =
+    private long NewDeleteHorizonMs { get; } =
         deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
 
     /// <summary>The offset after the last tombstone or marker that was removed; 0 if there is none.</summary>

@@ -48,6 +48,9 @@ internal sealed class ImportPlan(Offset logEnd)
         while (Error == ErrorCode.None && reader.Next())
         {
             var header = reader.Header;
+            var batch = batches[reader.CurrentPosition..reader.Position];
+            if (header.Magic < BatchHeader.MagicLatest && !TryConvert(ref header, ref batch))
+                return;
             if (!Validate(header, previousEnd))
                 return;
             previousEnd = header.NextOffset;
@@ -55,9 +58,9 @@ internal sealed class ImportPlan(Offset logEnd)
                 continue;
             PadTo(header.BaseOffset, header.PartitionLeaderEpoch);
             if (header.BaseOffset < EndOffset)
-                AddRemainder(reader.Current, header);
+                AddRemainder(batch.Span, header);
             else
-                AddSourceBatch(batches[reader.CurrentPosition..reader.Position], header);
+                AddSourceBatch(batch, header);
         }
 
         if (reader.End != BatchesEnd.Whole)
@@ -115,6 +118,24 @@ internal sealed class ImportPlan(Offset logEnd)
         }
     }
 
+    /// <summary>Replaces a message of magic 0 or 1 by a batch of magic 2, or sets <see cref="Error"/>.</summary>
+    private bool TryConvert(ref BatchHeader header, ref Memory<byte> batch)
+    {
+        try
+        {
+            batch = LegacyMessages.ToBatch(header, batch.Span);
+        }
+        catch (MalformedMessageException damaged)
+        {
+            Fail(ErrorCode.InvalidRecord, damaged.Message);
+            return false;
+        }
+
+        var hasHeader = BatchHeader.TryRead(batch.Span, out header);
+        Invariant.That(hasHeader);
+        return true;
+    }
+
     /// <summary>Returns whether the batch can be imported, and otherwise sets <see cref="Error"/>.</summary>
     private bool Validate(in BatchHeader header, Offset previousEnd)
     {
@@ -122,12 +143,7 @@ internal sealed class ImportPlan(Offset logEnd)
 
         // With a delta of int.MaxValue, the batch's number of offsets would overflow an int.
         var hasInvalidOffsets = baseOffset < previousEnd || header.LastOffsetDelta is (< 0 or int.MaxValue);
-        if (header.Magic < BatchHeader.MagicLatest)
-            Fail(
-                ErrorCode.UnsupportedForMessageFormat,
-                $"The record at offset {baseOffset} has message format v{header.Magic}; only v2 can be copied."
-            );
-        else if (hasInvalidOffsets || header.RecordCount < 0 || !header.HasKnownCompression)
+        if (hasInvalidOffsets || header.RecordCount < 0 || !header.HasKnownCompression)
             Fail(
                 ErrorCode.InvalidRecord,
                 $"The batch at offset {baseOffset} has an invalid header, or overlaps the one before it."

@@ -34,16 +34,11 @@ internal sealed class MaxTimestampSearch(long minOffset, int decompressedBytesMa
         long? maxMs = null;
         try
         {
-            if (header.Magic < BatchHeader.MagicLatest)
+            using var records = BatchRecords.Open(batch, decompressedBytesMax);
+            foreach (var record in records)
             {
-                foreach (var message in LegacyMessages.Read(batch, decompressedBytesMax))
-                    Include(message.Offset.Value, message.Timestamp);
-            }
-            else
-            {
-                using var records = BatchRecords.Open(batch, decompressedBytesMax);
-                foreach (var record in records)
-                    Include(record.Offset.Value, record.Timestamp);
+                if (record.Offset.Value >= minOffset)
+                    maxMs = Math.Max(maxMs ?? long.MinValue, record.Timestamp);
             }
         }
         catch (MalformedMessageException)
@@ -52,11 +47,5 @@ internal sealed class MaxTimestampSearch(long minOffset, int decompressedBytesMa
         }
 
         return maxMs;
-
-        void Include(long offset, long timestampMs)
-        {
-            if (offset >= minOffset)
-                maxMs = Math.Max(maxMs ?? long.MinValue, timestampMs);
-        }
     }
 }

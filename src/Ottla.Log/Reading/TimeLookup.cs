@@ -250,9 +250,7 @@ internal static class TimeLookup
     {
         try
         {
-            return header.Magic < BatchHeader.MagicLatest
-                ? FindInLegacyMessageSet(batch, timestampMs, minOffset, decompressedBytesMax)
-                : FindInBatch(batch, timestampMs, minOffset, decompressedBytesMax);
+            return FindInBatch(batch, timestampMs, minOffset, decompressedBytesMax);
         }
         catch (MalformedMessageException)
         {
@@ -276,26 +274,6 @@ internal static class TimeLookup
         {
             if (record.Timestamp >= timestampMs && record.Offset.Value >= minOffset)
                 return new TimestampedOffset(record.Timestamp, record.Offset, records.Header.PartitionLeaderEpoch);
-        }
-
-        return null;
-    }
-
-    /// <summary>
-    /// Searches a message set of format v0 or v1. A compressed wrapper of magic 1 has only its last message's offset,
-    /// so the messages must be decoded.
-    /// </summary>
-    private static TimestampedOffset? FindInLegacyMessageSet(
-        ReadOnlySpan<byte> batch,
-        long timestampMs,
-        long minOffset,
-        int decompressedBytesMax
-    )
-    {
-        foreach (var record in LegacyMessages.Read(batch, decompressedBytesMax))
-        {
-            if (record.Timestamp >= timestampMs && record.Offset.Value >= minOffset)
-                return new TimestampedOffset(record.Timestamp, record.Offset, LeaderEpoch.None);
         }
 
         return null;

@@ -106,7 +106,7 @@ internal sealed class ComparedRecordReader(LogState log, KeyHash hash)
             return [new(lastOffset, ComparedRecordKind.Irreplaceable)];
         try
         {
-            return header.Magic < BatchHeader.MagicLatest ? ReadLegacyKeys(batch) : ReadKeys(batch);
+            return ReadKeys(batch);
         }
         catch (MalformedMessageException)
         {
@@ -123,18 +123,6 @@ internal sealed class ComparedRecordReader(LogState log, KeyHash hash)
         {
             UInt128? key = record.Key.IsNull ? null : hash.Of(record.Key.Span);
             found.Add(Classify(record.Offset.Value, key, isTombstone: record.Value.IsNull));
-        }
-
-        return found;
-    }
-
-    private List<ComparedRecord> ReadLegacyKeys(ReadOnlySpan<byte> batch)
-    {
-        List<ComparedRecord> found = [];
-        foreach (var record in LegacyMessages.Read(batch, log.Settings.DecompressedBytesMax))
-        {
-            UInt128? key = record.Key is null ? null : hash.Of(record.Key);
-            found.Add(Classify(record.Offset.Value, key, isTombstone: record.Value is null));
         }
 
         return found;

@@ -1,13 +1,15 @@
 using Ottla.Protocol.Codecs;
+using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 
 namespace Ottla.Protocol.Batches;
 
-/// <summary>A batch of magic 2 opened for reading: its records, decompressed if need be.</summary>
+/// <summary>A batch opened for reading: its records, decompressed if need be.</summary>
 /// <remarks>
 /// Uncompressed records are read in place. Compressed records are decompressed into a pooled buffer, so they are valid
 /// only until <see cref="Dispose"/>. Use this type to read keys and values, as coordinators, clients and tools do.
-/// <see cref="BatchValidator"/> is cheaper if the batch only needs validation.
+/// <see cref="BatchValidator"/> is cheaper if the batch only needs validation. A message of magic 0 or 1 is
+/// converted when it is opened, so <see cref="Header"/> and <see cref="Encoded"/> always have magic 2.
 /// </remarks>
 public ref struct BatchRecords
 {
@@ -16,13 +18,13 @@ public ref struct BatchRecords
     /// </summary>
     public const int DecompressedBytesMaxDefault = 64 << 20;
 
-    private PooledBytes? _decompressed;
+    private IDisposable? _buffer;
 
-    private BatchRecords(scoped in BatchHeader header, ReadOnlySpan<byte> encoded, PooledBytes? decompressed)
+    private BatchRecords(scoped in BatchHeader header, ReadOnlySpan<byte> encoded, IDisposable? buffer)
     {
         Header = header;
         Encoded = encoded;
-        _decompressed = decompressed;
+        _buffer = buffer;
     }
 
     public BatchHeader Header { get; }
@@ -34,20 +36,18 @@ public ref struct BatchRecords
 
     /// <summary>Opens a complete batch.</summary>
     /// <exception cref="MalformedMessageException">
-    /// The batch is incomplete, has magic 0 or 1, uses an unknown or unavailable codec, has invalid compressed data or
-    /// exceeds the size limit.
+    /// The batch is incomplete, uses an unknown or unavailable codec, has invalid compressed data or exceeds the size
+    /// limit.
     /// </exception>
     public static BatchRecords Open(ReadOnlySpan<byte> batch, int decompressedBytesMax = DecompressedBytesMaxDefault)
     {
-        if (
-            !BatchHeader.TryRead(batch, out var header)
-            || header.SizeInBytes > batch.Length
-            || header.Magic != BatchHeader.MagicLatest
-        )
-            throw new MalformedMessageException("These bytes are not a whole record batch of magic 2.");
+        if (!BatchHeader.TryRead(batch, out var header) || header.SizeInBytes > batch.Length)
+            throw new MalformedMessageException("These bytes are not a whole record batch.");
+        if (header.Magic != BatchHeader.MagicLatest)
+            return OpenLegacy(header, batch[..header.SizeInBytes], decompressedBytesMax);
         var records = batch[BatchHeader.Size..header.SizeInBytes];
         if (!header.IsCompressed)
-            return new BatchRecords(header, records, decompressed: null);
+            return new BatchRecords(header, records, buffer: null);
 
         var decompressed = new PooledBytes(records.Length);
         var outcome = Codec.Decompress(header.Compression, records, decompressed, decompressedBytesMax);
@@ -62,8 +62,8 @@ public ref struct BatchRecords
 
     public void Dispose()
     {
-        _decompressed?.Dispose();
-        _decompressed = null;
+        _buffer?.Dispose();
+        _buffer = null;
     }
 
     /// <summary>
@@ -99,6 +99,15 @@ public ref struct BatchRecords
         {
             return true;
         }
+    }
+
+    private static BatchRecords OpenLegacy(scoped in BatchHeader header, ReadOnlySpan<byte> message, int bytesMax)
+    {
+        var builder = LegacyDecoder.Decode(header, message, bytesMax);
+        var batch = builder.Build().Span;
+        var hasHeader = BatchHeader.TryRead(batch, out var converted);
+        Invariant.That(hasHeader);
+        return new BatchRecords(converted.WithCodecAndEndOf(header), batch[BatchHeader.Size..], builder);
     }
 
     internal static string DescribeFailure(in BatchHeader header, CodecOutcome outcome, int bytesMax) =>

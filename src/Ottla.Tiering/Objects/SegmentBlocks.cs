@@ -49,10 +49,12 @@ internal static class SegmentBlocks
         );
         // The verifier moves this cursor to the next batch in each iteration.
         var batch = verifier.Batch;
+        var nextOffset = segment.BaseOffset;
         while (verifier.NextUntilDamage())
         {
             cancellation.ThrowIfCancellationRequested();
-            var offset = batch.Header.BaseOffset.Value;
+            var offset = batch.Header.HidesFirstOffset ? nextOffset : batch.Header.BaseOffset.Value;
+            nextOffset = batch.Header.NextOffset.Value;
             var startsNewBlock =
                 blocks.Count == 0 || (long)blocks[^1].Length + batch.Bytes.Length > BlockRange.TargetBytes;
             if (startsNewBlock)

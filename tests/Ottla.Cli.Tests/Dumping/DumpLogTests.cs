@@ -18,6 +18,18 @@ public sealed class DumpLogTests
     public DumpLogTests() => _files.CreateDirectory("/data/t-0");
 
     [Fact]
+    public async Task The_records_of_a_compressed_message_of_format_1_are_printed_with_their_checksums()
+    {
+        var inner = LegacyBatches.Plain(0, "k", "v");
+        _files.Replace(Segment, LegacyBatches.Wrap(10, inner));
+        var crc = BatchHeader.ComputeCrc(inner);
+        Assert.Equal(
+            $"| offset: 10 CreateTime: 5 keySize: 1 valueSize: 1 isValid: true crc: {crc} key: k payload: v",
+            (await Dump("--print-data-log")).Lines[^1]
+        );
+    }
+
+    [Fact]
     public async Task A_segment_is_printed_batch_by_batch_and_its_records_on_demand()
     {
         var batch = Batch(

@@ -21,6 +21,19 @@ public sealed class FetchedRecordsTests
     }
 
     [Fact]
+    public void A_fetch_inside_a_compressed_message_of_format_1_returns_the_records_from_its_offset_on()
+    {
+        byte[] bytes =
+        [
+            .. LegacyBatches.Gzip(12, ("k", "a"), ("k", "b"), ("k", "c")),
+            .. LegacyBatches.Plain(13, "k", "d"),
+        ];
+        var fetched = new FetchedRecords(Partition, new Offset(11), bytes, null, true, new());
+        Assert.Equal(["11 b", "12 c", "13 d"], All(fetched));
+        Assert.Equal(14, fetched.NextOffset.Value);
+    }
+
+    [Fact]
     public void A_partial_batch_is_left_for_the_next_fetch()
     {
         var whole = Batch(0, CompressionType.None, "a");

@@ -366,7 +366,7 @@ public sealed class CompactionTests
         _fixture.Hosted.HighWatermark = log.LogEndOffset;
         Assert.Equal(1, _fixture.Clean());
         Assert.Equal(
-            [(2L, 2, CompressionType.Gzip), (4, 2, CompressionType.None), (5, 1, CompressionType.None)],
+            [(1L, 2, CompressionType.Gzip), (4, 2, CompressionType.None), (5, 1, CompressionType.None)],
             _fixture.Headers().Select(h => (h.BaseOffset.Value, (int)h.Magic, h.Compression))
         );
         var batches = CompactionFixture.BatchesOf(log, 1 << 20);

@@ -34,6 +34,46 @@ public sealed class LegacyMessagesTests
     }
 
     [Fact]
+    public void Gaps_that_compaction_has_left_in_a_compressed_message_are_kept()
+    {
+        var message = LegacyBatches.Wrap(107, LegacyBatches.Plain(2, "a", null), LegacyBatches.Plain(7, "b", "1"));
+        Assert.Equal([102, 107], LegacyMessages.Read(message).Select(record => record.Offset.Value));
+    }
+
+    [Theory]
+    [InlineData(5, 1, 1)]
+    [InlineData(5, 1, 0)]
+    [InlineData(5, -1, 0)]
+    [InlineData(5, 0, 6)]
+    [InlineData(long.MaxValue, 0, int.MaxValue)]
+    public void Impossible_inner_offsets_are_rejected(long outer, long first, long last)
+    {
+        var message = LegacyBatches.Wrap(
+            outer,
+            LegacyBatches.Plain(first, "a", "1"),
+            LegacyBatches.Plain(last, "b", "1")
+        );
+        Assert.Throws<MalformedMessageException>(() => LegacyMessages.Read(message));
+    }
+
+    [Fact]
+    public void An_inner_message_with_a_wrong_checksum_is_rejected()
+    {
+        var inner = LegacyBatches.Plain(0, "a", "1");
+        inner[^1] ^= 1;
+        var error = Assert.Throws<MalformedMessageException>(() => LegacyMessages.Read(LegacyBatches.Wrap(0, inner)));
+        Assert.Contains("invalid checksum", error.Message);
+    }
+
+    [Fact]
+    public void Decompression_stops_at_the_limit()
+    {
+        var message = LegacyBatches.Gzip(0, ("a", new string('x', 100_000)));
+        var error = Assert.Throws<MalformedMessageException>(() => LegacyMessages.Read(message, 50_000));
+        Assert.Contains("more than 50000 bytes", error.Message);
+    }
+
+    [Fact]
     public void A_corrupted_message_either_decodes_or_is_rejected_as_malformed()
     {
         foreach (var golden in LegacyNames.Select(row => GoldenCase.Named(row.Data)))

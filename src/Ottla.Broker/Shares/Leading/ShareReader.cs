@@ -187,10 +187,15 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     )
     {
         _batchOffsets.Clear();
+        var nextOffset = from;
         foreach (ref readonly var header in CollectionsMarshal.AsSpan(_headerListing.Headers))
-            _batchOffsets.Add(
-                new BatchOffsets(header.BaseOffset.Value, header.LastOffset.Value, IsAborted(header, aborted))
-            );
+        {
+            // The offsets before a compressed message of magic 0 or 1 are not a hole, because it may contain them.
+            var first = header.HidesFirstOffset ? nextOffset : header.BaseOffset.Value;
+            _batchOffsets.Add(new BatchOffsets(first, header.LastOffset.Value, IsAborted(header, aborted)));
+            nextOffset = header.NextOffset.Value;
+        }
+
         var ranges = records.Acquire(
             request,
             from,
