@@ -1,6 +1,5 @@
 using Ottla.Log.Importing;
 using Ottla.Log.Producers;
-using Ottla.Runtime.Capacity;
 
 namespace Ottla.Log.State;
 
