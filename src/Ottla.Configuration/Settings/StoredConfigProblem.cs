@@ -25,6 +25,9 @@ internal sealed record StoredConfigProblem(StoredConfigProblemKind Kind, string 
     /// <summary>The value that applies instead. Null if none does, or if it is a default that is not known.</summary>
     public string? AppliedValue { get; init; }
 
+    /// <summary>The allowed value that applies instead of one that is out of range; otherwise empty.</summary>
+    public string NearestValue => Kind == StoredConfigProblemKind.Adjusted ? AppliedValue ?? "" : "";
+
     /// <summary>The config or configs to set instead, if there are any.</summary>
     public string? Replacement { get; init; }
 

@@ -64,7 +64,8 @@ internal static class FieldParser
                 problems.Add(
                     Diagnostics.Syntax,
                     token,
-                    $"'{token.Text}' says nothing about a field; expected '= DEFAULT', 'tag N', 'ignorable' or 'streamed'"
+                    $"'{token.Text}' says nothing about a field; "
+                        + "expected '= DEFAULT', 'tag N', 'ignorable' or 'streamed'"
                 );
             else if (tokens.Next("a tag's number") is { } number)
             {

@@ -84,7 +84,7 @@ internal sealed class CapacityRules(MigrationFacts facts, MigrationReport report
         {
             Effect =
                 kind == StateKind.ProducerIds
-                    ? "The node loads them all, but refuses new producers once it reaches its limit."
+                    ? "The node loads them all, and accepts new producers up to a quarter of the limit."
                     : "The node loads them all, but refuses new ones at the limit.",
             Remedy = remedy,
         };

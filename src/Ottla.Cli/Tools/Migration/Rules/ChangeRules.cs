@@ -113,18 +113,29 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
             where !IsReportedElsewhere(config.Name)
             let problem = StoredConfigReview.Review(config.Type, config.Name, config.Value, broker)
             where problem is not null
-            group (config.Resource, problem.Explanation) by (config.Type, config.Name);
-        foreach (var problem in problems.OrderBy(problem => problem.Key))
+            group (config.Resource, Problem: problem) by (config.Type, config.Name);
+        foreach (var sameConfig in problems.OrderBy(sameConfig => sameConfig.Key))
         {
-            var (type, name) = problem.Key;
-            var variants = problem
+            var (type, name) = sameConfig.Key;
+            var variants = sameConfig
                 .OrderBy(entry => entry.Resource, StringComparer.Ordinal)
-                .GroupBy(entry => entry.Explanation, entry => entry.Resource)
-                .Select(same => new UnappliedConfig(type, name, same.Key, [.. same], same.Count()));
-            report.Add(
-                FindingKind.Change,
-                StoredConfigRules.Describe(facts.Commands, [.. variants.Take(DetailLinesMax)])
-            );
+                .GroupBy(entry => entry.Problem, entry => entry.Resource)
+                .Select(same => new UnappliedConfig(
+                    type,
+                    name,
+                    same.Key.Explanation,
+                    same.Key.NearestValue,
+                    [.. same],
+                    same.Count()
+                ));
+            var finding = StoredConfigRules.Describe(facts.Commands, [.. variants.Take(DetailLinesMax)]);
+            var isOutOfRange = sameConfig.Any(entry => entry.Problem.Kind == StoredConfigProblemKind.Adjusted);
+            if (isOutOfRange && type == ConfigResourceType.Topic)
+                finding = finding with
+                {
+                    Effect = "Kafka 4 may not start with this value, which matters for the way back.",
+                };
+            report.Add(FindingKind.Change, finding);
         }
     }
 

@@ -52,7 +52,10 @@ internal static class MigrationRules
             new Finding(Severity.Warning, rule, summary)
             {
                 Subjects = [.. topics.Select(Subject.Topic)],
-                Effect = "Ottla serves them unchanged, as Kafka 4 does.",
+                Effect = Phrases.Join(
+                    "Ottla and the Java consumer read them.",
+                    "They are served unchanged, as by Kafka 4, so a client that knows only format 2 cannot read them."
+                ),
                 Details = [method],
             }
         );

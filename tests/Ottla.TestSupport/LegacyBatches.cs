@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Text;
 
-namespace Ottla.Log.Tests.Compaction;
+namespace Ottla.TestSupport;
 
 /// <summary>Messages of magic 1.</summary>
 internal static class LegacyBatches
@@ -12,14 +12,19 @@ internal static class LegacyBatches
     public static byte[] Plain(long offset, string key, string? value) =>
         Message(offset, 5, 0, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value));
 
+    public static byte[] Binary(long offset, byte[] key, byte[] value) => Message(offset, 5, 0, key, value);
+
     /// <summary>Builds a compressed wrapper message, whose offset is that of its last inner message.</summary>
-    public static byte[] Gzip(long lastOffset, params (string Key, string? Value)[] records)
+    public static byte[] Gzip(long lastOffset, params (string Key, string? Value)[] records) =>
+        Wrap(lastOffset, [.. records.Select((record, index) => Plain(index, record.Key, record.Value))]);
+
+    public static byte[] Wrap(long lastOffset, params byte[][] messages)
     {
         var inner = new MemoryStream();
         using (var gzip = new GZipStream(inner, CompressionLevel.Optimal))
         {
-            for (var i = 0; i < records.Length; i++)
-                gzip.Write(Plain(i, records[i].Key, records[i].Value));
+            foreach (var message in messages)
+                gzip.Write(message);
         }
 
         return Message(lastOffset, 5, GzipCodec, null, inner.ToArray());
