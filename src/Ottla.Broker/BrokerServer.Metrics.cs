@@ -29,7 +29,13 @@ public sealed partial class BrokerServer
 
         // On a controller-only node, _broker is null.
         sources.Add(
-            new ProcessMetrics(_host.Transport, _host.Time, _host.OpenFilesMax, _broker is null ? null : BrokerState)
+            new ProcessMetrics(
+                _host.Transport,
+                _host.Time,
+                _host.OpenFilesMax,
+                ClusterId,
+                _broker is null ? null : BrokerState
+            )
         );
         sources.Add(new LimitMetrics(_directories.Limits));
         sources.Add(new HealthMetrics(_clusterMember.Health));
@@ -49,6 +55,19 @@ public sealed partial class BrokerServer
                 _host.Time
             )
         );
+        if (_quorumConfig is { Meter: { } quorumMeter, Traffic: { } quorumTraffic })
+        {
+            sources.Add(
+                new QuorumActivityMetrics(
+                    quorumMeter,
+                    quorumTraffic,
+                    _controller.DamageReporter,
+                    _settings.Node.IsController,
+                    _host.Time
+                )
+            );
+        }
+
         if (_settings.Node.IsController)
         {
             var controllerMetrics = new ControllerMetrics(

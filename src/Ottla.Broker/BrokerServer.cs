@@ -88,6 +88,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         var node = settings.Node;
         _quorumConfig = QuorumMemberConfig.Of(
             settings,
+            host,
             security.ToControllers,
             ClusterId,
             directories.MetadataDirectoryId

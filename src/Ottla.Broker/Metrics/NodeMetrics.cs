@@ -40,20 +40,7 @@ public sealed class NodeMetrics
 
         bool IsRequested(Metric metric) => names is null || names.Contains(metric.Name);
 
-        async Task WriteRequested()
-        {
-            using var text = new PrometheusTextWriter();
-            foreach (var metric in All.Where(IsRequested))
-            {
-                text.Write(metric);
-                if (text.Written.Length < PrometheusTextWriter.FlushBytes)
-                    continue;
-                await to.WriteAsync(text.Written, cancellation).ConfigureAwait(false);
-                text.Clear();
-            }
-
-            await to.WriteAsync(text.Written, cancellation).ConfigureAwait(false);
-        }
+        Task WriteRequested() => PrometheusTextWriter.WriteAll(All.Where(IsRequested), to, cancellation);
     }
 
     /// <summary>Refreshes all sources, and then runs the reader.</summary>

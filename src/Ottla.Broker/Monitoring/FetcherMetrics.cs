@@ -1,5 +1,6 @@
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Replication.Following;
+using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Monitoring;
 
@@ -11,13 +12,20 @@ internal sealed class FetcherMetrics : IMetricSource
     private const string ClientIdLabel = "clientId";
 
     private readonly ReplicaFetchers _fetchers;
+    private readonly TimeProvider _time;
     private FetcherSnapshot[] _snapshots = [];
+
+    /// <summary>The request rate of each fetcher, by its name.</summary>
+    private Dictionary<string, MovingRate> _requestRates = [];
+    private double _minRequestRate;
+    private TimeSpan _refreshedAt;
 
     /// <param name="fetchers">This broker's replica fetchers.</param>
     /// <param name="partitionsMax">The maximum number of partitions with their own series.</param>
-    public FetcherMetrics(ReplicaFetchers fetchers, int partitionsMax)
+    /// <param name="time">The clock.</param>
+    public FetcherMetrics(ReplicaFetchers fetchers, int partitionsMax, TimeProvider time)
     {
-        _fetchers = fetchers;
+        (_fetchers, _time) = (fetchers, time);
         // Kafka reports the totals of all replica fetchers under this client ID.
         var allFetchers = new Label(ClientIdLabel, "Replica");
         Metrics =
@@ -32,6 +40,11 @@ internal sealed class FetcherMetrics : IMetricSource
                 "Number of partitions that this broker fails to fetch from their leaders. The broker "
                     + "log has the cause.",
                 samples => samples.Add(CountFailedPartitions(), allFetchers)
+            ),
+            Metric.Gauge(
+                "kafka_server_replicafetchermanager_minfetchrate",
+                "Requests per second of the slowest replica fetcher; 0 if there is none.",
+                samples => samples.Add(_minRequestRate, allFetchers)
             ),
             CounterPerFetcher(
                 "requests",
@@ -54,7 +67,22 @@ internal sealed class FetcherMetrics : IMetricSource
     public ValueTask Refresh(CancellationToken cancellation)
     {
         _snapshots = _fetchers.GetSnapshots();
+        UpdateRequestRates();
         return ValueTask.CompletedTask;
+    }
+
+    private void UpdateRequestRates()
+    {
+        var now = ProcessUsage.Age(_time);
+        var rates = new Dictionary<string, MovingRate>();
+        foreach (var name in _snapshots.Select(fetcher => fetcher.Name))
+            rates[name] = _requestRates.GetValueOrDefault(name) ?? new(TimeSpan.FromMinutes(1), zeroAt: _refreshedAt);
+
+        _minRequestRate = _snapshots
+            .Select(fetcher => rates[fetcher.Name].Read(fetcher.Requests, now))
+            .DefaultIfEmpty()
+            .Min();
+        (_requestRates, _refreshedAt) = (rates, now);
     }
 
     private long MaxLag()

@@ -46,6 +46,11 @@ internal sealed class NetworkMetrics(IEnumerable<Listener> listeners, RequestMem
             Metric.Counter(SocketPrefix + "outgoing_byte_total", "Response bytes sent, including records.", samples =>
                 AddPerListener(samples, static listener => listener.Traffic.BytesOut)
             ),
+            Metric.Counter(
+                "kafka_network_acceptor_acceptorblockedpercent_count",
+                "Time that a listener accepted no connections because of max.connection.creation.rate, in nanoseconds.",
+                samples => AddPerListener(samples, static listener => listener.AcceptDelay.TotalNanoseconds)
+            ),
             ThrottledConnectionsGauge("produce", QuotaKind.Produce, "producer_byte_rate"),
             ThrottledConnectionsGauge("fetch", QuotaKind.Fetch, "consumer_byte_rate"),
             ThrottledConnectionsGauge("request", QuotaKind.RequestTime, "request_percentage"),

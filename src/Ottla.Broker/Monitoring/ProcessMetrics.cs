@@ -1,4 +1,5 @@
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Network.Connections;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
 
@@ -31,8 +32,9 @@ internal sealed class ProcessMetrics : IMetricSource
     /// <param name="transport">Reports the busy time of the network thread.</param>
     /// <param name="time">The clock.</param>
     /// <param name="openFilesMax">Files and sockets that the process may have open.</param>
+    /// <param name="clusterId">The ID of the node's cluster.</param>
     /// <param name="state">Returns the broker state, numbered as in Kafka. Null on a dedicated controller.</param>
-    public ProcessMetrics(ITransport transport, TimeProvider time, int openFilesMax, Func<int>? state)
+    public ProcessMetrics(ITransport transport, TimeProvider time, int openFilesMax, string clusterId, Func<int>? state)
     {
         (_transport, _time) = (transport, time);
         var age = ProcessUsage.Age(time);
@@ -40,7 +42,8 @@ internal sealed class ProcessMetrics : IMetricSource
         // Until a scrape has measured an interval, the idle ratio covers the whole life of the process.
         if (transport.Busy is { } busySinceStart)
             _idleRatio = Math.Clamp(1 - busySinceStart / age, 0, 1);
-        _lastScrape = (transport.Busy ?? TimeSpan.Zero, time.GetTimestamp());
+        var createdAt = time.GetTimestamp();
+        _lastScrape = (transport.Busy ?? TimeSpan.Zero, createdAt);
         Metrics =
         [
             Metric.Counter(
@@ -69,6 +72,14 @@ internal sealed class ProcessMetrics : IMetricSource
                 "Start time of the node, in ms since the Unix epoch.",
                 () => startTimeMs
             ),
+            Metric.Gauge(
+                "kafka_server_app_info_version_info",
+                "Always 1. The label holds the version of Ottla.",
+                static samples => samples.Add(1, new Label("version", Software.Version))
+            ),
+            Metric.Gauge(ServerPrefix + "clusterid_info", "Always 1. The label holds the cluster ID.", samples =>
+                samples.Add(1, new Label("clusterId", clusterId))
+            ),
             Metric.Gauge("process_max_fds", "Limit on open file descriptors (files and sockets).", () => openFilesMax),
             Metric.Gauge(
                 "kafka_network_socketserver_networkprocessoravgidlepercent",
@@ -79,6 +90,15 @@ internal sealed class ProcessMetrics : IMetricSource
                 "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
                 "Fraction of time (0 to 1) that the network thread, which also handles requests, was idle since the last scrape.",
                 AddIdleRatio
+            ),
+            Metric.Counter(
+                "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count",
+                "Time that the network thread, which also handles requests, was idle, in nanoseconds.",
+                samples =>
+                {
+                    if (transport.Busy is { } busy)
+                        samples.Add((age + time.GetElapsedTime(createdAt) - busy).TotalNanoseconds);
+                }
             ),
             .. _ioCounterNames.Select(IoCounterGauge),
         ];

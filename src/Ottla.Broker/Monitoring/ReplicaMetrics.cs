@@ -73,8 +73,10 @@ internal sealed class ReplicaMetrics : IMetricSource
             Metric.Gauge(Prefix + "produceridcount", "Number of producer IDs tracked by this broker's logs.", () =>
                 _counts.Producers
             ),
-            Metric.Counter(Prefix + "isrshrinks_total", "ISR shrinks in partitions that this broker leads.", () =>
-                isrChanges.Shrinks
+            Metric.Counter(
+                Prefix + "isrshrinks_total",
+                "Removals of a running replica from the ISR of a partition that this broker leads.",
+                () => isrChanges.Shrinks
             ),
             Metric.Counter(Prefix + "isrexpands_total", "ISR expansions in partitions that this broker leads.", () =>
                 isrChanges.Expands

@@ -65,6 +65,26 @@ internal sealed class RequestMetrics : IMetricSource
                 static statistics => (null, statistics.ThrottleTimes)
             ),
             SummaryPerApi(
+                "requestqueuetimems",
+                "Time that a request waited for earlier Produce requests of its connection to be committed, in ms.",
+                static statistics => (null, statistics.RequestQueueTimes)
+            ),
+            SummaryPerApi(
+                "responsequeuetimems",
+                "Time that a response which needs no commit waited for earlier responses of its connection, in ms.",
+                static statistics => (null, statistics.ResponseQueueTimes)
+            ),
+            Metric.Gauge(
+                "kafka_network_requestchannel_requestqueuesize",
+                "Number of connections whose next request waits for earlier Produce requests to be committed.",
+                () => meter.QueuedCount(ConnectionQueue.Requests)
+            ),
+            Metric.Gauge(
+                "kafka_network_requestchannel_responsequeuesize",
+                "Number of responses that need no commit and wait for earlier responses of their connection.",
+                () => meter.QueuedCount(ConnectionQueue.Responses)
+            ),
+            SummaryPerApi(
                 "responsesendtimems",
                 "Time spent sending a response to the client, in ms.",
                 static statistics => (null, statistics.SendTimes)

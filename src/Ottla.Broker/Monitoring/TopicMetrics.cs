@@ -67,6 +67,16 @@ internal sealed class TopicMetrics : IMetricSource
                 "Bytes of batches rejected for exceeding the topic's size limit.",
                 static counts => counts.BytesRejected
             ),
+            BrokerCounter(
+                "producemessageconversions",
+                "Produced records converted to another message format. It stays 0, because old formats are refused.",
+                static _ => 0
+            ),
+            BrokerCounter(
+                "fetchmessageconversions",
+                "Fetched records converted to another message format. It stays 0, because they are sent as stored.",
+                static _ => 0
+            ),
             BrokerCounter("invalidmessagecrcrecords", "Batches rejected as corrupt.", static counts =>
                 counts.CorruptBatches
             ),

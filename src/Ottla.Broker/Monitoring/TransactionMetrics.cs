@@ -33,6 +33,8 @@ internal sealed class TransactionMetrics : IMetricSource
                 "Number of transactions whose markers are written but whose completion is not yet in the transaction log.",
                 () => coordinator.PendingCompletionRetries
             ),
+            LoadTime("avg", "Average", coordinator, Enumerable.Average),
+            LoadTime("max", "Longest", coordinator, static times => times.Max()),
             Metric.Counter(
                 VerificationPrefix + "verificationfailurerate_count",
                 "Failed verifications that a partition is part of a transaction.",
@@ -51,4 +53,20 @@ internal sealed class TransactionMetrics : IMetricSource
         ];
 
     public IReadOnlyList<Metric> Metrics { get; }
+
+    private static Metric LoadTime(
+        string name,
+        string adjective,
+        TransactionCoordinator coordinator,
+        Func<IEnumerable<long>, double> aggregate
+    ) =>
+        Metric.Gauge(
+            $"kafka_server_transaction_coordinator_metrics_partition_load_time_{name}",
+            $"{adjective} load time of the __transaction_state partitions that this node coordinates, in ms.",
+            samples =>
+            {
+                if (coordinator.LoadTimesMs.ToList() is { Count: > 0 } times)
+                    samples.Add(aggregate(times));
+            }
+        );
 }

@@ -291,7 +291,8 @@ internal sealed class Connection
     private async ValueTask WaitForPipeline(FrameReader frames)
     {
         var isProduce = await frames.PeekApiKey().ConfigureAwait(false) == ApiKey.Produce;
-        await (isProduce ? _pipeline.WaitForCapacity() : _pipeline.Drained).ConfigureAwait(false);
+        var turn = isProduce ? _pipeline.WaitForCapacity() : _pipeline.Drained;
+        await _context.WaitInQueue(ConnectionQueue.Requests, turn).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -63,6 +63,7 @@ internal sealed partial class Listener : IDisposable
     private long _acceptedCount;
     private int _delayedCloses;
     private long _idleClosedCount;
+    private long _acceptDelayMs;
 
     public Listener(
         IServerSocket socket,
@@ -142,6 +143,9 @@ internal sealed partial class Listener : IDisposable
 
     /// <summary>The number of connections closed for being idle.</summary>
     public long IdleClosedCount => Volatile.Read(ref _idleClosedCount);
+
+    /// <summary>How long accepting has been paused for the connection rate limits since startup.</summary>
+    public TimeSpan AcceptDelay => TimeSpan.FromMilliseconds(Volatile.Read(ref _acceptDelayMs));
 
     public void StartAccepting()
     {
@@ -224,7 +228,11 @@ internal sealed partial class Listener : IDisposable
         if (refusal is null)
         {
             if (delayMs > 0)
+            {
                 await Delay(delayMs).ConfigureAwait(false);
+                Interlocked.Add(ref _acceptDelayMs, delayMs);
+            }
+
             StartConnection(stream);
             return;
         }

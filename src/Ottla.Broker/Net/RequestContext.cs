@@ -161,6 +161,10 @@ internal sealed class RequestContext : IDisposable
         FrameReader?.Release();
     }
 
+    /// <summary>Waits behind the connection's earlier Produce requests, and times that wait if there is one.</summary>
+    public ValueTask WaitInQueue(ConnectionQueue queue, Task turn) =>
+        turn.IsCompleted || Timer is null ? new ValueTask(turn) : Timer.TimeQueueWait(queue, turn);
+
     /// <summary>Returns whether the operation is allowed, and records a denial.</summary>
     public bool Authorize(Operation operation, ResourceType type, string name = AclRule.ClusterName)
     {

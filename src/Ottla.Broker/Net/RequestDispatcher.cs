@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
+using Ottla.Broker.Metrics.Recording;
 using Ottla.Configuration.Definitions;
 using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Messages;
@@ -174,7 +175,7 @@ internal sealed partial class RequestDispatcher(
             // This is a Produce request with nothing to commit, behind others that still await their commit. Its
             // response does not refer to the frame, so the frame is freed before the wait.
             context.ReleaseFrame();
-            await pipeline.Drained.ConfigureAwait(false);
+            await context.WaitInQueue(ConnectionQueue.Responses, pipeline.Drained).ConfigureAwait(false);
         }
 
         if (result.Response is not null)

@@ -242,8 +242,6 @@ internal sealed class Partition : IRangeOwner
         if (awaitsLogComparison)
             _awaitsLogComparison = true;
         var leads = IsElectedIn(registration) && !awaitsLogComparison;
-        if (leads && _registration is { } before)
-            _context.IsrChangeCounters.RecordChange(before.Isr.Length, registration.Isr.Length);
         var losesLeadership = IsLeader && !leads;
         if (!TrySetRegistration(registration, hosted, awaitsLogComparison, out var proposal))
         {

@@ -217,6 +217,7 @@ internal sealed class NodeDirectories : IDisposable
                     Local = quorumMember.Local,
                     Quorum = quorumMember.Settings,
                     Peers = quorumMember.Peers,
+                    Meter = quorumMember.Meter,
                     LeaderChanged = leaderChanged,
                     Random = host.Random,
                     Fault = host.Fault,

@@ -173,6 +173,9 @@ internal sealed class ShardHost<TShard>
 
     public LeaderEpoch Epoch => _epoch;
 
+    /// <inheritdoc cref="ShardLoader.LoadTimeMs"/>
+    public long? LoadTimeMs => _loader.LoadTimeMs;
+
     private bool HasQueuedWork => _queuedSteps.Count > 0 || _followUpSteps.Count > 0 || _partsAwaitingAppend.Count > 0;
 
     /// <summary>The Unix time, for timestamps in records.</summary>

@@ -36,6 +36,10 @@ internal sealed class ShardLoader(
     /// <summary>The offset of the next read; <see cref="Offset.None"/> for the start of the log.</summary>
     private Offset _nextOffset;
     private long _startedMs;
+    private long _loadTimeMs = -1;
+
+    /// <summary>How long the last complete load took, or null before the first. Any thread.</summary>
+    public long? LoadTimeMs => Volatile.Read(ref _loadTimeMs) is >= 0 and var ms ? ms : null;
     private bool _hasLoggedPause;
 
     public LoadStatus Status { get; private set; }
@@ -67,8 +71,9 @@ internal sealed class ShardLoader(
     {
         Invariant.That(Status == LoadStatus.Complete);
         _hasLoggedPause = false;
+        Volatile.Write(ref _loadTimeMs, clockMs - _startedMs);
         if (RecordsRead > 0)
-            ShardMessages.Loaded(logger, options.Topic, partition, shard.Summary, RecordsRead, clockMs - _startedMs);
+            ShardMessages.Loaded(logger, options.Topic, partition, shard.Summary, RecordsRead, _loadTimeMs);
         // Loading leaves much garbage, so a large load triggers a garbage collection.
         options.GcTrigger?.Add(RecordsRead);
     }

@@ -75,6 +75,9 @@ internal sealed class TransactionCoordinator(
     /// </summary>
     public int PendingCompletionRetries => Volatile.Read(ref _pendingCompletionRetries);
 
+    /// <summary>How long it took to load each partition that this node now coordinates.</summary>
+    internal IEnumerable<long> LoadTimesMs => _shardHosts.Values.Select(host => host.LoadTimeMs).OfType<long>();
+
     /// <summary>The shards in partition order, which keeps simulations deterministic.</summary>
     private IEnumerable<ShardHost<TransactionShard>> OrderedShardHosts =>
         _shardHosts.OrderBy(static s => s.Key).Select(static s => s.Value);

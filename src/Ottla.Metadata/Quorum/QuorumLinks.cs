@@ -26,6 +26,9 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
     private readonly Dictionary<(NodeAddress Address, bool IsForFetches), NodeLink> _links = [];
     private bool _isDisposed;
 
+    /// <summary>Counts the traffic of all links. Null if the node exposes no metrics.</summary>
+    internal ILinkTraffic? Traffic { get; init; }
+
     /// <summary>
     /// Sends a request of the Raft state machine to a peer, and returns the response or the reason for the failure.
     /// `RequestsOut.ToWire` builds the Kafka request for the negotiated version, and `AnswersIn.From` converts the
@@ -129,6 +132,7 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
                     RequestTimeoutMs = settings.RequestTimeoutMs,
                     ReconnectBackoffMs = settings.RetryBackoffMs,
                     ReconnectBackoffMaxMs = Math.Max(settings.RetryBackoffMs, settings.ElectionTimeoutMs / 5),
+                    Traffic = Traffic,
                 },
                 platform
             );

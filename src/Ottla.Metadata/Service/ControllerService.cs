@@ -249,7 +249,7 @@ public sealed class ControllerService
         where TResponse : class
     {
         var completion = NewCompletion<TResponse>();
-        _loop.Post(() =>
+        PostEvent(() =>
         {
             _metadata.Decide(decide, asker, completion);
             OnDecisionMade();
@@ -528,8 +528,10 @@ public sealed class ControllerService
     private ITimer CreateTickTimer(long dueMs)
     {
         var wait = TimeSpan.FromMilliseconds(Math.Max(1, dueMs - _metadata.ElapsedMs));
-        return _options.Context.Time.CreateTimer(_ => _loop.Post(Tick), state: null, wait, Timeout.InfiniteTimeSpan);
+        return _options.Context.Time.CreateTimer(_ => PostEvent(Tick), state: null, wait, Timeout.InfiniteTimeSpan);
     }
+
+    private void PostEvent(Action handle) => _loop.Post(_options.Meter?.TimeEvent(handle) ?? handle);
 
     private void Tick()
     {

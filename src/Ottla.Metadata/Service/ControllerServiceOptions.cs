@@ -59,6 +59,9 @@ public sealed record ControllerServiceOptions
     /// </summary>
     public IQuorumPeers? Peers { get; init; }
 
+    /// <summary>Null if the node exposes no metrics.</summary>
+    internal QuorumMeter? Meter { get; init; }
+
     /// <summary>The voters that the properties file names.</summary>
     public static VoterSet VotersOf(NodeSettings node)
     {

@@ -16,6 +16,10 @@ internal sealed class MetadataDamageReporter(ILogger logger)
     private readonly List<(DamageEventKind Kind, string Text)> _latest = [];
 
     private Action<DamageEventKind, string>? _subscriber;
+    private int _foundCount;
+
+    /// <summary>How often damage was found since startup.</summary>
+    public int FoundCount => Volatile.Read(ref _foundCount);
 
     /// <summary>Records are missing, and the node must fetch them from the quorum's leader.</summary>
     public bool AwaitsRefetch { get; private set; }
@@ -33,6 +37,7 @@ internal sealed class MetadataDamageReporter(ILogger logger)
     public void ReportFound(string text, string consequence, bool awaitsRefetch = false)
     {
         AwaitsRefetch |= awaitsRefetch;
+        Interlocked.Increment(ref _foundCount);
         ServiceMessages.DamageFound(logger, text, consequence);
         Publish(DamageEventKind.Found, text);
     }

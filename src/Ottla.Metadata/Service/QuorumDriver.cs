@@ -100,6 +100,7 @@ internal sealed class QuorumDriver : IDisposable
         // Steps run one at a time, so one stalled step is enough for the timer to report the disk as saturated.
         StepTimer = new DiskActivity(options.Context.Time, stalledMax: 1);
         _startTimestamp = options.Context.Time.GetTimestamp();
+        UpdateMeter();
     }
 
     public QuorumNode Node { get; }
@@ -149,6 +150,7 @@ internal sealed class QuorumDriver : IDisposable
                 _metadata.Resign();
             foreach (var output in outputs)
                 Perform(output);
+            UpdateMeter();
         }
 
         _isCaughtUp = Node.IsCaughtUp;
@@ -237,6 +239,8 @@ internal sealed class QuorumDriver : IDisposable
 
     private static QuorumAnswer.Done NotLeaderResponse() => new(ErrorCode.NotLeaderOrFollower);
 
+    private void UpdateMeter() => _options.Meter?.Observe(Node.Role, _log.LogEndOffset, Node.HighWatermark);
+
     private void Perform(QuorumOutput output)
     {
         switch (output)
@@ -258,6 +262,7 @@ internal sealed class QuorumDriver : IDisposable
                 _metadata.OnTruncated();
                 break;
             case QuorumOutput.AppendFetched fetched:
+                _options.Meter?.RecordFetch(fetched.Batches.End.Value - _log.LogEndOffset.Value);
                 var error = _log.AppendAsFollower(fetched.Batches.Bytes);
                 Invariant.That(error is null && _log.LogEndOffset == fetched.Batches.End);
                 break;

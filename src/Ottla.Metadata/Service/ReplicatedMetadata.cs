@@ -366,6 +366,7 @@ internal sealed class ReplicatedMetadata
 #pragma warning restore CA1031
         {
             ServiceMessages.DecisionFailed(_options.Context.Logger, context, ServiceMessages.Summarize(fault));
+            _options.Meter?.RecordFailedEvent();
             CompleteWithError(completion, ErrorCode.UnknownServerError, ErrorCode.UnknownServerError.UsualMessage());
             return;
         }

@@ -50,6 +50,8 @@ internal sealed class TestCluster : IAsyncDisposable
                 DecorateConnection = (port, stream) =>
                     _controllerPorts.ContainsValue(port) ? stream : new CountingStream(this, id, stream),
                 BeforeFileCall = call => BeforeFileCall?.Invoke(id, call),
+                // As in the executable, a node with an HTTP listener times its requests and its quorum.
+                CollectsMetrics = configs.Any(config => config.Name == "ottla.http.listener"),
             };
             Format(id);
         }

@@ -9,6 +9,9 @@ internal enum MetricKind
 
     /// <summary>The quantiles of recent values, with the sum and count of all values.</summary>
     Summary,
+
+    /// <summary>The result of a user's rule that names no type.</summary>
+    Untyped,
 }
 
 /// <summary>A named metric, which can have many series, for example one per partition, group or API.</summary>

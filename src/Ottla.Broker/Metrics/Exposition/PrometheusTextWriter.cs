@@ -35,6 +35,21 @@ internal sealed class PrometheusTextWriter : ISamples, IDisposable
 
     public ReadOnlyMemory<byte> Written => _buffer.AsMemory(0, _length);
 
+    public static async Task WriteAll(IEnumerable<Metric> metrics, Stream to, CancellationToken cancellation)
+    {
+        using var text = new PrometheusTextWriter();
+        foreach (var metric in metrics)
+        {
+            text.Write(metric);
+            if (text.Written.Length < FlushBytes)
+                continue;
+            await to.WriteAsync(text.Written, cancellation).ConfigureAwait(false);
+            text.Clear();
+        }
+
+        await to.WriteAsync(text.Written, cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>
     /// Writes a metric. One without series is omitted, so that Prometheus does not store a name without data.
     /// </summary>
@@ -50,7 +65,8 @@ internal sealed class PrometheusTextWriter : ISamples, IDisposable
             {
                 MetricKind.Counter => "counter",
                 MetricKind.Gauge => "gauge",
-                _ => "summary",
+                MetricKind.Summary => "summary",
+                _ => "untyped",
             }
         );
         var headerEnd = _length;

@@ -29,16 +29,22 @@ internal sealed class RecentSummary(double unit)
     public Summary Read(Distribution cumulative, TimeProvider time)
     {
         var (sum, count) = (cumulative.Sum, cumulative.Count);
-        var hasNewValues = count > _nextBaseline.Count;
-        if (hasNewValues && HasWindowElapsed(time))
-            AdvanceBaselines(cumulative, time);
-
-        cumulative.Subtract(_baseline);
+        KeepRecent(cumulative, time);
         return new Summary(
             Array.ConvertAll(Summary.QuantileLevels, quantile => cumulative.Quantile(quantile.Share) / unit),
             sum / unit,
             count
         );
+    }
+
+    /// <summary>Reduces all values recorded so far to the recent ones.</summary>
+    public void KeepRecent(Distribution cumulative, TimeProvider time)
+    {
+        var hasNewValues = cumulative.Count > _nextBaseline.Count;
+        if (hasNewValues && HasWindowElapsed(time))
+            AdvanceBaselines(cumulative, time);
+
+        cumulative.Subtract(_baseline);
     }
 
     private bool HasWindowElapsed(TimeProvider time) =>

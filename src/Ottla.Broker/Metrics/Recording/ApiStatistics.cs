@@ -14,6 +14,8 @@ internal sealed class ApiStatistics
 
     private Histogram? _sends;
     private Histogram? _throttles;
+    private Histogram? _requestQueueTimes;
+    private Histogram? _responseQueueTimes;
     private WaitTimes? _waits;
 
     public long[] RequestCountsByVersion { get; } = new long[VersionsMax];
@@ -32,6 +34,18 @@ internal sealed class ApiStatistics
 
     /// <summary>The quota throttle times, or null before the first.</summary>
     public Histogram? ThrottleTimes => Volatile.Read(ref _throttles);
+
+    /// <summary>The times of requests that waited for their turn, or null before the first.</summary>
+    public Histogram? RequestQueueTimes => Volatile.Read(ref _requestQueueTimes);
+
+    /// <summary>The times of responses that waited for their turn, or null before the first.</summary>
+    public Histogram? ResponseQueueTimes => Volatile.Read(ref _responseQueueTimes);
+
+    public void RecordRequestQueue(long time) =>
+        LazyInitializer.EnsureInitialized(ref _requestQueueTimes, static () => new Histogram()).Record(time);
+
+    public void RecordResponseQueue(long time) =>
+        LazyInitializer.EnsureInitialized(ref _responseQueueTimes, static () => new Histogram()).Record(time);
 
     public void RecordThrottle(long time) =>
         LazyInitializer.EnsureInitialized(ref _throttles, static () => new Histogram()).Record(time);

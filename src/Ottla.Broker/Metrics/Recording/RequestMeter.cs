@@ -18,6 +18,7 @@ internal sealed class RequestMeter(TimeProvider time)
     private readonly SharedTable<(RequestKind Kind, ErrorCode Error), StrongBox<long>> _errors = new();
 
     private readonly int[] _waiting = new int[(int)RequestKind.Count];
+    private readonly int[] _queued = new int[(int)ConnectionQueue.Count];
 
     /// <summary>A monotonic timestamp.</summary>
     public long Now => time.GetTimestamp();
@@ -38,6 +39,11 @@ internal sealed class RequestMeter(TimeProvider time)
     public int DelayedCount(RequestKind kind) => Volatile.Read(ref _waiting[(int)kind]);
 
     public void AddDelayed(RequestKind kind, int change) => Interlocked.Add(ref _waiting[(int)kind], change);
+
+    /// <summary>The current number of connections on which a request, or a response, waits for its turn.</summary>
+    public int QueuedCount(ConnectionQueue queue) => Volatile.Read(ref _queued[(int)queue]);
+
+    public void AddQueued(ConnectionQueue queue, int change) => Interlocked.Add(ref _queued[(int)queue], change);
 
     /// <summary>Counts an error in a response. Each partition or group counts separately.</summary>
     public void RecordError(RequestKind kind, ErrorCode error) =>
@@ -60,4 +66,15 @@ internal enum RequestKind
     FetchConsumer = 126,
     FetchFollower = 127,
     Count = 128,
+}
+
+/// <summary>
+/// What waits behind a connection's uncommitted Produce requests. Nothing else is queued, because the thread that reads
+/// a request also handles it and sends its response.
+/// </summary>
+internal enum ConnectionQueue
+{
+    Requests,
+    Responses,
+    Count,
 }

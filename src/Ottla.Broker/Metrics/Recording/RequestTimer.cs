@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -15,12 +16,35 @@ internal sealed class RequestTimer(RequestMeter meter)
     /// <summary>When the request began to wait, or <see cref="NotWaiting"/>.</summary>
     private long _waitStartedAt;
 
+    // How long the request and its response waited for their turn, in microseconds. Both are 0 for most requests.
+    private long _requestQueueTime;
+    private long _responseQueueTime;
+
     /// <summary>Starts timing a request that has been fully received and parsed.</summary>
     public void Begin(ApiKey key, IMessage? request)
     {
         _kind = KindOf(key, request);
         _waitStartedAt = NotWaiting;
         _startedAt = meter.Now;
+    }
+
+    /// <summary>Times the wait of the next request, or of the current response, for earlier Produce requests.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    public async ValueTask TimeQueueWait(ConnectionQueue queue, Task turn)
+    {
+        var queuedAt = meter.Now;
+        meter.AddQueued(queue, 1);
+        await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        meter.AddQueued(queue, -1);
+
+        var waited = meter.ElapsedMicroseconds(queuedAt, meter.Now);
+        if (queue == ConnectionQueue.Requests)
+            _requestQueueTime = waited;
+        else
+            _responseQueueTime = waited;
+
+        // This passes on a failure of the connection.
+        await turn.ConfigureAwait(false);
     }
 
     /// <summary>Starts the remote time: the request now waits for replicas, group members or new records.</summary>
@@ -43,7 +67,9 @@ internal sealed class RequestTimer(RequestMeter meter)
             _kind = _kind,
             _startedAt = _startedAt,
             _waitStartedAt = _waitStartedAt,
+            _requestQueueTime = _requestQueueTime,
         };
+        _requestQueueTime = 0;
         _waitStartedAt = NotWaiting;
         return detached;
     }
@@ -58,14 +84,16 @@ internal sealed class RequestTimer(RequestMeter meter)
         statistics.RequestSizes.Record(bytes);
         if (throttleMs > 0)
             statistics.RecordThrottle(throttleMs * TimeSpan.MicrosecondsPerMillisecond);
+        var responseQueueTime = _responseQueueTime;
+        RecordQueueTimes(statistics);
         if (_waitStartedAt == NotWaiting)
         {
-            statistics.TimesWithoutWait.Record(meter.ElapsedMicroseconds(_startedAt, now));
+            statistics.TimesWithoutWait.Record(meter.ElapsedMicroseconds(_startedAt, now) - responseQueueTime);
             return;
         }
 
         var localMicroseconds = meter.ElapsedMicroseconds(_startedAt, _waitStartedAt);
-        var remoteMicroseconds = meter.ElapsedMicroseconds(_waitStartedAt, now);
+        var remoteMicroseconds = meter.ElapsedMicroseconds(_waitStartedAt, now) - responseQueueTime;
         statistics.RecordWait(localMicroseconds, remoteMicroseconds);
         EndWait();
     }
@@ -90,6 +118,15 @@ internal sealed class RequestTimer(RequestMeter meter)
         var startedAt = meter.Now;
         await sending.ConfigureAwait(false);
         meter.StatisticsOf(_kind).RecordSend(meter.ElapsedMicroseconds(startedAt, meter.Now));
+    }
+
+    private void RecordQueueTimes(ApiStatistics statistics)
+    {
+        if (_requestQueueTime > 0)
+            statistics.RecordRequestQueue(_requestQueueTime);
+        if (_responseQueueTime > 0)
+            statistics.RecordResponseQueue(_responseQueueTime);
+        (_requestQueueTime, _responseQueueTime) = (0, 0);
     }
 
     /// <summary>

@@ -209,7 +209,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         var partitionsMax = _node.Settings.Node.Metrics.PartitionsMax;
         return
         [
-            new FetcherMetrics(_fetchers, partitionsMax),
+            new FetcherMetrics(_fetchers, partitionsMax, _node.Host.Time),
             new PartitionMetrics(Partitions, partitionsMax),
             new RemovalMetrics(FindBlockedTombstoneRemovals, partitionsMax),
             new ExporterMetrics(_node.PublishedMetadata, Partitions, partitionsMax),
@@ -234,6 +234,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         if (isFirstImage)
             _storage.Logs.RemoveStrays((partition, topicId) => IsAssignedHere(image, partition, topicId));
         Partitions.Apply(delta, image);
+        IsrChangeCounters.RecordChanges(_node.Settings.NodeId, delta, image.Cluster);
     }
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)
