@@ -96,6 +96,8 @@ internal static partial class MetricsPush
                     new HttpClient(handler) { Timeout = TimeSpan.FromMilliseconds(options.TimeoutMilliseconds) };
             })
             .Build();
+        if (settings.Node.Metrics.RulesFile is not null)
+            LogDefaultNames(log);
         return new ActivePush(provider, new NodeMeter(node.Metrics));
     }
 
@@ -128,6 +130,13 @@ internal static partial class MetricsPush
         Message = "Metrics are not pushed: {Why}. Correct the OTEL_EXPORTER_OTLP_* variables and restart the node"
     )]
     private static partial void LogInvalid(ILogger logger, string why);
+
+    [LoggerMessage(
+        EventId = 26,
+        Level = LogLevel.Information,
+        Message = "Metrics are pushed under their default names: ottla.metrics.rules.file applies only to /metrics"
+    )]
+    private static partial void LogDefaultNames(ILogger logger);
 
     private sealed class ActivePush(IDisposable provider, IDisposable meter) : IDisposable
     {

@@ -3,6 +3,8 @@ using Ottla.Broker.Metrics;
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Console;
+using Ottla.MetricRules;
+using Ottla.Network.Pages;
 using Ottla.Web;
 
 namespace Ottla;
@@ -12,12 +14,15 @@ internal static class NodePages
 {
     private const int Unavailable = 503;
 
-    public static IReadOnlyList<PlainPage> Of(NodeStatus node, AccessToken? token) =>
+    /// <param name="node">The node's readiness and metrics.</param>
+    /// <param name="token">Protects the metrics; null if they are open.</param>
+    /// <param name="rules">Applies the node's rules file to the metrics; null if it has none.</param>
+    public static IReadOnlyList<PlainPage> Of(NodeStatus node, AccessToken? token, RulesExporter? rules) =>
         [
             new PlainPage("/health/live", static _ => PlainAnswer.Line(200, "alive")),
             new PlainPage("/health/ready", _ => HealthResponse(problem: node.Missing, healthyText: "ready")),
             new PlainPage("/health/in-sync", _ => HealthResponse(problem: node.WhyNotInSync, healthyText: "in sync")),
-            new PlainPage("/metrics", query => Metrics(node, query)) { Token = token },
+            new PlainPage("/metrics", query => Metrics(node, rules, query)) { Token = token },
         ];
 
     /// <summary>`ottla.http.metrics.token`; null if it is not set.</summary>
@@ -27,17 +32,22 @@ internal static class NodePages
     private static PlainAnswer HealthResponse(string? problem, string healthyText) =>
         problem is null ? PlainAnswer.Line(200, healthyText) : PlainAnswer.Line(Unavailable, problem);
 
-    private static PlainAnswer Metrics(NodeStatus node, string query)
+    private static PlainAnswer Metrics(NodeStatus node, RulesExporter? rules, string query)
     {
         if (node.Metrics is not { } metrics)
             return PlainAnswer.Line(Unavailable, node.Missing ?? "The node has not started yet.");
-        var names = ParseMetricNames(query);
+        var names = ParseMetricNames(query) is { Count: > 0 } requested ? requested : null;
+        var wantsDefaultNames = query.Split('&').Contains(NodePage.DefaultMetricNames);
         var headers = new Dictionary<string, string?> { [ConsoleRoutes.IdentityHeader] = node.Identity };
         return new PlainAnswer(200, NodeMetrics.ContentType, WriteBody) { Headers = headers };
 
         async Task WriteBody(Stream body, CancellationToken cancellation)
         {
-            await metrics.Write(body, names.Count == 0 ? null : names, cancellation).ConfigureAwait(false);
+            if (rules is null || wantsDefaultNames)
+                await metrics.Write(body, names, cancellation).ConfigureAwait(false);
+            else
+                await rules.Write(metrics, body, names, cancellation).ConfigureAwait(false);
+
             // Collect the scrape's garbage now. An idle node would otherwise keep its pages for a long time.
             GC.Collect(0);
         }

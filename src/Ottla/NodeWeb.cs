@@ -4,6 +4,7 @@ using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
 using Ottla.Console;
+using Ottla.MetricRules;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
 using Ottla.Security;
@@ -29,7 +30,9 @@ internal static partial class NodeWeb
     /// <param name="getRunningBroker">Returns the node, or null while it is starting.</param>
     /// <param name="onKestrelStart">Called when the first request loads Kestrel.</param>
     /// <param name="console">Null if no console is served.</param>
-    /// <exception cref="BrokerStartException">An explicitly configured address cannot be bound.</exception>
+    /// <exception cref="BrokerStartException">
+    /// An explicitly configured address cannot be bound, or the rules file of the metrics is invalid.
+    /// </exception>
     public static WebServer? Open(
         BrokerSettings settings,
         BrokerHost host,
@@ -41,6 +44,7 @@ internal static partial class NodeWeb
         console = null;
         var node = settings.Node;
         RequirePrerequisites(settings);
+        var metricRules = node.Metrics.RulesFile is { } rulesFile ? RulesStart.Load(rulesFile, settings, host) : null;
         if (node.HttpListener is not { } address)
             return null;
         var logs = host.Logs;
@@ -70,7 +74,7 @@ internal static partial class NodeWeb
                     onKestrelStart();
                     return NodeRoutes.Create(host.Status, consoleOptions, metricsToken, logs);
                 },
-                NodePages.Of(host.Status, metricsToken),
+                NodePages.Of(host.Status, metricsToken, metricRules),
                 isExposedWithoutLogin
             );
             return server;

@@ -28,7 +28,7 @@ internal sealed class MetricsPage(string url, CliContext context)
             var page = await NodePage.Get(
                 context.Transport,
                 endpoint,
-                path,
+                $"{path}?{NodePage.DefaultMetricNames}",
                 MetricSamples.PageBytesMax,
                 tls,
                 context.MetricsToken,

@@ -11,6 +11,7 @@ public sealed record MetricsSettings
 {
     public const string PartitionsMaxName = "ottla.metrics.partitions.max";
     public const string GroupOffsetsMaxName = "ottla.metrics.group.offsets.max";
+    internal const string RulesFileName = "ottla.metrics.rules.file";
 
     /// <summary>
     /// `ottla.metrics.partitions.max`: the maximum number of partitions, and of topics, that get their own metric
@@ -24,6 +25,9 @@ public sealed record MetricsSettings
     /// </summary>
     public int GroupOffsetsMax { get; init; } = 20_000;
 
+    /// <summary>`ottla.metrics.rules.file`: the path of a rules file of Prometheus's JMX exporter, or null.</summary>
+    internal string? RulesFile { get; init; }
+
     internal static MetricsSettings Load(StaticConfig config, ConfigDiagnostics findings)
     {
         var defaults = new MetricsSettings();
@@ -31,6 +35,7 @@ public sealed record MetricsSettings
         {
             PartitionsMax = Read(PartitionsMaxName, defaults.PartitionsMax),
             GroupOffsetsMax = Read(GroupOffsetsMaxName, defaults.GroupOffsetsMax),
+            RulesFile = config[RulesFileName]?.Trim() is { Length: > 0 } path ? path : null,
         };
 
         int Read(string name, int defaultValue)

@@ -227,6 +227,11 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
                 + "the variable LOG_DIR applies."
         ),
         new(
+            MetricsSettings.RulesFileName,
+            null,
+            "A rules file of Prometheus's JMX exporter, which gives the metrics at /metrics their names and labels."
+        ),
+        new(
             MetricsSettings.PartitionsMaxName,
             Text(new MetricsSettings().PartitionsMax),
             "Maximum number of partitions with per-partition metrics; 0 disables them."

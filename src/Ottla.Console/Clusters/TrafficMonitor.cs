@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Ottla.Client.Clusters;
 using Ottla.Console.Http;
+using Ottla.Network.Pages;
 
 namespace Ottla.Console.Clusters;
 
@@ -38,7 +39,8 @@ internal sealed class TrafficMonitor(ConsoleCluster cluster, BrokerHttpClient br
     private const string BytesOutMetric = "kafka_server_brokertopicmetrics_bytesout_total";
     private const string RequestsMetric = "kafka_network_requestmetrics_requests_total";
     private const string ScrapePath =
-        $"/metrics?name[]={BytesInMetric}&name[]={BytesOutMetric}&name[]={RequestsMetric}";
+        $"/metrics?{NodePage.DefaultMetricNames}"
+        + $"&name[]={BytesInMetric}&name[]={BytesOutMetric}&name[]={RequestsMetric}";
 
     private static readonly TimeSpan MinScrapeInterval = TimeSpan.FromSeconds(1);
 

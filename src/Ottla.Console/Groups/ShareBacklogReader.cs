@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
+using Ottla.Network.Pages;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Groups;
@@ -35,7 +36,8 @@ internal sealed class ShareBacklogReader(ConsoleCluster cluster, BrokerHttpClien
     private const string DelayedMetric = Prefix + "records_delayed";
     private const string OldestAgeSecondsMetric = Prefix + "oldest_open_record_age_seconds";
     private const string ScrapePath =
-        $"/metrics?name[]={StartOffsetMetric}&name[]={LagMetric}&name[]={InFlightMetric}&name[]={DelayedMetric}&name[]={OldestAgeSecondsMetric}";
+        $"/metrics?{NodePage.DefaultMetricNames}&name[]={StartOffsetMetric}&name[]={LagMetric}"
+        + $"&name[]={InFlightMetric}&name[]={DelayedMetric}&name[]={OldestAgeSecondsMetric}";
 
     private readonly CachedRequest<ILookup<string, Sample>> _samplesByGroup = new(cluster.Time);
 

@@ -157,7 +157,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
             var page = await NodePage.Get(
                 scope.Platform.Transport,
                 httpListener.Address,
-                "/metrics",
+                "/metrics?" + NodePage.DefaultMetricNames,
                 MetricSamples.PageBytesMax,
                 tls,
                 scope.Cluster.Options.MetricsToken,

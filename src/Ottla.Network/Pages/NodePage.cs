@@ -10,6 +10,9 @@ public sealed class NodePage
     /// <summary>The header in which a node identifies itself, as <c>CLUSTER/NODE</c>.</summary>
     public const string IdentityHeader = "Ottla-Node";
 
+    /// <summary>The query parameter with which `/metrics` ignores the node's rules file.</summary>
+    public const string DefaultMetricNames = "rules=false";
+
     private readonly HttpResult _response;
 
     private NodePage(HttpResult response) => _response = response;

@@ -1,0 +1,68 @@
+using System.Text.RegularExpressions;
+using Ottla.Configuration.Patterns;
+
+namespace Ottla.MetricRules;
+
+/// <summary>A rule's Java regular expression for texts like `domain&lt;k=v, k=v&gt;&lt;&gt;attribute: value`.</summary>
+/// <remarks>Not thread-safe. A pattern that exceeds the timeout matches nothing from then on.</remarks>
+internal sealed partial class RulePattern
+{
+    /// <summary>A reasonable pattern needs less than a millisecond.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>The first timeout may be due to a pause of the whole process.</summary>
+    private const int AttemptsMax = 2;
+
+    private readonly Regex _regex;
+
+    /// <exception cref="ArgumentException">The pattern is invalid.</exception>
+    public RulePattern(string text)
+    {
+        try
+        {
+            // As in the exporter, the match that starts last counts. That decides what a leading group captures.
+            _regex = new Regex($"^.*(?:{JavaPattern.Translate(text)})", RegexOptions.CultureInvariant, Timeout);
+        }
+        catch (RegexParseException invalid)
+        {
+            // Its message quotes the translation, which the user has not written.
+            throw new ArgumentException($"The regular expression has the error {invalid.Error}", invalid);
+        }
+
+        // The translation also gives each named group a numbered one, so the numbers are those of Java.
+        GroupCount = _regex.GetGroupNames().Count(static name => char.IsAsciiDigit(name[0])) - 1;
+        TestsValue = ColonBeforeCondition().IsMatch(text);
+    }
+
+    public int GroupCount { get; }
+
+    /// <summary>Whether the attribute's value can decide if the pattern matches.</summary>
+    public bool TestsValue { get; }
+
+    public bool HasTimedOut { get; private set; }
+
+    /// <summary>Returns the number of a named group, or -1.</summary>
+    public int NumberOf(string group) => _regex.GroupNumberFromName(group);
+
+    /// <summary>The match begins at the start of the text, and ends where the user's pattern ends.</summary>
+    public Match Match(string text)
+    {
+        for (var attempt = 1; !HasTimedOut; attempt++)
+        {
+            try
+            {
+                return _regex.Match(text);
+            }
+            catch (RegexMatchTimeoutException)
+            {
+                HasTimedOut = attempt == AttemptsMax;
+            }
+        }
+
+        return System.Text.RegularExpressions.Match.Empty;
+    }
+
+    /// <summary>Finds a colon that is followed by more than a wildcard. The one in `(?:` is syntax.</summary>
+    [GeneratedRegex(@"(?<!\(\?):(?! ?(\.[*+]|\(\.[*+]\))?$)")]
+    private static partial Regex ColonBeforeCondition();
+}

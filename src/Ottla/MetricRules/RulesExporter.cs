@@ -1,0 +1,143 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker.Metrics;
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.Runtime.Platform;
+
+namespace Ottla.MetricRules;
+
+/// <summary>Writes a node's metrics as the JMX exporter would write Kafka's MBeans with the user's rules.</summary>
+/// <remarks>
+/// Metrics without an MBean, such as `ottla_*`, keep their names. The rules are applied once for each attribute, so a
+/// scrape takes time in proportion to its series. The lock of <see cref="NodeMetrics"/> guards all state.
+/// </remarks>
+internal sealed partial class RulesExporter(RuleSet rules, int nodeId, TimeProvider time, ILogger log)
+{
+    /// <summary>
+    /// How long one scrape applies rules; the remaining attributes wait for the next. Prometheus waits 10 s by default.
+    /// </summary>
+    private static readonly TimeSpan _matchingTimeMax = TimeSpan.FromSeconds(4);
+
+    private readonly List<MBeanSet> _mbeanSets = [];
+    private readonly HashSet<Rule> _reportedTimeouts = [];
+
+    /// <summary>The metrics that keep their names. It is empty until the first scrape.</summary>
+    private readonly List<Metric> _ownMetrics = [];
+    private (TimeSpan Uptime, long At) _firstScrape;
+    private TimeSpan _previousScrape;
+    private int _pendingAttributes;
+
+    private IEnumerable<MBean> MBeans => _mbeanSets.SelectMany(static set => set.All);
+
+    /// <param name="metrics">The node's metrics, which must be the same in each call.</param>
+    /// <param name="to">The destination.</param>
+    /// <param name="names">The names to write, as the rules make them. Null writes all.</param>
+    /// <param name="cancellation">Cancels the write.</param>
+    public Task Write(NodeMetrics metrics, Stream to, IReadOnlySet<string>? names, CancellationToken cancellation)
+    {
+        return metrics.Read(WriteRefreshed, cancellation);
+
+        async Task WriteRefreshed()
+        {
+            // Matching can take seconds, so it must not run on a thread that polls sockets.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            if (_ownMetrics.Count == 0)
+                Prepare(metrics);
+            Refresh();
+            var requested = _ownMetrics.Concat(RuleMetrics()).Where(metric => names?.Contains(metric.Name) != false);
+            await PrometheusTextWriter.WriteAll(requested, to, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private void Prepare(NodeMetrics metrics)
+    {
+        _firstScrape = (ProcessUsage.Age(time), time.GetTimestamp());
+        var catalog = new MBeanCatalog(nodeId);
+        foreach (var metric in metrics.All)
+        {
+            if (catalog.Find(metric) is { } mappings)
+                _mbeanSets.AddRange(mappings.Select(mapping => new MBeanSet(metric, mapping)));
+            else
+                _ownMetrics.Add(metric);
+        }
+
+        _ownMetrics.Add(
+            Metric.Gauge(
+                "ottla_metrics_rules_pending_attributes",
+                "MBean attributes that this scrape left out, because it had no time left to apply the rules to them.",
+                () => _pendingAttributes
+            )
+        );
+    }
+
+    private void Refresh()
+    {
+        // The wall clock can jump, so only the first scrape uses it.
+        var scrape = new Scrape(_firstScrape.Uptime + time.GetElapsedTime(_firstScrape.At), _previousScrape);
+        _previousScrape = scrape.Now;
+        foreach (var set in _mbeanSets)
+            set.Refresh(scrape);
+
+        // The few MBeans of the whole node come first, because most alerts depend on them.
+        var pending = MBeans.Where(static mbean => mbean.PendingCount > 0).OrderBy(static mbean => mbean.DetailLevel);
+        var startedAt = time.GetTimestamp();
+        _pendingAttributes = 0;
+        foreach (var mbean in pending)
+        {
+            if (time.GetElapsedTime(startedAt) < _matchingTimeMax)
+                mbean.Decide(rules, scrape);
+            else
+                _pendingAttributes += mbean.PendingCount;
+        }
+
+        foreach (var rule in rules.Rules)
+        {
+            if (rule.HasTimedOut && _reportedTimeouts.Add(rule))
+                LogTimedOut(log, rule.Line, RulePattern.Timeout.TotalSeconds);
+        }
+    }
+
+    /// <summary>
+    /// Dashboards exist for the exporter 0.x and for 1.x, so a metric that they name differently gets both names.
+    /// </summary>
+    private IEnumerable<Metric> RuleMetrics()
+    {
+        var families = GroupByName();
+        var scratch = new HashSet<Label[]>(LabelsComparer.Instance);
+        var usedNames = _ownMetrics.Select(static metric => metric.Name).ToHashSet();
+        foreach (var (name, family) in families)
+        {
+            if (usedNames.Add(name))
+                yield return family.ToMetric(name, scratch);
+
+            var version1Name = Naming.ToVersion1Name(name, family.Kind);
+            if (!families.ContainsKey(version1Name) && usedNames.Add(version1Name))
+                yield return family.ToMetric(version1Name, scratch);
+        }
+    }
+
+    private Dictionary<string, MetricFamily> GroupByName()
+    {
+        var families = new Dictionary<string, MetricFamily>();
+        foreach (var mbean in MBeans)
+        {
+            for (var attribute = 0; attribute < mbean.AttributeCount; attribute++)
+            {
+                if (mbean.OutputOf(attribute) is not { } output)
+                    continue;
+                if (!families.TryGetValue(output.Name, out var family))
+                    families.Add(output.Name, family = new MetricFamily(output.Kind, output.Help ?? mbean.Help));
+                family.Add(mbean, attribute, output.Kind);
+            }
+        }
+
+        return families;
+    }
+
+    [LoggerMessage(
+        EventId = 25,
+        Level = LogLevel.Warning,
+        Message = "The rule in line {Line} of ottla.metrics.rules.file is skipped from now on, because its pattern "
+            + "took more than {Seconds} s for one attribute. Remove its nested repetition and restart the node"
+    )]
+    private static partial void LogTimedOut(ILogger logger, int line, double seconds);
+}

@@ -1,0 +1,216 @@
+using Ottla.Broker.Metrics.Exposition;
+using Ottla.TestSupport.Nodes;
+
+namespace Ottla.Broker.Tests.Metrics;
+
+public sealed class RulesExporterTests
+{
+    /// <summary>Shows the text that each attribute presents to the patterns.</summary>
+    private const string EchoRules = "rules: [{pattern: '^(.*): ', name: mbean, value: 1, labels: {text: $1}}]";
+
+    private const string LeaderCount = "kafka_server_replicamanager_leadercount";
+
+    private static readonly Metric _leaders = Metric.Gauge(LeaderCount, "Leaders.", () => 3);
+
+    private static readonly Metric _logSize = Metric.Gauge("kafka_log_log_size", "Size.", samples =>
+        samples.Add(100, new("topic", "t"), new("partition", 0))
+    );
+
+    [Theory]
+    [InlineData("{pattern: 'name=(\\w+)', name: m_$1}", "m_LeaderCount 3")]
+    [InlineData("{pattern: '(\\w+)Count', name: $1}", "r 3")]
+    [InlineData("{pattern: Leader, name: first}, {pattern: Leader, name: second}", "first 3")]
+    [InlineData(
+        "{pattern: 'type=(?<t>\\w+), name=(\\w+)', name: '${t}_$2_$10'}",
+        "ReplicaManager_LeaderCount_ReplicaManager0 3"
+    )]
+    [InlineData("{pattern: '^(.*)<type', name: '9 $1--\\$x'}", "_9_kafka_server_x 3")]
+    [InlineData("{pattern: Value, name: m, valueFactor: 0.5}", "m 1.5")]
+    [InlineData("{pattern: 'Value: (\\d+)', name: m, value: $10, valueFactor: 2}", "m 60")]
+    [InlineData("{pattern: '<>value:', name: m, attrNameSnakeCase: true}", "m 3")]
+    [InlineData("{pattern: 'Value: <cache>', name: m, cache: true}", "m 3")]
+    [InlineData("{pattern: '(x?)Value', name: m, labels: {b: $1, $1: c, 'a:b': '\"', a-b: 2}}", "m{a_b=\"\\\"\"} 3")]
+    [InlineData("{pattern: Leader}", "kafka_server_ReplicaManager_Value{name=\"LeaderCount\"} 3")]
+    [InlineData("{pattern: Leader, name: m, value: none}, {pattern: Leader, name: second}", null)]
+    [InlineData("{pattern: Follower, name: m}", null)]
+    public async Task Rules_name_an_attribute_as_in_the_JMX_exporter(string rules, string? expected) =>
+        Assert.Equal(expected, (await Page($"rules: [{rules}]", _leaders).Lines()).SingleOrDefault());
+
+    [Fact]
+    public async Task A_file_without_rules_gives_the_default_format_and_other_metrics_keep_their_names()
+    {
+        var own = Metric.Gauge("ottla_limit_used", "Used.", () => 1);
+        Assert.Equal(
+            ["ottla_limit_used 1", """kafka_log_log_value{name="Size",partition="0",topic="t"} 100"""],
+            await Page("lowercaseOutputName: true", _logSize, own).Lines()
+        );
+        Assert.Equal(
+            ["ottla_limit_used 1"],
+            await Page("rules: [{pattern: Size, name: ottla_limit_used}]", _logSize, own).Lines()
+        );
+    }
+
+    [Theory]
+    [InlineData("name: m_count, type: COUNTER", "m_count 3", "m_count_total 3")]
+    [InlineData("name: m_total, type: COUNTER", "m_total 3")]
+    [InlineData("name: m_total, type: GAUGE", "m_total 3", "m 3")]
+    public async Task A_metric_has_the_names_of_both_exporter_versions(string rule, params string[] expected) =>
+        Assert.Equal(expected, await Page($"rules: [{{pattern: Leader, {rule}}}]", _leaders).Lines());
+
+    [Fact]
+    public async Task Equal_series_are_distinguished_by_their_object_names()
+    {
+        var page = Page(
+            "rules: [{pattern: Size, name: m, type: GAUGE, help: 'a\\\\b'}, {pattern: ., name: m}]",
+            _logSize,
+            _leaders
+        );
+        Assert.Equal(
+            [
+                """m{_objectname="kafka.log<type=Log, name=Size, topic=t, partition=0><>Value"} 100""",
+                """m{_objectname="kafka.server<type=ReplicaManager, name=LeaderCount><>Value"} 3""",
+            ],
+            await page.Lines()
+        );
+        Assert.Contains("# HELP m a\\\\b\n# TYPE m untyped\n", await page.Text());
+    }
+
+    [Theory]
+    [InlineData("includeObjectNames: ['kafka.log:*']", 100)]
+    [InlineData("whitelistObjectNames: ['kafka.*:name=Leader*,type=ReplicaManager']", 3)]
+    [InlineData("blacklistObjectNames: ['kafka.log:type=Log,name=Size', 'kafka.s?rver:type=*,*']", 100)]
+    [InlineData("{includeObjectNames: ['*:*'], excludeObjectNames: ['*:topic=t,*']}", 3)]
+    [InlineData("excludeObjectNameAttributes: {'kafka.server:type=ReplicaManager,name=LeaderCount': [Value]}", 100)]
+    [InlineData("includeObjectNameAttributes: {'kafka.server:type=ReplicaManager,name=LeaderCount': [Value]}", 3)]
+    public async Task Object_names_select_the_MBeans(string file, double remaining) =>
+        Assert.Equal([remaining], (await Page(file, _logSize, _leaders).Series()).Values);
+
+    [Fact]
+    public async Task Rules_that_use_the_value_follow_its_changes()
+    {
+        var value = 0;
+        var page = Page(
+            """
+            rules:
+            - {pattern: 'Value: 0', name: none}
+            - {pattern: 'Value: (1.*)', name: teens, labels: {is: $1}}
+            - {pattern: Value, name: some}
+            """,
+            Metric.Gauge(LeaderCount, "Leaders.", () => value)
+        );
+        (int, string)[] steps =
+        [
+            (5, "some 5"),
+            (6, "some 6"),
+            (0, "none 0"),
+            (11, "teens{is=\"11\"} 11"),
+            (12, "teens{is=\"12\"} 12"),
+            (7, "some 7"),
+        ];
+        foreach (var (next, expected) in steps)
+        {
+            value = next;
+            Assert.Equal([expected], await page.Lines());
+        }
+    }
+
+    [Fact]
+    public async Task A_series_that_ends_is_no_longer_served()
+    {
+        var topic = "old";
+        var size = Metric.Gauge("kafka_log_log_size", "Size.", samples => samples.Add(1, new Label("topic", topic)));
+        var page = Page("rules: [{pattern: 'topic=(\\w+)', name: $1}]", size);
+        Assert.Equal(["old 1"], await page.Lines());
+        topic = "new";
+        Assert.Equal(["new 1"], await page.Lines());
+    }
+
+    [Fact]
+    public async Task The_rates_of_a_meter_follow_its_count()
+    {
+        var (count, time) = (0, new ShiftedTime { ShiftsTimestamps = true });
+        var meter = Metric.Counter("kafka_server_replicamanager_isrshrinks_total", "Shrinks.", () => count);
+        var page = new RuledPage("rules: [{pattern: '<>(\\w+):', name: $1}]", RuledPage.NodeWith(meter), time);
+        await page.Series();
+
+        (count, time.Offset) = (60_000, TimeSpan.FromMinutes(100));
+        var busy = await page.Series();
+        Assert.Equal(60_000, busy["Count"]);
+        Assert.Equal(10, busy["OneMinuteRate"], tolerance: 0.1);
+
+        time.Offset += TimeSpan.FromMinutes(15);
+        var idle = await page.Series();
+        Assert.Equal(0, idle["OneMinuteRate"], tolerance: 0.1);
+        Assert.Equal(10 / Math.E, idle["FifteenMinuteRate"], tolerance: 0.1);
+    }
+
+    [Fact]
+    public async Task A_scrape_that_runs_out_of_time_serves_the_node_first_and_continues_in_the_next()
+    {
+        // Each reading of the clock takes 3 s, so a scrape has time for one MBean.
+        var page = new RuledPage(
+            "rules: [{pattern: 'name=(\\w+)', name: $1}]",
+            RuledPage.NodeWith(_logSize, _leaders),
+            new SlowClock()
+        );
+        var first = await page.Text();
+        Assert.Contains("\nLeaderCount 3\n", first);
+        Assert.Contains("\nottla_metrics_rules_pending_attributes 1\n", first);
+        Assert.Equal(["Size 100", "LeaderCount 3"], await page.Lines());
+    }
+
+    [Fact, Long]
+    public async Task A_pattern_that_takes_too_long_is_skipped() =>
+        Assert.Equal(
+            ["quick 100"],
+            await Page("rules: [{pattern: '(.*.*)*\\1[!#]', name: slow}, {pattern: ., name: quick}]", _logSize).Lines()
+        );
+
+    [Fact]
+    public async Task A_node_presents_all_its_Kafka_metrics_under_the_names_of_their_MBeans()
+    {
+        await using var node = await TestNode.Start();
+        using var openConnection = await node.Connect();
+        await BusyNode.Serve(node);
+        var series = (await new RuledPage(EchoRules, node.MetricSource).Series()).Keys;
+
+        string[] exporterPrefixes = ["kafka_brokers", "kafka_topic_", "kafka_consumergroup_"];
+        Assert.DoesNotContain(series, name => name.StartsWith("kafka_") && !exporterPrefixes.Any(name.StartsWith));
+        string[] expected =
+        [
+            "kafka.log<type=Log, name=Size, topic=events, partition=0><>Value",
+            "kafka.server<type=BrokerTopicMetrics, name=BytesInPerSec, topic=events><>OneMinuteRate",
+            "kafka.network<type=RequestMetrics, name=TotalTimeMs, request=Produce><>999thPercentile",
+            "kafka.controller<type=KafkaController, name=MetadataErrorCount><>Value",
+            "kafka.server<type=KafkaRequestHandlerPool, name=RequestHandlerAvgIdlePercent><>MeanRate",
+            "kafka.server<type=socket-server-metrics, listener=PLAINTEXT, networkProcessor=0><>connection-close-rate",
+            "kafka.server<type=MetadataLoader, name=FinalizedLevel, featureName=metadataVersion><>Value",
+            "kafka.server<type=node-metrics, feature-name=metadata-version><>minimum-supported-level",
+            "kafka.server<type=raft-metrics><>current-state",
+            "kafka.server<type=app-info, id=7><>Version",
+            "kafka.server<type=Produce><>queue-size",
+        ];
+        Assert.All(expected, text => Assert.Contains($"mbean{{text=\"{text}\"}}", series));
+    }
+
+    [Fact]
+    public async Task A_quota_has_the_properties_of_Kafkas_MBean()
+    {
+        var quota = Metric.Gauge("kafka_server_quota_byte_rate", "Rate.", samples =>
+            samples.Add(1, new("resource", "Fetch"), new("user", "CN=a"), new("clientId", "b:1"))
+        );
+        Assert.Equal(
+            ["""mbean{text="kafka.server<type=Fetch, user=CN%3Da, client-id=\"b:1\"><>byte-rate"} 1"""],
+            await Page(EchoRules, quota).Lines()
+        );
+    }
+
+    private static RuledPage Page(string rules, params Metric[] metrics) => new(rules, RuledPage.NodeWith(metrics));
+
+    private sealed class SlowClock : TimeProvider
+    {
+        private long _readings;
+
+        public override long GetTimestamp() => ++_readings * 3 * TimestampFrequency;
+    }
+}
