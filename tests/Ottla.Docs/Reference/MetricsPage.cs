@@ -23,8 +23,11 @@ internal static class MetricsPage
 
             Set `ottla.http.listener=ADDRESS` in the node's properties to serve metrics at `http://ADDRESS/metrics`.
             The names match those that the Prometheus JMX exporter's example configuration produces from Kafka's MBeans.
+            For other names, [give the node your rules file](../monitoring.md#keep-your-dashboards-and-alerts).
             Metrics that currently have no series are omitted. This list comes from a single node with tiered storage. In a cluster, a broker also reports follower metrics
             (`kafka_server_fetcher*`), and `ottla_consumergroup_end_offsets_age_seconds` for the lag of partitions on other brokers.
+            A transaction coordinator adds its load times (`kafka_server_transaction_coordinator_metrics_*`).
+            A controller that has competed in an election adds `kafka_server_raft_metrics_election_latency_*`.
 
             | Metric | Type | Description |
             |---|---|---|
