@@ -49,11 +49,9 @@ internal static partial class EnvironmentNotices
             return $"Ottla has no JMX. It serves /metrics on {OwnConfig.HttpListenerName}={listener}";
 
         var address = option.Exporter?.Address ?? "HOST:PORT";
-        var rules = option.Exporter is { } exporter ? $" and {MetricsRulesName}={exporter.RulesFile}" : "";
+        var rules = option.Exporter is { } exporter ? $" and {MetricsSettings.RulesFileName}={exporter.RulesFile}" : "";
         return $"Ottla has no JMX. To get /metrics for Prometheus, set {OwnConfig.HttpListenerName}={address}{rules}";
     }
-
-    private const string MetricsRulesName = "ottla.metrics.rules.file";
 
     [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Notice}")]
     private static partial void LogNotice(ILogger logger, string notice);

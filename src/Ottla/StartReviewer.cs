@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker;
 using Ottla.Cli.Options;
 using Ottla.Configuration.Settings;
+using Ottla.MetricRules;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
 using Ottla.Security.Settings;
@@ -46,6 +47,13 @@ internal static class StartReviewer
 
         if (await NodeWeb.FindError(settings, host) is { } webError)
             review.Errors.Add(webError);
+        if (settings.Node.Metrics.RulesFile is { } rulesPath)
+        {
+            var rulesFile = RulesFile.Load(rulesPath, host.Files);
+            review.Errors.AddRange(rulesFile.Errors);
+            review.Warnings.AddRange(rulesFile.Warnings);
+        }
+
         review.Errors.AddRange(FindUnwritablePaths(settings, host.Files));
         return review;
     }

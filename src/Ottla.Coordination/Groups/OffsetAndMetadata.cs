@@ -12,7 +12,7 @@ namespace Ottla.Broker.Coordination.Groups;
 /// From a client that set its own retention (OffsetCommit 2 to 4); -1 otherwise.
 /// </param>
 /// <param name="TopicId">Zero if the record has no topic ID because of its version.</param>
-internal sealed record OffsetAndMetadata(
+internal readonly record struct OffsetAndMetadata(
     Offset RecordOffset,
     Offset Offset,
     LeaderEpoch LeaderEpoch,
@@ -23,14 +23,15 @@ internal sealed record OffsetAndMetadata(
 )
 {
     /// <summary>It is not stored, so after loading a compacted log it may be the time of the last commit.</summary>
-    public OffsetChange LastChange { get; private set; } = new(CommitTimestampMs, IntervalMs: 0, Step: 0);
+    public OffsetChange LastChange { get; init; } = new(CommitTimestampMs, IntervalMs: 0, Step: 0);
 
     /// <summary>Derives <see cref="LastChange"/> from the commit that this one replaces.</summary>
-    public void TrackProgressSince(OffsetAndMetadata previous)
+    public OffsetAndMetadata WithProgressSince(in OffsetAndMetadata previous)
     {
         var intervalMs = int.CreateSaturating(Math.Max(0, CommitTimestampMs - previous.LastChange.AtMs));
         var step = int.CreateSaturating(Offset.Value - previous.Offset.Value);
-        LastChange = step == 0 ? previous.LastChange : new OffsetChange(CommitTimestampMs, intervalMs, step);
+        var change = step == 0 ? previous.LastChange : new OffsetChange(CommitTimestampMs, intervalMs, step);
+        return this with { LastChange = change };
     }
 
     public static OffsetAndMetadata From(Offset recordOffset, OffsetCommitValue value) =>

@@ -48,10 +48,10 @@ internal sealed partial class OffsetManager
     {
         // Pending offsets belong to open transactions, and never expire.
         var hasRemaining = Store.HasPending(group.Id);
-        var offsets = Store.CommittedOffsetsOf(group.Id);
-        if (offsets.Count == 0)
+        if (Store.CommittedCountOf(group.Id) == 0)
             return !hasRemaining;
-        var unsubscribedSinceMs = group.TrackUnsubscribedTopics(offsets.Keys.Select(key => key.Topic).Distinct());
+        var offsets = Store.CommittedOffsetsOf(group.Id);
+        var unsubscribedSinceMs = group.TrackUnsubscribedTopics(offsets.Select(entry => entry.Key.Topic).Distinct());
         foreach (var ((topic, partition), committed) in offsets)
         {
             var isExpired =

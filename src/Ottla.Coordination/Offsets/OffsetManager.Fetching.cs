@@ -34,7 +34,7 @@ internal sealed partial class OffsetManager
     }
 
     /// <summary>Returns a group's committed offsets, without those that deleted topics have left behind.</summary>
-    public IEnumerable<KeyValuePair<(string Topic, int Partition), OffsetAndMetadata>> ValidOffsetsOf(string groupId) =>
+    public IEnumerable<((string Topic, int Partition) Key, OffsetAndMetadata Value)> ValidOffsetsOf(string groupId) =>
         Store.CommittedOffsetsOf(groupId).Where(entry => IsOfExistingTopic(entry.Key.Topic, entry.Value));
 
     /// <summary>
@@ -116,8 +116,7 @@ internal sealed partial class OffsetManager
     {
         if (requireStable && Store.HasPending(groupId, topic, partition))
             return NoOffset(partition, ErrorCode.UnstableOffsetCommit);
-        var committed = Store.Find(groupId, topic, partition);
-        if (committed is null || !IsOfExistingTopic(topic, committed))
+        if (Store.Find(groupId, topic, partition) is not { } committed || !IsOfExistingTopic(topic, committed))
             return NoOffset(partition, ErrorCode.None);
         return new OffsetFetchResponse.OffsetFetchResponsePartitions
         {

@@ -245,7 +245,7 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
     public void AppendTombstones(string group, Decision decision)
     {
         HashSet<(string Topic, int Partition)> partitions = [];
-        partitions.UnionWith(Store.CommittedOffsetsOf(group).Keys);
+        partitions.UnionWith(Store.CommittedOffsetsOf(group).Select(entry => entry.Key));
         partitions.UnionWith(Store.PendingPartitions(group));
         foreach (var (topic, partition) in partitions)
         {

@@ -22,10 +22,8 @@ internal sealed class OffsetStore
     /// </summary>
     private const int ShortMetadataChars = 64;
 
-    private readonly Dictionary<
-        string,
-        Dictionary<(string Topic, int Partition), OffsetAndMetadata>
-    > _committedByGroup = [];
+    private readonly Dictionary<string, CommittedOffsets> _committedByGroup = [];
+    private readonly TopicNumbers _topicNumbers = new();
 
     /// <summary>
     /// The offsets that each producer has sent with TxnOffsetCommit in its open transaction. The next two fields index
@@ -42,8 +40,6 @@ internal sealed class OffsetStore
     /// <summary>For each group, the number of pending offsets in all open transactions.</summary>
     private readonly Dictionary<string, int> _pendingCountByGroup = [];
 
-    private static readonly Dictionary<(string Topic, int Partition), OffsetAndMetadata> _noOffsets = [];
-
     /// <summary>The number of committed offsets, without the pending ones.</summary>
     public int Count { get; private set; }
 
@@ -53,18 +49,20 @@ internal sealed class OffsetStore
     /// <summary>The groups that have committed offsets.</summary>
     public IEnumerable<string> GroupIds => _committedByGroup.Keys;
 
-    public IReadOnlyDictionary<(string Topic, int Partition), OffsetAndMetadata> CommittedOffsetsOf(string group) =>
-        _committedByGroup.GetValueOrDefault(group) ?? _noOffsets;
+    public IEnumerable<((string Topic, int Partition) Key, OffsetAndMetadata Value)> CommittedOffsetsOf(string group) =>
+        _committedByGroup.GetValueOrDefault(group)?.Entries ?? [];
+
+    public int CommittedCountOf(string group) => _committedByGroup.GetValueOrDefault(group)?.Count ?? 0;
 
     public OffsetAndMetadata? Find(string group, string topic, int partition) =>
-        _committedByGroup.GetValueOrDefault(group)?.GetValueOrDefault((topic, partition));
+        _committedByGroup.GetValueOrDefault(group)?.Find(topic, partition);
 
     public bool HasPending(string group, string topic, int partition) =>
         _openTransactionCounts.TryGetValue(group, out var transactionCounts)
         && transactionCounts.ContainsKey((topic, partition));
 
     /// <summary>The number of a group's offsets, including those of open transactions.</summary>
-    public int CountOf(string group) => CommittedOffsetsOf(group).Count + _pendingCountByGroup.GetValueOrDefault(group);
+    public int CountOf(string group) => CommittedCountOf(group) + _pendingCountByGroup.GetValueOrDefault(group);
 
     public bool HasPending(string group) => _openTransactionCounts.ContainsKey(group);
 
@@ -95,7 +93,9 @@ internal sealed class OffsetStore
             return Find(group, topic, partition);
 
         // Only this producer's own pending offset is replaced. Those of other producers stay in memory beside it.
-        return _pendingByProducer.GetValueOrDefault(producer)?.GetValueOrDefault((group, topic, partition));
+        if (!_pendingByProducer.TryGetValue(producer, out var pending))
+            return null;
+        return pending.TryGetValue((group, topic, partition), out var own) ? own : null;
     }
 
     public void Replay(Offset recordOffset, ProducerId producer, OffsetCommitKey key, OffsetCommitValue? value)
@@ -148,7 +148,7 @@ internal sealed class OffsetStore
             // The order of the records in __consumer_offsets decides. If the transaction's record is at offset 10, a
             // plain commit at 11 and the marker at 12, the plain commit stays.
             var current = Find(offsetKey.Group, offsetKey.Topic, offsetKey.Partition);
-            var isSuperseded = current is not null && current.RecordOffset > offset.RecordOffset;
+            var isSuperseded = current?.RecordOffset > offset.RecordOffset;
             if (!isSuperseded)
                 PutCommitted(offsetKey, offset);
         }
@@ -163,25 +163,24 @@ internal sealed class OffsetStore
     private void PutCommitted((string Group, string Topic, int Partition) key, OffsetAndMetadata offset)
     {
         if (!_committedByGroup.TryGetValue(key.Group, out var offsets))
-            _committedByGroup[key.Group] = offsets = [];
-        if (offsets.TryGetValue((key.Topic, key.Partition), out var replaced))
+            _committedByGroup[key.Group] = offsets = new CommittedOffsets(_topicNumbers);
+        if (offsets.Find(key.Topic, key.Partition) is { } replaced)
+        {
             Bytes -= SizeOf(replaced.Metadata);
+            offset = offset.WithProgressSince(replaced);
+        }
         else
             Count++;
-        Bytes += SizeOf(offset.Metadata);
 
-        // The new entry remembers when and how far the offset last moved, which it derives from the entry that it
-        // replaces.
-        if (replaced is not null)
-            offset.TrackProgressSince(replaced);
-        offsets[(key.Topic, key.Partition)] = offset;
+        Bytes += SizeOf(offset.Metadata);
+        offsets.Put(key.Topic, key.Partition, offset);
     }
 
     private void Remove((string Group, string Topic, int Partition) key)
     {
         if (!_committedByGroup.TryGetValue(key.Group, out var offsets))
             return;
-        if (!offsets.Remove((key.Topic, key.Partition), out var removed))
+        if (offsets.Remove(key.Topic, key.Partition) is not { } removed)
             return;
         Bytes -= SizeOf(removed.Metadata);
         Count--;

@@ -53,7 +53,7 @@ internal sealed class DuplicateBatchSearch
     /// </summary>
     private ProducedBatch? _candidate;
 
-    private DuplicateBatchSearch(Segment[] segments, ProducerEntry entry, in BatchHeader retry)
+    private DuplicateBatchSearch(Segment[] segments, in ProducerEntry entry, in BatchHeader retry)
     {
         _segments = segments;
         _producerEntry = entry;
@@ -64,7 +64,7 @@ internal sealed class DuplicateBatchSearch
     /// <summary>
     /// The stored batch with the same sequences; null if the incoming one cannot be a retry, or if it is not found.
     /// </summary>
-    public static ProducedBatch? Find(LogState log, ProducerEntry entry, in BatchHeader incoming)
+    public static ProducedBatch? Find(LogState log, ref ProducerEntry entry, in BatchHeader incoming)
     {
         if (!MayPrecedeKnownBatches(entry, incoming, out var oldestKnown))
             return null;
@@ -87,7 +87,7 @@ internal sealed class DuplicateBatchSearch
 
     /// <summary>Whether the incoming batch may be a retry of a batch that is older than all in the entry.</summary>
     private static bool MayPrecedeKnownBatches(
-        ProducerEntry entry,
+        in ProducerEntry entry,
         in BatchHeader incoming,
         out ProducedBatch oldestKnown
     )

@@ -355,7 +355,7 @@ internal static class LogAppender
             batch.BaseOffset = new Offset(duplicate.FirstOffset);
             batch.LogAppendTime = duplicate.Timestamp;
             // A retry counts as activity, so the producer is no longer idle.
-            producers.Find(header.ProducerId.Value)!.IdleSinceMs = null;
+            producers.EntryOf(header.ProducerId.Value).IdleSinceMs = null;
             return false;
         }
 
@@ -396,7 +396,7 @@ internal static class LogAppender
         if (isFromClient && !FirstSequence.Admit(ref batch, staged.NextOffset))
             return false;
 
-        batch.IsOfNewProducer = isFromClient && log.Producers.StateOrNull?.Find(header.ProducerId.Value) is null;
+        batch.IsOfNewProducer = isFromClient && log.Producers.StateOrNull?.Contains(header.ProducerId.Value) != true;
         if (batch.IsOfNewProducer && !log.Producers.CanAdmitProducer(log, header.ProducerId.Value))
         {
             batch.Error = ErrorCode.PolicyViolation;
@@ -408,15 +408,16 @@ internal static class LogAppender
 
     private static ProducedBatch? FindDuplicate(LogState log, ProducerState producers, in BatchHeader header)
     {
-        if (producers.Find(header.ProducerId.Value) is not { } entry)
+        if (!producers.Contains(header.ProducerId.Value))
             return null;
+        ref var entry = ref producers.EntryOf(header.ProducerId.Value);
         var isRecent = entry.TryFindDuplicate(
             header.ProducerEpoch,
             header.BaseSequence,
             header.LastSequence,
             out var recent
         );
-        return isRecent ? recent : DuplicateBatchSearch.Find(log, entry, header);
+        return isRecent ? recent : DuplicateBatchSearch.Find(log, ref entry, header);
     }
 
     /// <summary>Writes the staged batches, then makes them visible to readers.</summary>

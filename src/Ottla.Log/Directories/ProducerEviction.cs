@@ -195,8 +195,10 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         ForEachLog(log =>
         {
             var monotonicMs = directories.Context.ElapsedMs;
-            foreach (var entry in log.Producers.StateOrNull?.Entries ?? [])
+            var producers = log.Producers.StateOrNull;
+            for (var i = 0; i < producers?.Count; i++)
             {
+                ref var entry = ref producers.EntryAt(i);
                 entry.IdleSinceMs ??= monotonicMs;
                 var sinceMs = entry.IdleSinceMs.Value;
                 if (entry.HasOpenTransaction || monotonicMs - sinceMs < directories.Context.ProducerIdleMs)

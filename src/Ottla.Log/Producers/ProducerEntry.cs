@@ -18,16 +18,24 @@ internal readonly record struct ProducedBatch(int LastSequence, int OffsetDelta,
 }
 
 /// <summary>What a partition knows of one producer: its epoch, its last five batches, its open transaction.</summary>
-/// <remarks>Owned by the log's writer.</remarks>
-internal sealed class ProducerEntry(long producerId)
+/// <remarks>
+/// A node can hold millions of these, so they are values without references. The log's writer changes them in place,
+/// through a reference into the table of <see cref="ProducerState"/>.
+/// </remarks>
+internal struct ProducerEntry(long producerId)
 {
     /// <summary>A producer has at most five batches in flight on one connection.</summary>
     public const int BatchesMax = 5;
 
+    private const long NotIdle = long.MinValue;
+
     /// <summary>The most recent batches, oldest first. Only the first <see cref="BatchCount"/> are valid.</summary>
     private Batches _batches;
 
-    public long ProducerId => producerId;
+    /// <summary><see cref="IdleSinceMs"/> in half the space of a nullable number.</summary>
+    private long _idleSinceMs = NotIdle;
+
+    public readonly long ProducerId => producerId;
 
     /// <summary>The producer epoch; -1 before the first batch or marker.</summary>
     public short Epoch { get; set; } = -1;
@@ -46,7 +54,7 @@ internal sealed class ProducerEntry(long producerId)
     /// <summary>First offset of its open transaction; -1 where none is open.</summary>
     public long TransactionFirstOffset { get; set; } = -1;
 
-    public bool HasOpenTransaction => TransactionFirstOffset >= 0;
+    public readonly bool HasOpenTransaction => TransactionFirstOffset >= 0;
 
     /// <summary>
     /// An append copies an entry before changing it, so that a failed write can be rolled back. This is the ID of the
@@ -58,7 +66,11 @@ internal sealed class ProducerEntry(long producerId)
     /// When idle tracking began, by the monotonic clock: the first eviction check after the producer's last batch. Null
     /// until that check.
     /// </summary>
-    public long? IdleSinceMs { get; set; }
+    public long? IdleSinceMs
+    {
+        readonly get => _idleSinceMs == NotIdle ? null : _idleSinceMs;
+        set => _idleSinceMs = value ?? NotIdle;
+    }
 
     /// <summary>
     /// Whether this process created the entry while it was the leader. Other entries come from replication or from the
@@ -66,7 +78,7 @@ internal sealed class ProducerEntry(long producerId)
     /// </summary>
     public bool WasAdmittedAsLeader { get; set; }
 
-    public int BatchCount { get; private set; }
+    public byte BatchCount { get; private set; }
 
     /// <summary>
     /// A retry that is older than this entry's five batches can only be recognized by searching the log. This counts
@@ -77,16 +89,16 @@ internal sealed class ProducerEntry(long producerId)
 
     public LeaderEpoch DuplicateSearchLeaderEpoch { get; set; }
 
-    public ProducedBatch? OldestBatch => BatchCount == 0 ? null : _batches[0];
+    public readonly ProducedBatch? OldestBatch => BatchCount == 0 ? null : _batches[0];
 
-    public ProducedBatch? LastBatch => BatchCount == 0 ? null : _batches[BatchCount - 1];
+    public readonly ProducedBatch? LastBatch => BatchCount == 0 ? null : _batches[BatchCount - 1];
 
     /// <summary>
     /// The sequence of the last record; -1 if the current epoch has no batch, so that 0 is expected next.
     /// </summary>
-    public int LastSequence => BatchCount == 0 ? -1 : _batches[BatchCount - 1].LastSequence;
+    public readonly int LastSequence => BatchCount == 0 ? -1 : _batches[BatchCount - 1].LastSequence;
 
-    public bool TryFindDuplicate(short epoch, int firstSequence, int lastSequence, out ProducedBatch found)
+    public readonly bool TryFindDuplicate(short epoch, int firstSequence, int lastSequence, out ProducedBatch found)
     {
         found = default;
         if (epoch != Epoch)
@@ -118,7 +130,7 @@ internal sealed class ProducerEntry(long producerId)
     /// Counts the remembered batches whose last offset is at least <paramref name="start"/> and below
     /// <paramref name="end"/>.
     /// </summary>
-    public int CountBatchesIn(long start, long end)
+    public readonly int CountBatchesIn(long start, long end)
     {
         var count = 0;
         foreach (var batch in _batches[..BatchCount])
@@ -140,7 +152,7 @@ internal sealed class ProducerEntry(long producerId)
     }
 
     /// <summary>Copies the epochs, batches and transaction state of another entry.</summary>
-    public void CopyFrom(ProducerEntry other)
+    public void CopyFrom(in ProducerEntry other)
     {
         Epoch = other.Epoch;
         CoordinatorEpoch = other.CoordinatorEpoch;

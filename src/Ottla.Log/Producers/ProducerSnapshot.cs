@@ -34,13 +34,14 @@ internal static class ProducerSnapshot
     private const int CoordinatorEpochPosition = 34;
     private const int TransactionFirstOffsetPosition = 38;
 
-    public static byte[] Format(IReadOnlyCollection<ProducerEntry> entries)
+    public static byte[] Format(ProducerState? state)
     {
-        var bytes = new byte[HeaderBytes + entries.Count * EntryBytes];
+        var count = state?.Count ?? 0;
+        var bytes = new byte[HeaderBytes + count * EntryBytes];
         BinaryPrimitives.WriteInt16BigEndian(bytes, Version);
-        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(CountPosition), entries.Count);
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(CountPosition), count);
         var entryBytes = bytes.AsSpan(HeaderBytes);
-        foreach (var entry in entries)
+        foreach (var entry in state?.Entries ?? [])
         {
             Write(entry, entryBytes);
             entryBytes = entryBytes[EntryBytes..];
@@ -51,15 +52,17 @@ internal static class ProducerSnapshot
     }
 
     /// <summary>Returns null and the reason if the bytes are not a valid snapshot.</summary>
-    public static List<ProducerEntry>? Parse(ReadOnlySpan<byte> bytes, out string? problem)
+    /// <remarks>The entries are decoded as they are enumerated, because a list would double a large table.</remarks>
+    public static IEnumerable<ProducerEntry>? Parse(ReadOnlyMemory<byte> bytes, out string? problem)
     {
-        problem = FindProblem(bytes);
-        if (problem is not null)
-            return null;
-        var entries = new List<ProducerEntry>((bytes.Length - HeaderBytes) / EntryBytes);
-        for (var entryBytes = bytes[HeaderBytes..]; !entryBytes.IsEmpty; entryBytes = entryBytes[EntryBytes..])
-            entries.Add(Read(entryBytes));
-        return entries;
+        problem = FindProblem(bytes.Span);
+        return problem is null ? ReadAll(bytes[HeaderBytes..]) : null;
+    }
+
+    private static IEnumerable<ProducerEntry> ReadAll(ReadOnlyMemory<byte> entryBytes)
+    {
+        for (; !entryBytes.IsEmpty; entryBytes = entryBytes[EntryBytes..])
+            yield return Read(entryBytes.Span);
     }
 
     /// <summary>Returns why the bytes are not a valid snapshot, or null if they are.</summary>
@@ -79,7 +82,7 @@ internal static class ProducerSnapshot
         return bytes.Length == expectedLength ? null : "its length does not match its entry count";
     }
 
-    private static void Write(ProducerEntry entry, Span<byte> entryBytes)
+    private static void Write(in ProducerEntry entry, Span<byte> entryBytes)
     {
         var last = entry.LastBatch
             ?? new ProducedBatch(LastSequence: -1, OffsetDelta: 0, LastOffset: -1, Timestamp: -1);

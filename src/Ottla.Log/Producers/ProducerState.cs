@@ -1,6 +1,7 @@
 using Ottla.Log.Segments;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Log.Producers;
 
@@ -21,7 +22,7 @@ internal sealed class ProducerState
     private const sbyte EpochBumpMinVersion = 2;
 
     private readonly TransactionVerifications _verifications = new();
-    private readonly Dictionary<long, ProducerEntry> _entries = [];
+    private readonly ValueTable<long, ProducerEntry> _entries = new();
     private readonly Lock _transactionsLock = new();
 
     /// <summary>The open transactions: producer ids by first offset.</summary>
@@ -33,7 +34,15 @@ internal sealed class ProducerState
     /// <summary>Whether there has ever been a transaction. Until then, readers skip the lock.</summary>
     private bool _sawTransactions;
 
-    public IReadOnlyCollection<ProducerEntry> Entries => _entries.Values;
+    /// <summary>Copies of the entries.</summary>
+    public IEnumerable<ProducerEntry> Entries
+    {
+        get
+        {
+            for (var i = 0; i < Count; i++)
+                yield return EntryAt(i);
+        }
+    }
 
     public int Count => _entries.Count;
 
@@ -45,7 +54,16 @@ internal sealed class ProducerState
     /// </summary>
     public int RemovedSinceRoll { get; set; }
 
-    public ProducerEntry? Find(long producerId) => _entries.GetValueOrDefault(producerId);
+    public bool Contains(long producerId) => _entries.TryFind(producerId, out _);
+
+    /// <summary>Returns a copy of the producer's entry.</summary>
+    public ProducerEntry? Find(long producerId) => _entries.TryFind(producerId, out var index) ? EntryAt(index) : null;
+
+    /// <summary>Returns the stored entry of a known producer. The reference is valid until one is removed.</summary>
+    public ref ProducerEntry EntryOf(long producerId) => ref EntryAt(IndexOf(producerId));
+
+    /// <summary>As <see cref="EntryOf"/>, for an index below <see cref="Count"/>.</summary>
+    public ref ProducerEntry EntryAt(int index) => ref _entries.ValueAt(index);
 
     /// <summary>
     /// Validates a data batch: its epoch must not be stale, its sequence must have no gap, and it may begin a
@@ -56,9 +74,9 @@ internal sealed class ProducerState
         if (header.IsControl)
             return ErrorCode.None;
         var entry = Find(header.ProducerId.Value);
-        if (entry is not null)
+        if (entry is { } known)
         {
-            var error = CheckEpochAndSequence(entry, header);
+            var error = CheckEpochAndSequence(known, header);
             if (error != ErrorCode.None)
                 return error;
         }
@@ -85,7 +103,7 @@ internal sealed class ProducerState
     /// </remarks>
     public bool HasAllBatchesBefore(in BatchHeader header)
     {
-        if (!_entries.TryGetValue(header.ProducerId.Value, out var entry))
+        if (Find(header.ProducerId.Value) is not { } entry)
             return false;
         // The batch's epoch has ended, so no more batches of it can be appended.
         if (entry.Epoch > header.ProducerEpoch)
@@ -99,7 +117,7 @@ internal sealed class ProducerState
     /// </summary>
     public ErrorCode CheckMarker(in BatchHeader header, in TransactionMarker marker, sbyte transactionVersion)
     {
-        if (!_entries.TryGetValue(header.ProducerId.Value, out var entry))
+        if (Find(header.ProducerId.Value) is not { } entry)
             return ErrorCode.None;
         if (header.ProducerEpoch < entry.Epoch)
             return ErrorCode.InvalidProducerEpoch;
@@ -120,8 +138,7 @@ internal sealed class ProducerState
     /// </summary>
     public bool IsDuplicateMarker(in BatchHeader header, sbyte transactionVersion) =>
         transactionVersion >= EpochBumpMinVersion
-        && _entries.TryGetValue(header.ProducerId.Value, out var entry)
-        && entry.Epoch == header.ProducerEpoch;
+        && Find(header.ProducerId.Value)?.Epoch == header.ProducerEpoch;
 
     /// <summary>
     /// Applies a batch that was validated or read from the log. Returns the transaction that it completed, if any.
@@ -138,45 +155,49 @@ internal sealed class ProducerState
     )
     {
         var id = header.ProducerId.Value;
-        _entries.TryGetValue(id, out var entry);
-        var isNew = entry is null;
-        if (entry is null)
-        {
+        ref var entry = ref _entries.GetOrAdd(id, out var isNew);
+        if (isNew)
             entry = new ProducerEntry(id);
-            _entries.Add(id, entry);
-        }
-        undo?.Save(entry, isNew);
+        undo?.Save(ref entry, isNew);
 
         // Stop the idle timer by which producers are chosen for eviction.
         entry.IdleSinceMs = null;
         entry.AppendedMs = nowMs;
         var lastOffset = baseOffset + header.LastOffsetDelta;
         if (header.IsControl)
-            return marker is { } endMarker ? ApplyMarker(entry, header, endMarker, lastOffset) : null;
+            return marker is { } endMarker ? ApplyMarker(ref entry, header, endMarker, lastOffset) : null;
         entry.UpdateEpoch(header.ProducerEpoch);
         entry.Add(new ProducedBatch(header.LastSequence, header.LastOffsetDelta, lastOffset, header.MaxTimestamp));
         entry.LastTimestamp = header.MaxTimestamp;
         if (header.IsTransactional && !entry.HasOpenTransaction)
-            OpenTransaction(entry, baseOffset);
+            OpenTransaction(ref entry, baseOffset);
         return null;
     }
 
     /// <summary>Records that this broker has just created the producer's entry as the leader.</summary>
     public void MarkAdmitted(long producerId)
     {
-        var entry = _entries[producerId];
+        ref var entry = ref EntryOf(producerId);
         Invariant.That(!entry.WasAdmittedAsLeader);
         entry.WasAdmittedAsLeader = true;
         AdmittedCount++;
     }
 
-    private void Remove(ProducerEntry entry)
+    private int IndexOf(long producerId)
     {
-        if (_entries.Remove(entry.ProducerId) && entry.WasAdmittedAsLeader)
-            AdmittedCount--;
+        var isKnown = _entries.TryFind(producerId, out var index);
+        Invariant.That(isKnown);
+        return index;
     }
 
-    private void OpenTransaction(ProducerEntry entry, long firstOffset)
+    private void RemoveAt(int index)
+    {
+        if (EntryAt(index).WasAdmittedAsLeader)
+            AdmittedCount--;
+        _entries.RemoveAt(index);
+    }
+
+    private void OpenTransaction(ref ProducerEntry entry, long firstOffset)
     {
         // The later batches of an open transaction need no verification.
         _verifications.Remove(entry.ProducerId);
@@ -191,18 +212,19 @@ internal sealed class ProducerState
     /// <summary>Rolls back all changes since <paramref name="undo"/> was begun.</summary>
     public void Undo(ProducerUndo undo)
     {
-        for (var i = 0; i < undo.Count; i++)
+        foreach (var (saved, isNew) in undo.Saved)
         {
-            var (entry, isNew) = undo.Restore(i);
             if (isNew)
-                Remove(entry);
+                RemoveAt(IndexOf(saved.ProducerId));
+            else
+                EntryOf(saved.ProducerId).CopyFrom(saved);
         }
 
         lock (_transactionsLock)
         {
             // Only the entries were saved, so rebuild the open transactions from them.
             _openTransactions.Clear();
-            foreach (var entry in _entries.Values)
+            foreach (var entry in Entries)
             {
                 if (entry.HasOpenTransaction)
                     _openTransactions[entry.TransactionFirstOffset] = entry.ProducerId;
@@ -267,7 +289,7 @@ internal sealed class ProducerState
     /// <summary>Adds an entry from a snapshot.</summary>
     public void Load(ProducerEntry entry)
     {
-        _entries[entry.ProducerId] = entry;
+        _entries.GetOrAdd(entry.ProducerId, out _) = entry;
         if (!entry.HasOpenTransaction)
             return;
         lock (_transactionsLock)
@@ -281,20 +303,19 @@ internal sealed class ProducerState
     public int RemoveWhere(Func<ProducerEntry, bool> matches)
     {
         var countBefore = Count;
-        foreach (var entry in _entries.Values)
+
+        // A removal moves the last entry into the gap, so the loop runs backwards.
+        for (var i = Count - 1; i >= 0; i--)
         {
-            if (!entry.HasOpenTransaction && matches(entry))
-                Remove(entry);
+            if (!EntryAt(i).HasOpenTransaction && matches(EntryAt(i)))
+                RemoveAt(i);
         }
 
-        // A dictionary never shrinks by itself, so release its memory once it is mostly empty.
-        if (Count < _entries.Capacity / 4)
-            _entries.TrimExcess();
         RemovedSinceRoll += countBefore - Count;
         return countBefore - Count;
     }
 
-    private static ErrorCode CheckEpochAndSequence(ProducerEntry entry, in BatchHeader header)
+    private static ErrorCode CheckEpochAndSequence(in ProducerEntry entry, in BatchHeader header)
     {
         if (header.ProducerEpoch < entry.Epoch)
             return ErrorCode.InvalidProducerEpoch;
@@ -308,7 +329,7 @@ internal sealed class ProducerState
         return entry.HasOpenTransaction && !header.IsTransactional ? ErrorCode.InvalidTxnState : ErrorCode.None;
     }
 
-    private static bool HasExpectedSequence(ProducerEntry entry, in BatchHeader header)
+    private static bool HasExpectedSequence(in ProducerEntry entry, in BatchHeader header)
     {
         if (header.ProducerEpoch == entry.Epoch)
             return header.BaseSequence == BatchHeader.AddToSequence(entry.LastSequence, 1);
@@ -318,7 +339,7 @@ internal sealed class ProducerState
     }
 
     private CompletedTransaction? ApplyMarker(
-        ProducerEntry entry,
+        ref ProducerEntry entry,
         in BatchHeader header,
         TransactionMarker marker,
         long markerOffset

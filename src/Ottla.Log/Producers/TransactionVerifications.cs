@@ -74,9 +74,9 @@ internal sealed class TransactionVerifications
     /// <summary>
     /// Checks that a transactional batch continues an open transaction, or may begin one with this verification.
     /// </summary>
-    public ErrorCode Check(ProducerEntry? entry, in BatchHeader header, TransactionVerification? verification)
+    public ErrorCode Check(in ProducerEntry? entry, in BatchHeader header, TransactionVerification? verification)
     {
-        var isTransactionOpen = entry is { HasOpenTransaction: true } && entry.Epoch == header.ProducerEpoch;
+        var isTransactionOpen = entry is { HasOpenTransaction: true } open && open.Epoch == header.ProducerEpoch;
         if (isTransactionOpen)
             return ErrorCode.None;
         if (verification is null)

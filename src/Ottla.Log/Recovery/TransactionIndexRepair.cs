@@ -50,7 +50,8 @@ internal static class TransactionIndexRepair
 
         // SnapshotBefore returns the state as the bytes of a valid snapshot, so parsing cannot fail.
         var snapshot = ProducerStateManager.SnapshotBefore(log, segments, index);
-        ProducerSnapshot.Parse(snapshot, out _)!.ForEach(producers.Load);
+        foreach (var entry in ProducerSnapshot.Parse(snapshot, out _)!)
+            producers.Load(entry);
         return producers;
     }
 

@@ -139,8 +139,9 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
         if (snapshot is null)
             return Outcome.Unknown;
 
-        var later = snapshot.Producers.Find(entry => entry.ProducerId == producer.ProducerId);
-        var isStillOpenInSnapshot = later is { HasOpenTransaction: true } && later.TransactionFirstOffset <= first;
+        var isStillOpenInSnapshot = snapshot.InTransactions.Exists(later =>
+            later.ProducerId == producer.ProducerId && later.TransactionFirstOffset <= first
+        );
         if (isStillOpenInSnapshot)
             return Outcome.EndsAfterGap;
 
@@ -180,11 +181,11 @@ internal sealed class GapFiller(LogState log, long gapStart, long gapEnd)
                 continue;
             var bytes = log.Context.Files.ReadAll(path, ProducerSnapshot.FileBytesMax);
             if (ProducerSnapshot.Parse(bytes, out _) is { } producers)
-                return new(segment.BaseOffset, producers);
+                return new(segment.BaseOffset, [.. producers.Where(producer => producer.HasOpenTransaction)]);
         }
 
         return null;
     }
 
-    private sealed record LaterSnapshot(long Offset, List<ProducerEntry> Producers);
+    private sealed record LaterSnapshot(long Offset, List<ProducerEntry> InTransactions);
 }

@@ -50,8 +50,10 @@ internal static class FollowerProducerEviction
         // Evict at least half of the partition's producers, because each eviction costs a segment roll.
         var count = (int)Math.Clamp(excess, producers.Count / 2, producers.Count - ProducersKeptMin);
         // A producer with an open transaction is never evicted.
-        var evictable = producers.Entries.Where(entry => !entry.HasOpenTransaction);
-        var oldest = evictable.OrderBy(entry => entry.LastBatch?.LastOffset ?? -1).Take(count).ToHashSet();
+        var evictable = producers
+            .Entries.Where(entry => !entry.HasOpenTransaction)
+            .Select(entry => (Id: entry.ProducerId, LastOffset: entry.LastBatch?.LastOffset ?? -1));
+        var oldest = evictable.OrderBy(entry => entry.LastOffset).Take(count).Select(entry => entry.Id).ToHashSet();
 
         if (oldest.Count < ProducersEvictedMin)
             return false;
@@ -59,7 +61,7 @@ internal static class FollowerProducerEviction
         FenceProducers(log, oldest);
         // The allowance for the producers loaded at startup ends with the first eviction.
         log.Producers.ProducerCountAtStartup = 0;
-        producers.RemoveWhere(oldest.Contains);
+        producers.RemoveWhere(entry => oldest.Contains(entry.ProducerId));
         log.Producers.UpdateNodeProducerCount(log);
         return true;
     }
@@ -68,15 +70,15 @@ internal static class FollowerProducerEviction
     /// Makes the log refuse unknown producers up to the highest evicted ID for a while, including those that an earlier
     /// fence covers.
     /// </summary>
-    private static void FenceProducers(LogState log, HashSet<ProducerEntry> evicted)
+    private static void FenceProducers(LogState log, HashSet<long> evictedIds)
     {
         var highestId = log.Producers.EvictionFence?.HighestId ?? -1;
-        foreach (var entry in evicted)
+        foreach (var id in evictedIds)
         {
             // An ID that was imported from another cluster has no producer that could retry here.
-            var isImported = entry.ProducerId >= ImportBatches.FirstProducerId;
+            var isImported = id >= ImportBatches.FirstProducerId;
             if (!isImported)
-                highestId = Math.Max(highestId, entry.ProducerId);
+                highestId = Math.Max(highestId, id);
         }
 
         log.Producers.EvictionFence = ProducerFence.Store(log, highestId);

@@ -161,7 +161,7 @@ internal sealed class ProducerStateManager
 
     private void WriteSnapshot(LogState log, long offset)
     {
-        var bytes = ProducerSnapshot.Format(_state?.Entries ?? []);
+        var bytes = ProducerSnapshot.Format(_state);
         log.Durability.MarkDirectoryDirty();
         log.Context.Files.Replace(SnapshotPath(log, offset), bytes, flush: false);
         AddSnapshot(offset);
@@ -207,13 +207,14 @@ internal sealed class ProducerStateManager
                 continue;
             if (i == index)
                 return bytes;
-            entries.ForEach(state.Load);
+            foreach (var entry in entries)
+                state.Load(entry);
             from = segments[i].BaseOffset;
             break;
         }
 
         ReplayRange(log, from, segments[index].BaseOffset, state);
-        return ProducerSnapshot.Format(state.Entries);
+        return ProducerSnapshot.Format(state);
     }
 
     public void DeleteSnapshots(LogState log, Func<long, bool> shouldDelete)
@@ -290,10 +291,10 @@ internal sealed class ProducerStateManager
                 continue;
             // A snapshot does not store when each producer last appended, so the file's write time serves as an upper
             // bound.
-            var writtenMs = entries.Count > 0 ? SnapshotWrittenMs(log, offset) : 0;
-            foreach (var entry in entries)
+            var writtenMs = entries.Any() ? SnapshotWrittenMs(log, offset) : 0;
+            foreach (var stored in entries)
             {
-                entry.AppendedMs = writtenMs;
+                var entry = stored with { AppendedMs = writtenMs };
                 if (!expiry.IsExpired(entry))
                     state.Load(entry);
             }
@@ -311,7 +312,7 @@ internal sealed class ProducerStateManager
     }
 
     /// <summary>Reads a snapshot. An invalid or missing one is logged and deleted, and the result is null.</summary>
-    private List<ProducerEntry>? ReadSnapshotOrDeleteInvalid(LogState log, long offset)
+    private IEnumerable<ProducerEntry>? ReadSnapshotOrDeleteInvalid(LogState log, long offset)
     {
         var name = SegmentFiles.Name(offset, SegmentFiles.ProducerSnapshot);
         var entries = ProducerSnapshot.Parse(ReadOrEmpty(log, name), out var problem);

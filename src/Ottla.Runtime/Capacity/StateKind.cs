@@ -18,7 +18,7 @@ internal sealed class StateKind
 
     public static StateKind Members { get; } = new("members", "group members", itemBytes: 2048, heapPercent: 4);
 
-    public static StateKind Offsets { get; } = new("offsets", "committed offsets", itemBytes: 200, heapPercent: 6);
+    public static StateKind Offsets { get; } = new("offsets", "committed offsets", itemBytes: 160, heapPercent: 6);
 
     public static StateKind SharePartitions { get; } =
         new("share.partitions", "share partitions", itemBytes: 2048, heapPercent: 2);
@@ -26,7 +26,7 @@ internal sealed class StateKind
     public static StateKind TransactionalIds { get; } =
         new("transactional.ids", "transactional IDs", itemBytes: 512, heapPercent: 2);
 
-    public static StateKind ProducerIds { get; } = new("producer.ids", "producer IDs", itemBytes: 300, heapPercent: 6);
+    public static StateKind ProducerIds { get; } = new("producer.ids", "producer IDs", itemBytes: 240, heapPercent: 6);
 
     public static StateKind Acls { get; } = new("acls", "ACLs", itemBytes: 1024, heapPercent: 3);
 

@@ -43,7 +43,7 @@ internal sealed class FollowerStartStateReader(
             new Offset(logStartOffset),
             new Offset(end),
             epochs,
-            ProducerSnapshot.Format(producers.Entries)
+            ProducerSnapshot.Format(producers)
         );
     }
 
@@ -116,7 +116,8 @@ internal sealed class FollowerStartStateReader(
         var entries = ProducerSnapshot.Parse(bytes, out var problem)
             ?? throw new RemoteStorageException($"the producer snapshot of segment {segment} is invalid: {problem}");
         var producers = new ProducerState();
-        entries.ForEach(producers.Load);
+        foreach (var entry in entries)
+            producers.Load(entry);
         return producers;
     }
 }

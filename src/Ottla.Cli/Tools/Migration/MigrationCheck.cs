@@ -114,9 +114,13 @@ internal sealed class MigrationCheck : OptionTool
             string[] extended = [.. arguments, $"--override={name}={value}"];
             var after = await Review(extended, context);
             if (after.AllErrors.Except(before.AllErrors).FirstOrDefault() is { } error)
+            {
                 report.WithdrawLine(name, error);
-            else
-                arguments = extended;
+                continue;
+            }
+
+            report.AddWarningsOfLine(name, [.. after.Warnings.Except(before.Warnings)]);
+            (arguments, before) = (extended, after);
         }
     }
 

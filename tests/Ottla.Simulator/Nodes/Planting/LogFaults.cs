@@ -28,7 +28,7 @@ internal static class LogFaults
 
     public static void NoDuplicate(ref ProducedBatch? __result) => __result = null;
 
-    public static void OnlyLastFive(ref ProducedBatch? __result, ProducerEntry entry)
+    public static void OnlyLastFive(ref ProducedBatch? __result, ref ProducerEntry entry)
     {
         if (entry.BatchCount == ProducerEntry.BatchesMax)
             __result = null;

@@ -17,7 +17,7 @@ internal static class TransactionFaults
     public static bool LoseSome(Partition partition, ref Task<ErrorCode> __result) =>
         partition.Log?.LogEndOffset.Value % LoseOneOf != 0 || ReplicationFaults.AtOnce(ref __result);
 
-    public static void ForgetCoordinator(ProducerEntry entry) => entry.CoordinatorEpoch = -1;
+    public static void ForgetCoordinator(ref ProducerEntry entry) => entry.CoordinatorEpoch = -1;
 
     public static bool Now(Action callback)
     {
@@ -27,7 +27,7 @@ internal static class TransactionFaults
 
     public static void Commit(ref bool commit) => commit = true;
 
-    public static void NoneOpen(ProducerEntry entry) => entry.TransactionFirstOffset = -1;
+    public static void NoneOpen(ref ProducerEntry entry) => entry.TransactionFirstOffset = -1;
 
     public static void AllStable(ref long lastStableOffset, long logEnd) => lastStableOffset = logEnd;
 }

@@ -32,6 +32,16 @@ internal sealed class MigrationReport
     public void AddWarning(FindingKind kind, string rule, string summary, string? remedy = null) =>
         Add(kind, new Finding(Severity.Warning, rule, summary) { Remedy = remedy });
 
+    /// <summary>Reports what a suggested line would warn of, such as exporter settings without effect.</summary>
+    public void AddWarningsOfLine(string name, IReadOnlyList<string> warnings)
+    {
+        if (warnings.Count == 0)
+            return;
+
+        var finding = new Finding(Severity.Warning, "start-warning", $"with {name}, the start will log warnings");
+        Add(FindingKind.Change, finding with { Details = warnings });
+    }
+
     /// <summary>Removes a suggested line with which the node would not start, and reports why.</summary>
     public void WithdrawLine(string name, string error)
     {

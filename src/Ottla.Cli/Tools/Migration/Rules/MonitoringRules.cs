@@ -11,8 +11,6 @@ namespace Ottla.Cli.Tools.Migration.Rules;
 /// </summary>
 internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport report)
 {
-    private const string RulesFileName = "ottla.metrics.rules.file";
-
     /// <summary>The usual port of Prometheus's JMX exporter.</summary>
     private const string DefaultMetricsAddress = "0.0.0.0:9404";
 
@@ -47,15 +45,16 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
         }
 
         SuggestHttpListener(exporter.Address ?? DefaultMetricsAddress);
-        if (facts.Config[RulesFileName] is null)
-            report.LinesToAdd.TryAdd(RulesFileName, exporter.RulesFile);
+        if (facts.Config[MetricsSettings.RulesFileName] is null)
+            report.LinesToAdd.TryAdd(MetricsSettings.RulesFileName, exporter.RulesFile);
 
         report.AddWarning(
             FindingKind.Loss,
             "java-agent",
             $"the JMX exporter does not run ({agent.Name})",
-            $"{OwnConfig.HttpListenerName} serves /metrics and the console, and {RulesFileName} applies the "
-                + "exporter's rules, so that dashboards and alerts keep their names. Metrics of the JVM end."
+            $"{OwnConfig.HttpListenerName} serves /metrics and the console, and "
+                + $"{MetricsSettings.RulesFileName} applies the exporter's rules, so that dashboards and alerts keep "
+                + "their names. Metrics of the JVM end."
         );
     }
 
