@@ -20,14 +20,23 @@ internal static class GroupRecordCodec
     /// <summary>The one version with a time of expiry, for clients that set their own retention.</summary>
     private const short OffsetCommitWithExpiryVersion = 1;
 
+    /// <summary>A thread keeps a buffer up to this size, which is enough for offsets and small groups.</summary>
+    private const int KeptBufferBytesMax = 4 << 10;
+
+    [ThreadStatic]
+    private static MessageWriter? t_writer;
+
     public static RawRecord Write(CoordinatorRecord record)
     {
-        using var writer = new MessageWriter();
+        // An earlier record may have failed halfway.
+        var writer = t_writer ??= new MessageWriter();
+        writer.Reset();
         WriteKey(writer, record.Key);
         var keyLength = writer.Length;
         if (record.Value is not null)
             WriteValue(writer, record.Value);
         var bytes = writer.WrittenSpan.ToArray();
+        writer.Reset(KeptBufferBytesMax);
         return new RawRecord(
             bytes.AsMemory(0, keyLength),
             record.Value is null ? default(ReadOnlyMemory<byte>?) : bytes.AsMemory(keyLength)

@@ -28,15 +28,13 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
         // only holds offsets.
         if (value is not null && !table.All.ContainsKey(key.Group))
             table.Put(new ClassicGroup(key.Group, value.CommitTimestamp));
-        // Share the catalog's topic name string instead of keeping one per record.
-        if (table.Topics.TryGet(key.Topic, out var topic))
-            key.Topic = topic.Name;
         Store.Replay(recordOffset, producer, key, value);
     }
 
     public void Commit(OffsetCommitRequest request, short version, Reply<OffsetCommitResponse> reply, Decision decision)
     {
         CommitValidation? validation = null;
+        decision.ExpectedRecordCount = request.Topics.Sum(static topic => topic.Partitions.Count);
         var response = new OffsetCommitResponse { Topics = new(request.Topics.Count) };
         foreach (var topic in request.Topics)
         {

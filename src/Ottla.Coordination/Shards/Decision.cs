@@ -65,6 +65,9 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// </summary>
     public Dictionary<StateKind, long>? ReservedBytesByKind { get; set; }
 
+    /// <summary>The capacity with which the list of records is created, so that it need not grow.</summary>
+    public int ExpectedRecordCount { get; set; } = 1;
+
     /// <summary>Whether the decision appends records or a transaction marker.</summary>
     public bool HasWrites => _records is not null || Transaction?.End is not null;
 
@@ -77,7 +80,7 @@ internal sealed class Decision(long nowMs, long clockMs)
     public ReadOnlySpan<Action> CommitCallbacks => CollectionsMarshal.AsSpan(_commitCallbacks);
 
     /// <summary>Appends a record; the state changes when it is replayed.</summary>
-    public void Append(CoordinatorRecord record) => (_records ??= new(1)).Add((record, Replay: true));
+    public void Append(CoordinatorRecord record) => (_records ??= new(ExpectedRecordCount)).Add((record, Replay: true));
 
     /// <summary>
     /// Appends a record whose state is already in memory, and must not be replayed. A classic group changes in memory
