@@ -61,7 +61,12 @@ public sealed class StaticConfigBuilder
     {
         var equalsAt = text.IndexOf('=');
         if (equalsAt < 1)
-            return $"--override {text} is not NAME=VALUE.";
+        {
+            // What follows a colon or a space may be a password.
+            var shown = text.Split(':', ' ') is [var name, _, ..] ? $"{name}..." : text;
+            return $"--override {shown} is not NAME=VALUE.";
+        }
+
         Add(text[..equalsAt].Trim(), text[(equalsAt + 1)..].Trim(), ConfigOrigin.Override);
         return null;
     }
@@ -127,7 +132,7 @@ public sealed class StaticConfigBuilder
                 continue;
             var text = _providers.Resolve(name, value.Text, _errors, _warnings);
             if (text != value.Text)
-                _values[name] = value with { Text = text };
+                _values[name] = value with { Text = text, Reference = value.Text };
         }
 
         return this;

@@ -24,16 +24,17 @@ internal static class StartRefusal
     public static async Task Print(StartArguments arguments, BrokerStartException? failure, ServerLog serverLog)
     {
         var review = await StartReviewer.Review(arguments);
-        var lines = review.AllErrors.Where(error => error != failure?.Message).ToList();
+        var reason = failure is null ? null : arguments.Loaded.Config.Redact(failure.Message);
+        var lines = review.AllErrors.Where(error => error != reason).ToList();
         if (failure is { NeedsFormat: true })
         {
             // The advice is about this error, so the two come last.
-            lines.Add(failure.Message);
+            lines.Add(reason!);
             lines.AddRange(FormatAdvice(arguments, failure));
         }
-        else if (failure is not null)
+        else if (reason is not null)
         {
-            lines.Insert(0, failure.Message);
+            lines.Insert(0, reason);
         }
 
         foreach (var line in lines)

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker;
 using Ottla.Cli.Options;
 using Ottla.Configuration.Settings;
+using Ottla.Metadata.Log;
 using Ottla.MetricRules;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
@@ -66,14 +67,36 @@ internal static class StartReviewer
         if (node.LogDirs.All(WriteAccess.IsDenied))
             required.AddRange(node.LogDirs);
 
-        var config = settings.Config.Static;
-        if (AuditSettings.IsEnabled(config) && AuditSettings.FileOf(config) is { } auditFile)
-            required.Add(ExistingPartOf(Path.GetFullPath(auditFile), files));
-
         var denied = required.Distinct().Where(WriteAccess.IsDenied).ToList();
+        if (denied.Count == 0)
+            denied = FindDeniedInMetadataLog(node, files);
         if (denied.Count > 0)
-            yield return $"User {Environment.UserName} may not write to {string.Join(", ", denied)}. "
-                + "Use the account of the node's service, or give this user access.";
+            yield return DescribeDenial(string.Join(", ", denied));
+
+        var config = settings.Config.Static;
+        if (!AuditSettings.IsEnabled(config) || AuditSettings.FileOf(config) is not { } auditFile)
+            yield break;
+
+        var existingPart = ExistingPartOf(Path.GetFullPath(auditFile), files);
+        if (WriteAccess.IsDenied(existingPart))
+            yield return $"{AuditSettings.FileName}={auditFile}: {DescribeDenial(existingPart)}";
+    }
+
+    private static string DescribeDenial(string paths) =>
+        $"User {Environment.UserName} may not write to {paths}. "
+        + "Use the account of the node's service, or give this user access.";
+
+    private static List<string> FindDeniedInMetadataLog(NodeSettings node, IFileSystem files)
+    {
+        try
+        {
+            return WriteAccess.FindDenied(Path.Combine(node.MetadataLogDir, MetadataLog.DirectoryName), files);
+        }
+        catch (IOException)
+        {
+            // A node that has never run has no metadata log.
+            return [];
+        }
     }
 
     private static string ExistingPartOf(string path, IFileSystem files)

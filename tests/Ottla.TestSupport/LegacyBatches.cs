@@ -42,6 +42,20 @@ internal static class LegacyBatches
         key?.CopyTo(bytes, 30);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(30 + (key?.Length ?? 0)), value?.Length ?? -1);
         value?.CopyTo(bytes, 34 + (key?.Length ?? 0));
+        return WithChecksum(bytes);
+    }
+
+    /// <summary>Converts a message to magic 0, which has no timestamp. Its inner messages stay as they are.</summary>
+    public static byte[] AsMagic0(byte[] message)
+    {
+        byte[] bytes = [.. message[..18], .. message[26..]];
+        BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(8), bytes.Length - 12);
+        bytes[16] = 0;
+        return WithChecksum(bytes);
+    }
+
+    private static byte[] WithChecksum(byte[] bytes)
+    {
         var crc = uint.MaxValue;
         foreach (var one in bytes.AsSpan(16))
         {

@@ -67,22 +67,35 @@ internal sealed class JwtValidator : ITokenValidator, IDisposable
                 handler == UnsecuredHandler || (handler is null && properties.Bool(OwnConfig.UnsignedTokensName));
             if (acceptsUnsignedTokens)
                 return;
-            throw properties.Invalid(
+
+            var missingUrl = properties.Invalid(
                 SigningKeys.UrlConfigName,
-                $"it is required to verify tokens. For development only, {OwnConfig.UnsignedTokensName}=true accepts unsigned tokens"
+                $"it is required to verify tokens, and must also be listed in -D{SystemProperties.AllowedUrls} in "
+                    + $"{SystemProperties.Variable}. For development only, {OwnConfig.UnsignedTokensName}=true accepts "
+                    + "unsigned tokens"
             );
+
+            // If errors are collected, the operator learns of the claims in the same run.
+            _environment.Errors.Report(missingUrl);
+            RequireExpectedClaims();
+            throw missingUrl;
         }
 
-        RequireExpectedClaim("audience", _audiences.Length > 0);
-        RequireExpectedClaim("issuer", _issuer is not null);
+        RequireExpectedClaims();
         Keys = new SigningKeys(properties, module, log);
+
+        void RequireExpectedClaims()
+        {
+            RequireExpectedClaim("audience", _audiences.Length > 0);
+            RequireExpectedClaim("issuer", _issuer is not null);
+        }
 
         void RequireExpectedClaim(string claim, bool isSet)
         {
-            if (!isSet && !properties.Bool($"{Prefix}allow.unverified.{claim}"))
-                throw properties.Invalid(
-                    $"{Prefix}expected.{claim}",
-                    $"it is required, unless {Prefix}allow.unverified.{claim}=true"
+            var exemption = $"{Prefix}allow.unverified.{claim}";
+            if (!isSet && !properties.Bool(exemption))
+                _environment.Errors.Report(
+                    properties.Invalid($"{Prefix}expected.{claim}", $"it is required, unless {exemption}=true")
                 );
         }
     }

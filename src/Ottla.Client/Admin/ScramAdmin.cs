@@ -35,7 +35,8 @@ public sealed class ScramAdmin
     /// <param name="cancellation">Cancels the call.</param>
     public async Task<IReadOnlyList<ScramCredential>> Describe(string? user, CancellationToken cancellation = default)
     {
-        var request = new DescribeUserScramCredentialsRequest { Users = user is null ? null : [new() { Name = user }] };
+        // Null also means all users, but Apache Kafka never responds to that if it denies the request.
+        var request = new DescribeUserScramCredentialsRequest { Users = user is null ? [] : [new() { Name = user }] };
         var response = await _calls
             .Call(
                 "describeUserScramCredentials",

@@ -32,7 +32,7 @@ internal sealed class ConfigDiagnostics(StaticConfig config)
     public void AddError(string name, string reason)
     {
         if (config[name] is { } text)
-            Add(name, $"{name}={Secrets.WithoutUserInfo(text)} is not allowed: {reason}. ({OriginOf(name)})");
+            Add(name, $"{name}={text} is not allowed: {reason}. ({OriginOf(name)})");
         else
             Add(name, $"{name} is not set: {reason}.");
     }
@@ -41,7 +41,7 @@ internal sealed class ConfigDiagnostics(StaticConfig config)
     public void AddRedactedError(string name, string reason) =>
         Add(name, $"{name}={Secrets.Hidden} is not allowed: {reason}. ({OriginOf(name)})");
 
-    public void Warn(string text) => Warnings.Add(text);
+    public void Warn(string text) => Warnings.Add(config.Redact(text));
 
     public string? OriginOf(string name) => config.OriginOf(name)?.ToString();
 
@@ -52,7 +52,7 @@ internal sealed class ConfigDiagnostics(StaticConfig config)
     private void Add(string name, string error)
     {
         _invalidNames.Add(name);
-        Errors.Add(error);
+        Errors.Add(config.Redact(error));
     }
 
     private static bool IsLayoutConfig(string name) =>

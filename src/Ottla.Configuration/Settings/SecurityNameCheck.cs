@@ -55,6 +55,9 @@ internal static class SecurityNameCheck
 
     private static void CheckUnknownName(string name, string baseName, bool isSecured, ConfigDiagnostics diagnostics)
     {
+        if (IsLeftoverOfImage(name))
+            return;
+
         var nearest = BrokerConfigs.FindSimilarName(baseName);
         var resemblesSecurityConfig =
             IsSecurityConfig(baseName)
@@ -62,11 +65,27 @@ internal static class SecurityNameCheck
             || name.EndsWith("jaas.config", StringComparison.Ordinal);
         var isAlwaysRejected = nearest == AuthorizerCheck.Name || IsHttpSecurityConfig(name);
         if (isAlwaysRejected || (isSecured && resemblesSecurityConfig))
-            diagnostics.AddRedactedError(
-                name,
-                "it is not a known security setting" + (nearest is null ? "" : $"; the nearest is {nearest}")
-            );
+            diagnostics.AddRedactedError(name, "it is not a known security setting" + AdviceFor(baseName, nearest));
     }
+
+    private static string AdviceFor(string name, string? nearest)
+    {
+        if (name == "delegation.token.master.key")
+            return "; Kafka 4 has renamed it to delegation.token.secret.key";
+        return nearest is null ? "; correct its name or remove it" : $"; the nearest is {nearest}";
+    }
+
+    /// <summary>
+    /// The scripts of Kafka's container images derive the stores' configs from variables, and also write those
+    /// variables into the properties file under these names.
+    /// </summary>
+    private static bool IsLeftoverOfImage(string name) =>
+        name
+            is "ssl.keystore.filename"
+                or "ssl.truststore.filename"
+                or "ssl.keystore.credentials"
+                or "ssl.truststore.credentials"
+                or "ssl.key.credentials";
 
     private static bool IsSecurityConfig(string name) =>
         _securityPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));

@@ -13,5 +13,5 @@ internal sealed record StartReview(LoadedSettings Loaded)
     /// <summary>The number of connections that the process's limit on open files allows.</summary>
     public int ConnectionsMax { get; init; } = int.MaxValue;
 
-    public IEnumerable<string> AllErrors => Loaded.Errors.Concat(Errors).Distinct();
+    public IEnumerable<string> AllErrors => Loaded.Errors.Concat(Errors).Select(Loaded.Config.Redact).Distinct();
 }

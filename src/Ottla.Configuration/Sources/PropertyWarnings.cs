@@ -31,7 +31,7 @@ internal static class PropertyWarnings
             .Replace("\f", "<FF>", StringComparison.Ordinal);
         return Secrets.IsSecret(entry.Name)
             ? $"{entry.Name}: {cause}."
-            : $"{entry.Name} is read as '{Secrets.WithoutUserInfo(shown)}': {cause}.";
+            : $"{entry.Name} is read as '{Secrets.Redact(shown)}': {cause}.";
     }
 
     private static string? FindLikelyMistake(PropertyEntry entry, bool isUtf8)

@@ -31,12 +31,23 @@ internal static partial class Secrets
         || Array.Exists(_secretEndings, ending => name.EndsWith(ending, StringComparison.Ordinal));
 
     /// <summary>A config's value as a message may show it.</summary>
-    public static string Show(string name, string value) => IsSecret(name) ? Hidden : WithoutUserInfo(value);
+    public static string Show(string name, string value) => IsSecret(name) ? Hidden : Redact(value);
 
-    /// <summary>Hides the user and the password in a URL.</summary>
-    public static string WithoutUserInfo(string text) =>
-        text.Contains('@', StringComparison.Ordinal) ? UserInfo().Replace(text, $"://{Hidden}@") : text;
+    /// <summary>Hides the credentials in URLs, and secret settings that have become part of another value.</summary>
+    /// <remarks>A stray backslash at the end of a line appends the next line of a properties file to a value.</remarks>
+    public static string Redact(string text)
+    {
+        if (text.Contains("://", StringComparison.Ordinal))
+            text = UrlQuery().Replace(UserInfo().Replace(text, $"://{Hidden}@"), $"$1?{Hidden}");
+        return text.Contains('=', StringComparison.Ordinal) ? SecretSetting().Replace(text, $"$1={Hidden}") : text;
+    }
 
     [GeneratedRegex(@"://[^/@\s,]+@")]
     private static partial Regex UserInfo();
+
+    [GeneratedRegex(@"(://[^\s?]+)\?[^\s']*[^\s'.,:)]")]
+    private static partial Regex UrlQuery();
+
+    [GeneratedRegex(@"(password|[sS]ecret|secret\.key|passphrase|license|user_\w+)=(""[^""]*""|\S*[^\s'.,:)])")]
+    private static partial Regex SecretSetting();
 }

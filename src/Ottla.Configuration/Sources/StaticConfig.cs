@@ -2,7 +2,11 @@ namespace Ottla.Configuration.Sources;
 
 /// <summary>The raw text of a static config and where it was set.</summary>
 /// <remarks>A reference type, because a dictionary of a custom struct would need JIT compilation at startup.</remarks>
-public sealed record StaticValue(string Text, ConfigOrigin Origin);
+public sealed record StaticValue(string Text, ConfigOrigin Origin)
+{
+    /// <summary>The text as it was written, if a config provider has replaced a reference in it.</summary>
+    internal string? Reference { get; init; }
+}
 
 /// <summary>
 /// A node's immutable static config, merged from the properties file, the environment and command-line overrides.
@@ -63,6 +67,18 @@ public sealed class StaticConfig
         foreach (var (name, value) in values)
             overrides[name] = new(value, ConfigOrigin.Override);
         return new(overrides, [], []);
+    }
+
+    /// <summary>Hides the secrets in a message. A value from a config provider is shown as its reference.</summary>
+    internal string Redact(string message)
+    {
+        foreach (var (name, value) in _values)
+        {
+            if (value.Reference is { } reference)
+                message = message.Replace($"{name}={value.Text}", $"{name}={reference}", StringComparison.Ordinal);
+        }
+
+        return Secrets.Redact(message);
     }
 
     private void Derive(string name, string from)

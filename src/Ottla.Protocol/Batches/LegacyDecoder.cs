@@ -91,8 +91,10 @@ internal static class LegacyDecoder
         while (messages.Next())
         {
             var header = messages.Header;
-            if (header.Magic != wrapper.Magic || header.IsCompressed)
-                throw Malformed(wrapper, "contains messages of a different format");
+
+            // Kafka's cleaner has written wrappers whose messages have the other old format (KAFKA-4298).
+            if (header.Magic > 1 || header.IsCompressed)
+                throw Malformed(wrapper, "contains a batch of format 2 or a compressed message");
             if (header.LastOffset.Value <= last)
                 throw Malformed(wrapper, "contains offsets that are negative or do not increase");
             last = header.LastOffset.Value;

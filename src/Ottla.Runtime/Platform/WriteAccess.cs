@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Ottla.Runtime.Files;
 
 namespace Ottla.Runtime.Platform;
 
@@ -16,6 +17,15 @@ internal static partial class WriteAccess
         !OperatingSystem.IsWindows()
         && Access(path, WritePermission) != 0
         && Marshal.GetLastPInvokeError() == PermissionDenied;
+
+    /// <summary>
+    /// Returns the directory if writing to it is denied, and otherwise those of its files for which it is.
+    /// </summary>
+    /// <exception cref="IOException">The directory cannot be listed.</exception>
+    public static List<string> FindDenied(string directory, IFileSystem files) =>
+        IsDenied(directory)
+            ? [directory]
+            : [.. files.List(directory).Select(entry => Path.Combine(directory, entry.Name)).Where(IsDenied)];
 
     [LibraryImport("libc", EntryPoint = "access", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Access(string path, int mode);

@@ -113,6 +113,47 @@ public sealed class PropertiesCheckTests
     }
 
     [Theory]
+    [InlineData("metric.reporters=a.B,\\\nconfluent.x.password=hunter")]
+    [InlineData("num.partitions=3\\\nssl.key.password=hunter")]
+    [InlineData(SaslListener + "ssl.truststore.type=JKS\\\nssl.key.password=hunter\nssl.truststore.location=/t")]
+    [InlineData("principal.builder.class=https://idp/token?client_secret=hunter&a=hunter")]
+    public async Task A_secret_inside_another_value_is_hidden(string properties)
+    {
+        var result = await (await CheckedNode.Stopped()).Check(properties);
+
+        Assert.Contains("[hidden]", result.Output);
+        Assert.DoesNotContain("hunter", result.Output);
+    }
+
+    [Fact]
+    public async Task A_mistyped_override_is_not_quoted()
+    {
+        var run = await new CheckedNode().Run("", "--override", "ssl.key.password", "hunter");
+
+        Assert.Contains("--override takes NAME=VALUE", run.Error);
+        Assert.DoesNotContain("hunter", run.Error + run.Out);
+    }
+
+    [Fact]
+    public async Task All_missing_OAuth_settings_are_reported_in_one_run()
+    {
+        var result = await (await CheckedNode.Stopped()).Check(
+            """
+            listeners=PLAINTEXT://127.0.0.1:1,SASL_PLAINTEXT://127.0.0.1:2,CONTROLLER://127.0.0.1:9
+            listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
+            sasl.enabled.mechanisms=OAUTHBEARER
+            listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=\
+              org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;
+            ssl.keystore.filename=written-by-the-image.jks
+            """
+        );
+
+        string[] reasons = ["jwks.endpoint.url", "allowed.urls", "expected.audience", "expected.issuer"];
+        Assert.All(reasons, reason => Assert.Single(result.Blockers, blocker => blocker.Text.Contains(reason)));
+        Assert.Equal(3, result.Blockers.Count());
+    }
+
+    [Theory]
     [InlineData("7071:/etc/rules.yml", "0.0.0.0:7071")]
     [InlineData("127.0.0.1:7071:/etc/rules.yml", "127.0.0.1:7071")]
     [InlineData("/etc/rules.yml", "0.0.0.0:9404")]

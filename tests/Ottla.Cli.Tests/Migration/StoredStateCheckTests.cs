@@ -187,6 +187,33 @@ public sealed class StoredStateCheckTests
         Assert.Equal(0, result.Status);
         Assert.Contains("lacks DescribeConfigs on the cluster", result.Of("not-checked").Text);
         Assert.DoesNotContain(result.Of("limits").Details, row => row.StartsWith("ACLs"));
+        Assert.Contains("sees only a part of the cluster", result.Of("limits").Text);
+    }
+
+    [Theory]
+    [InlineData("1", true)]
+    [InlineData("2", false)]
+    public async Task A_stored_key_store_of_this_node_is_validated(string broker, bool isReported)
+    {
+        var node = await CheckedNode.Stopped();
+        var config = new ConfigRecord
+        {
+            ResourceType = (sbyte)ConfigResourceType.Broker,
+            ResourceName = broker,
+            Name = "listener.name.ssl.ssl.truststore.location",
+            Value = "/stored.jks",
+        };
+        AppendToMetadataLog(node, config);
+
+        var result = await node.Check(
+            """
+            listeners=PLAINTEXT://127.0.0.1:1,SSL://127.0.0.1:2,CONTROLLER://127.0.0.1:9
+            listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT
+            """
+        );
+
+        var stored = result.Blockers.Where(blocker => blocker.Rule == "stored-tls-config");
+        Assert.Equal(isReported, stored.Any(blocker => blocker.Text.Contains("/stored.jks")));
     }
 
     private static ConfigRecord TopicConfig(string topic, string name, string value) =>

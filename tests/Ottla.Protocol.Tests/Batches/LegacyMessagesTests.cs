@@ -1,3 +1,4 @@
+using System.Text;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Wire;
 
@@ -54,6 +55,17 @@ public sealed class LegacyMessagesTests
             LegacyBatches.Plain(last, "b", "1")
         );
         Assert.Throws<MalformedMessageException>(() => LegacyMessages.Read(message));
+    }
+
+    [Fact]
+    public void A_wrapper_may_contain_messages_of_the_other_old_format()
+    {
+        var inner = LegacyBatches.Plain(7, "a", "1");
+        var oldWrapper = LegacyMessages.Read(LegacyBatches.AsMagic0(LegacyBatches.Wrap(7, inner))).Single();
+        var oldInner = LegacyMessages.Read(LegacyBatches.Wrap(9, LegacyBatches.AsMagic0(inner))).Single();
+
+        Assert.Equal((7, "1"), (oldWrapper.Offset.Value, Encoding.UTF8.GetString(oldWrapper.Value!)));
+        Assert.Equal((9, "1"), (oldInner.Offset.Value, Encoding.UTF8.GetString(oldInner.Value!)));
     }
 
     [Fact]

@@ -4,9 +4,11 @@ using Ottla.Cli.Tools.Migration.Facts;
 using Ottla.Cli.Tools.Migration.Reading;
 using Ottla.Cli.Tools.Migration.Rules;
 using Ottla.Client.Admin;
+using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Findings;
 using Ottla.Runtime.Platform;
+using StoredResourceType = Ottla.Configuration.Effective.ConfigResourceType;
 
 namespace Ottla.Cli.Tools.Migration;
 
@@ -81,6 +83,9 @@ internal sealed class MigrationCheck : OptionTool
         await readingCluster;
         context.Cancelled.ThrowIfCancellationRequested();
 
+        if (startArguments is not null)
+            await ReviewStoredTlsConfigs(facts, startArguments, context);
+
         var report = MigrationRules.Apply(facts);
         if (startArguments is not null)
             await DropRefusedLines(report, facts.Node!, startArguments, context);
@@ -99,6 +104,37 @@ internal sealed class MigrationCheck : OptionTool
     private static Task<StartReview> Review(string[] startArguments, CliContext context) =>
         context.ReviewStart?.Invoke(startArguments)
         ?? throw new ToolException("Only the ottla executable can check a properties file.");
+
+    /// <summary>
+    /// Validates the start with the stored TLS configs. If a node cannot use such a key store, it starts all the same,
+    /// but serves the certificate from its properties.
+    /// </summary>
+    private static async Task ReviewStoredTlsConfigs(MigrationFacts facts, string[] startArguments, CliContext context)
+    {
+        // Only the metadata log has the passwords. The node's own configs come last, because they take precedence.
+        var overrides =
+            from config in facts.Disk.StoredConfigs ?? []
+            where config.Type == StoredResourceType.Broker
+            where config.Resource.Length == 0 || config.Resource == facts.Config["node.id"]?.Trim()
+            where config.Name.StartsWith(ListenerConfigs.Prefix, StringComparison.Ordinal)
+            where ListenerConfigs.BaseNameOf(config.Name).StartsWith("ssl.", StringComparison.Ordinal)
+            where IsForListenerOfNode(config.Name)
+            orderby config.Resource.Length
+            select $"--override={config.Name}={config.Value}";
+        if (!overrides.Any())
+            return;
+
+        var review = await Review([.. startArguments, .. overrides], context);
+        facts.StoredTlsErrors = [.. review.AllErrors.Except(facts.Node!.AllErrors)];
+
+        bool IsForListenerOfNode(string name) =>
+            facts.Node!.Loaded.Draft!.Node.Listeners.Any(listener =>
+                name.StartsWith(
+                    $"{ListenerConfigs.Prefix}{listener.Name.ToLowerInvariant()}.",
+                    StringComparison.Ordinal
+                )
+            );
+    }
 
     /// <summary>Validates the start with the suggested lines, because a suggestion must not add a blocker.</summary>
     private static async Task DropRefusedLines(
@@ -127,6 +163,9 @@ internal sealed class MigrationCheck : OptionTool
     /// <summary>The arguments with which the node would be started, or null if only a cluster is examined.</summary>
     private string[]? StartArgumentsOf(ParsedOptions options)
     {
+        // The value of such an option would be taken for a file and be quoted, and it may be a password.
+        if (options.All(_override).Any(setting => !setting.Contains('=', StringComparison.Ordinal)))
+            throw new UsageException("--override takes NAME=VALUE.");
         if (options.StrayWords is [var first, var second, ..])
             throw new UsageException($"The check takes one properties file, but got {first} and {second}.");
 

@@ -73,6 +73,12 @@ internal sealed record MigrationFacts(long HeapBytes, IReadOnlyDictionary<string
     /// <summary>Why Ottla could not load the node's metadata log, or null.</summary>
     public string? MetadataError { get; set; }
 
+    /// <summary>Why the node could not apply the TLS configs that are stored in the metadata.</summary>
+    public IReadOnlyList<string> StoredTlsErrors { get; set; } = [];
+
+    /// <summary>The files and folders in the log directories that this user may not write.</summary>
+    public List<string> UnwritablePaths { get; } = [];
+
     /// <summary>Whether the metadata log says that a migration from ZooKeeper has begun and not ended.</summary>
     public bool IsMigratingFromZooKeeper { get; set; }
 

@@ -9,4 +9,6 @@ internal static class SkipReasons
     public const string NoNode = "that needs a run on each node, with its properties file";
 
     public static string Lacks(string permission) => $"this user lacks {permission}";
+
+    public static bool IsDenial(string reason) => reason.StartsWith(Lacks(""), StringComparison.Ordinal);
 }

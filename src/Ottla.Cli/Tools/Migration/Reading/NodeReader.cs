@@ -9,6 +9,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
+using Ottla.Runtime.Platform;
 using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.Migration.Reading;
@@ -145,6 +146,7 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
         {
             try
             {
+                facts.UnwritablePaths.AddRange(WriteAccess.FindDenied(path, files));
                 var partition = PartitionFiles.List(files, path);
                 if (partition.HasOldFormat())
                     oldTopics.Add(topic);

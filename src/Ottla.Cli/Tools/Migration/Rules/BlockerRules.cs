@@ -22,11 +22,30 @@ internal sealed class BlockerRules(MigrationFacts facts, MigrationReport report)
         if (facts.MetadataError is { } metadataError)
             report.AddBlocker("metadata-unreadable", metadataError);
 
+        foreach (var error in facts.StoredTlsErrors)
+            report.AddBlocker(
+                "stored-tls-config",
+                $"a dynamic TLS config cannot be applied: {error}",
+                "The listener would use the stores in the properties instead. Correct the config with ottla configs."
+            );
+
+        CheckPermissions();
         CheckConnection();
         CheckZooKeeper();
         CheckFeatures();
         CheckTieredTopics();
         CheckOtherBrokers();
+    }
+
+    /// <summary>Such files remain if Kafka was once run as root. A write to one takes its directory offline.</summary>
+    private void CheckPermissions()
+    {
+        if (facts.UnwritablePaths.Count > 0)
+            report.AddBlocker(
+                "data-unwritable",
+                $"this user may not write to {Phrases.Named("path", facts.UnwritablePaths)}",
+                "Run the check with the account of the node's service, or make that account the owner of these files."
+            );
     }
 
     /// <summary>The status must not say that a cluster has passed if it was never seen.</summary>

@@ -139,8 +139,15 @@ internal sealed class CapacityRules(MigrationFacts facts, MigrationReport report
             return;
 
         var summary = $"today's use of the fullest node, and its limits with a heap of {Amounts.Size(facts.HeapBytes)}";
-        var severity = isEnough ? Severity.Ok : Severity.Warning;
-        report.Add(FindingKind.Capacity, new Finding(severity, "limits", summary) { Details = rows });
+        var isPartial = facts.Skipped.Any(skipped => SkipReasons.IsDenial(skipped.Reason));
+        var finding = new Finding(isEnough && !isPartial ? Severity.Ok : Severity.Warning, "limits", summary)
+        {
+            Effect = isPartial
+                ? "The real use may be higher, because this user sees only a part of the cluster."
+                : null,
+            Details = rows,
+        };
+        report.Add(FindingKind.Capacity, finding);
 
         static string Row(string noun, string use, long max) => $"{noun, -30}{use, 16} of {max:N0}";
     }

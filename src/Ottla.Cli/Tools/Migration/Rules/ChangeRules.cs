@@ -49,9 +49,11 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
 
     private void ReportWarnings(StartReview node)
     {
+        var refusedConfigs = node.Loaded.Errors.Select(SubjectOf).Where(facts.Config.Values.ContainsKey).ToHashSet();
         var warnings = node
             .Loaded.Warnings.Concat(node.Warnings)
             .Where(warning => !IsReportedElsewhere(SubjectOf(warning)))
+            .Where(warning => !refusedConfigs.Contains(SubjectOf(warning)))
             .Select(WithoutStrayText)
             .Distinct()
             .ToList();

@@ -1,3 +1,4 @@
+using Ottla.Configuration.Sources;
 using Ottla.Diagnosis.Findings;
 
 namespace Ottla.Cli.Tools.Migration.Rules;
@@ -24,7 +25,16 @@ internal sealed class MigrationReport
 
     public int BlockerCount => _findings.Count(entry => entry.Kind == FindingKind.Blocker);
 
-    public void Add(FindingKind kind, Finding finding) => _findings.Add((kind, finding));
+    public void Add(FindingKind kind, Finding finding)
+    {
+        // These parts quote the values of configs.
+        var redacted = finding with
+        {
+            Summary = Secrets.Redact(finding.Summary),
+            Details = [.. finding.Details.Select(Secrets.Redact)],
+        };
+        _findings.Add((kind, redacted));
+    }
 
     public void AddBlocker(string rule, string summary, string? remedy = null) =>
         Add(FindingKind.Blocker, new Finding(Severity.Failure, rule, summary) { Remedy = remedy });

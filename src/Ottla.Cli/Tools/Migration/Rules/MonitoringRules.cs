@@ -34,6 +34,7 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
 
         ReportReporters();
         ReportLog4j();
+        ReportOpenListener();
     }
 
     private void ReportAgent(JvmOption agent)
@@ -85,6 +86,19 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
     {
         if (!HasHttpListener)
             report.LinesToAdd.TryAdd(OwnConfig.HttpListenerName, address);
+    }
+
+    private void ReportOpenListener()
+    {
+        if (!report.LinesToAdd.ContainsKey(OwnConfig.HttpListenerName) || !AuthorizerCheck.IsConfigured(facts.Config))
+            return;
+
+        report.AddWarning(
+            FindingKind.Change,
+            "http-listener",
+            $"the suggested {OwnConfig.HttpListenerName} has no TLS, and /metrics shows the names of topics and groups",
+            "Use https://HOST:PORT and ottla.http.metrics.token, or restrict the port with a firewall."
+        );
     }
 
     private void ReportLog4j()
