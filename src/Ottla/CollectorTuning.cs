@@ -15,7 +15,7 @@ internal static partial class CollectorTuning
         GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
 
         var limitMiB = ProcessMemory.HeapBytesMax >> 20;
-        return new CollectionPauses(pause =>
+        return new CollectionPauses(TimeProvider.System, pause =>
             LogLongPause(log, (long)pause.Duration.TotalMilliseconds, pause.Generation, pause.HeapBytes >> 20, limitMiB)
         );
     }

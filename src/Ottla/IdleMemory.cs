@@ -18,19 +18,25 @@ internal sealed class IdleMemory : IDisposable
 
     private readonly IdleMemoryPolicy _policy = new();
     private readonly Lock _lock = new();
+    private readonly CollectionPauses? _pauses;
     private readonly ITimer _timer;
     private TimeSpan _cpu;
     private int _collectionCount;
     private long _allocatedBytesAtCollection;
 
-    public IdleMemory() =>
+    public IdleMemory(CollectionPauses? pauses)
+    {
+        _pauses = pauses;
         _timer = TimeProvider.System.CreateTimer(_ => Check(), null, IdleMemoryPolicy.Period, IdleMemoryPolicy.Period);
+    }
 
     public void Dispose() => _timer.Dispose();
 
     private void Check()
     {
         using var locked = _lock.EnterScope();
+        // On an idle node, a background collection can be the last collection for a long time.
+        _pauses?.Refresh();
         CollectYoungGarbageIfLoadIsLight();
 
         var cpuBefore = _cpu;

@@ -185,7 +185,7 @@ internal static class Start
     {
         // These return unused memory to the operating system: when the node is idle, and after the broker or the web
         // console has been loaded.
-        using var idleMemory = new IdleMemory();
+        using var idleMemory = new IdleMemory(host.CollectionPauses);
         using var startupMemory = new StartupMemoryRelease();
 
         // The web server starts before the broker, and sees null here until the broker is up.

@@ -42,9 +42,6 @@ internal sealed partial class NodeHealth : IDisposable
     /// <summary>Identifies this node as the origin of the controller operations below.</summary>
     private static readonly Asker _requester = Asker.Self("failure detection");
 
-    /// <summary>A shorter pause cannot make peers report this node as silent.</summary>
-    private static readonly TimeSpan _silencingPause = TimeSpan.FromSeconds(1);
-
     /// <summary>The longest hold-down period has ended by then, so a demotion would have another cause.</summary>
     private static readonly TimeSpan _demotionAfterPauseMax = TimeSpan.FromSeconds(45);
 
@@ -155,10 +152,10 @@ internal sealed partial class NodeHealth : IDisposable
     {
         get
         {
-            if (_collectionPauses?.LastLongPause is not { } pause || pause.Duration < _silencingPause)
+            if (_collectionPauses?.LastSilencingPause is not { } pause)
                 return [];
 
-            var age = TimeProvider.System.GetElapsedTime(pause.Timestamp);
+            var age = _collectionPauses.AgeOf(pause);
             var text =
                 $"A garbage collection stopped it for {pause.Duration.TotalMilliseconds:0} ms, "
                 + $"{age.TotalSeconds:0} s ago, with a heap of {pause.HeapBytes >> 20} MiB.";

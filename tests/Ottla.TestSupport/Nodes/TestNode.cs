@@ -62,11 +62,23 @@ internal sealed class TestNode : IAsyncDisposable
     ) => Start(files, time, port => port, configs);
 
     /// <summary>The node's outgoing connections go to the port that <paramref name="redirect"/> returns.</summary>
-    public static async Task<TestNode> Start(
+    public static Task<TestNode> Start(
         IFileSystem files,
         TimeProvider time,
         Func<int, int> redirect,
         params (string Name, string Value)[] configs
+    ) => Start(files, time, redirect, pauses: null, configs);
+
+    /// <summary>The node reports these pauses as its own.</summary>
+    public static Task<TestNode> Start(CollectionPauses pauses) =>
+        Start(new MemoryFileSystem(), TimeProvider.System, port => port, pauses, []);
+
+    private static async Task<TestNode> Start(
+        IFileSystem files,
+        TimeProvider time,
+        Func<int, int> redirect,
+        CollectionPauses? pauses,
+        (string Name, string Value)[] configs
     )
     {
         var lines = new RecordingOutput();
@@ -77,6 +89,7 @@ internal sealed class TestNode : IAsyncDisposable
         {
             Levels = logs.Levels,
             IsMeasured = true,
+            CollectionPauses = pauses,
         };
         var server = await BrokerServer
             .Start(Settings(configs), host, formatIfNeeded: true)
