@@ -11,6 +11,10 @@ public static partial class ProcessMemory
     /// <summary>Compacting this many bytes of small objects stops the process for about 50 ms.</summary>
     private const long CompactedBytesMax = 32 << 20;
 
+    /// <summary>Large objects are only copied, which is this many times as fast for each byte.</summary>
+    private const int LargeObjectSpeedup = 8;
+
+    private const int LargeObjectGeneration = 3;
     private const int BackgroundPollMs = 20;
     private const int BackgroundWaitMsMax = 10_000;
 
@@ -29,7 +33,10 @@ public static partial class ProcessMemory
     /// </remarks>
     public static void GiveBack()
     {
-        var isSmall = IsSmall(GC.GetGCMemoryInfo()) || (CollectInBackground() is { } result && IsSmall(result));
+        // The last collection does not know the large objects that have been allocated since.
+        var mayBeLarge = GC.GetTotalMemory(forceFullCollection: false) > CompactedBytesMax * LargeObjectSpeedup;
+        var isKnownSmall = !mayBeLarge && IsSmall(GC.GetGCMemoryInfo());
+        var isSmall = isKnownSmall || (CollectInBackground() is { } result && IsSmall(result));
         if (isSmall)
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
@@ -66,13 +73,17 @@ public static partial class ProcessMemory
         }
     }
 
-    /// <summary>Large buffers are left out, because they take no time to trace.</summary>
+    /// <summary>An aggressive collection also compacts the large objects, so they count too.</summary>
     private static bool IsSmall(GCMemoryInfo collection)
     {
         var smallObjectBytes = 0L;
         foreach (var generation in collection.GenerationInfo[..(GC.MaxGeneration + 1)])
-            smallObjectBytes += generation.SizeAfterBytes - generation.FragmentationAfterBytes;
-        return smallObjectBytes <= CompactedBytesMax;
+            smallObjectBytes += BytesIn(generation);
+        var largeObjectBytes = BytesIn(collection.GenerationInfo[LargeObjectGeneration]);
+        return smallObjectBytes + (largeObjectBytes / LargeObjectSpeedup) <= CompactedBytesMax;
+
+        static long BytesIn(GCGenerationInfo generation) =>
+            generation.SizeAfterBytes - generation.FragmentationAfterBytes;
     }
 
     /// <summary>Returns the result of the collection, or null if none has ended in time.</summary>
