@@ -37,6 +37,7 @@ public sealed partial class BrokerServer
                 _broker is null ? null : BrokerState
             )
         );
+        sources.Add(new GarbageCollectorMetrics(_host.CollectionPauses));
         sources.Add(new LimitMetrics(_directories.Limits));
         sources.Add(new HealthMetrics(_clusterMember.Health));
         if (_meter is not null)

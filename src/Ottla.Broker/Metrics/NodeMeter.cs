@@ -27,8 +27,19 @@ public sealed class NodeMeter : IDisposable
     public NodeMeter(NodeMetrics metrics)
     {
         _metrics = metrics;
-        foreach (var (name, kind, help, _) in metrics.All)
+        foreach (var metric in metrics.All)
         {
+            var (name, kind, help, _) = metric;
+            if (metric.Convention is { } convention)
+            {
+                // The conventions define sizes as sums that can fall, not as gauges.
+                if (kind == MetricKind.Counter)
+                    _meter.CreateObservableCounter(convention.Name, () => Observe(name), convention.Unit, help);
+                else
+                    _meter.CreateObservableUpDownCounter(convention.Name, () => Observe(name), convention.Unit, help);
+                continue;
+            }
+
             if (kind == MetricKind.Counter)
             {
                 _meter.CreateObservableCounter(name, () => Observe(name), description: help);
@@ -64,14 +75,14 @@ public sealed class NodeMeter : IDisposable
     private Task CollectMeasurements()
     {
         foreach (var metric in _metrics.All)
-            metric.Read(new MeasurementSink(metric.Name, _unreadMeasurements));
+            metric.Read(new MeasurementSink(metric, _unreadMeasurements));
         return Task.CompletedTask;
     }
 
-    private sealed class MeasurementSink(string name, Dictionary<string, List<Measurement<double>>> measurements)
+    private sealed class MeasurementSink(Metric metric, Dictionary<string, List<Measurement<double>>> measurements)
         : ISamples
     {
-        public void Add(double value, params ReadOnlySpan<Label> labels) => Add(name, value, labels);
+        public void Add(double value, params ReadOnlySpan<Label> labels) => Add(metric.Name, value, labels);
 
         public void Add(in Summary summary, params ReadOnlySpan<Label> labels)
         {
@@ -79,11 +90,11 @@ public sealed class NodeMeter : IDisposable
             for (var i = 0; i < Summary.QuantileLevels.Length; i++)
             {
                 withQuantile[^1] = new("quantile", Summary.QuantileLevels[i].Name);
-                Add(name, summary.Quantiles[i], withQuantile);
+                Add(metric.Name, summary.Quantiles[i], withQuantile);
             }
 
-            Add(name + "_sum", summary.Sum, labels);
-            Add(name + "_count", summary.Count, labels);
+            Add(metric.Name + "_sum", summary.Sum, labels);
+            Add(metric.Name + "_count", summary.Count, labels);
         }
 
         private void Add(string instrument, double value, ReadOnlySpan<Label> labels)
@@ -92,7 +103,11 @@ public sealed class NodeMeter : IDisposable
                 measurements.Add(instrument, list = []);
             var tags = new KeyValuePair<string, object?>[labels.Length];
             for (var i = 0; i < tags.Length; i++)
-                tags[i] = new(labels[i].Name, labels[i].Text ?? (object)labels[i].Number);
+            {
+                var key = metric.Convention is null ? labels[i].Name : labels[i].Name.Replace('_', '.');
+                tags[i] = new(key, labels[i].Text ?? (object)labels[i].Number);
+            }
+
             list.Add(new Measurement<double>(value, tags));
         }
     }

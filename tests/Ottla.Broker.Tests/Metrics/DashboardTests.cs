@@ -33,6 +33,6 @@ public sealed partial class DashboardTests
     private static string Read(string file, [CallerFilePath] string here = "") =>
         File.ReadAllText(Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "..", "docs", file));
 
-    [GeneratedRegex("(kafka|process|ottla)_[a-z_]+")]
+    [GeneratedRegex("(kafka|process|ottla|dotnet)_[a-z_]+")]
     private static partial Regex MetricNames();
 }

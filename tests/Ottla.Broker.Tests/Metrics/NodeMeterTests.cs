@@ -35,8 +35,11 @@ public sealed class NodeMeterTests
         // An immediate second collection must be complete too.
         seen.Clear();
         listener.RecordObservableInstruments();
-        Assert.Empty(expected.Keys.Except(seen.Keys));
+        var withSameName = expected.Keys.Where(series => !series.StartsWith("dotnet_", StringComparison.Ordinal));
+        Assert.Empty(withSameName.Except(seen.Keys));
         const string records = "kafka_server_brokertopicmetrics_messagesin_total{topic=\"events\"}";
         Assert.Equal(expected[records], seen[records]);
+        Assert.Contains("dotnet.gc.collections{gc.heap.generation=\"gen2\"}", seen.Keys);
+        Assert.Contains("dotnet.process.memory.working_set", seen.Keys);
     }
 }

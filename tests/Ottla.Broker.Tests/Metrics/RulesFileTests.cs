@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Tests.Nodes;
 using Ottla.MetricRules;
@@ -105,6 +106,26 @@ public sealed class RulesFileTests
 
         Assert.EndsWith("\nleaders 0\n", await http.GetStringAsync($"http://{address}/metrics?name[]=leaders"));
         Assert.Contains("_leadercount 0\n", await http.GetStringAsync($"http://{address}/metrics?rules=false"));
+    }
+
+    [Fact]
+    public async Task The_garbage_collector_metrics_keep_their_names()
+    {
+        var address = $"127.0.0.1:{ReservedPort.Next()}";
+        using var node = new NodeProcess(("ottla.http.listener", address));
+        node.Variables["DOTNET_GCHeapHardLimit"] = "0x10000000";
+        await Start(node, "rules: [{pattern: name=LeaderCount, name: leaders}]");
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await TestWait.Until(() => http.GetAsync($"http://{address}/health/ready"), ready => ready.IsSuccessStatusCode);
+
+        // Each scrape ends with a collection.
+        var page = await TestWait.Until(
+            () => http.GetStringAsync($"http://{address}/metrics"),
+            text => Regex.IsMatch(text, @"\nottla_gc_longest_pause_seconds [0.]*[1-9]")
+        );
+
+        Assert.Contains($"\nottla_gc_heap_limit_bytes {256 << 20}\n", page);
+        Assert.Contains("\ndotnet_gc_last_collection_heap_size_bytes{gc_heap_generation=\"gen2\"} ", page);
     }
 
     [Fact]

@@ -36,9 +36,10 @@ internal static class MetricsPage
         );
         var help = new Dictionary<string, string>();
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        foreach (
-            var line in (await http.GetStringAsync(new Uri(reader.Real("http://127.0.0.1:8080/metrics")))).Split('\n')
-        )
+        var metrics = new Uri(reader.Real("http://127.0.0.1:8080/metrics"));
+        // The heap's sizes are unknown before the first garbage collection, and a scrape ends with one.
+        await http.GetStringAsync(metrics);
+        foreach (var line in (await http.GetStringAsync(metrics)).Split('\n'))
         {
             var words = line.Split(' ', 4);
             if (words is ["#", "HELP", var reported, var text])

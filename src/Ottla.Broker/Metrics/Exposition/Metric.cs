@@ -14,6 +14,9 @@ internal enum MetricKind
     Untyped,
 }
 
+/// <summary>A metric's name and unit in OpenTelemetry's semantic conventions.</summary>
+internal sealed record SemanticConvention(string Name, string Unit);
+
 /// <summary>A named metric, which can have many series, for example one per partition, group or API.</summary>
 /// <param name="Name">The name that the Prometheus JMX exporter derives from Kafka's MBean.</param>
 /// <param name="Kind">The metric type.</param>
@@ -21,6 +24,9 @@ internal enum MetricKind
 /// <param name="Read">Reports the current values. It must not block or access a disk.</param>
 internal sealed record Metric(string Name, MetricKind Kind, string Help, Action<ISamples> Read)
 {
+    /// <summary>If it is set, the metric is pushed under that name, and its label names have dots.</summary>
+    public SemanticConvention? Convention { get; init; }
+
     public static Metric Counter(string name, string help, Action<ISamples> read) =>
         new(name, MetricKind.Counter, help, read);
 
