@@ -124,6 +124,27 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A certificate of listener {{ $labels.listener }} on {{ $labels.instance }} expires within 30 days."
+  - name: ottla-memory
+    rules:
+      - alert: OttlaLongGcPause
+        expr: max_over_time(ottla_gc_longest_pause_seconds[5m]) > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "A garbage collection stopped {{ $labels.instance }} for {{ $value | humanizeDuration }}."
+      - alert: OttlaGcPausedTimeHigh
+        expr: rate(dotnet_gc_pause_time_seconds_total[5m]) > 0.1 and on (job, instance) ottla_health_demotions
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Garbage collections stop {{ $labels.instance }} for {{ $value | humanizePercentage }} of the time."
+      - alert: OttlaHeapNearLimit
+        expr: >-
+          sum without (gc_heap_generation) (dotnet_gc_last_collection_heap_size_bytes)
+          / ottla_gc_heap_limit_bytes > 0.85
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The heap of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its limit."
   - name: ottla-consumers
     rules:
       - alert: OttlaConsumerLag
