@@ -4,6 +4,7 @@ using Ottla.Bench;
 using Ottla.Bench.Brokers;
 using Ottla.Bench.Comparing;
 using Ottla.Bench.Consoles;
+using Ottla.Bench.Sizes;
 
 // dotnet run -c Release --project bench/Ottla.Bench -- --filter '*Crc32C*' --job short --inProcess
 static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
@@ -11,6 +12,10 @@ if (args is ["transfer", var from, var to])
     await FileTransfer.Run(from, to);
 else if (args is ["compare", .. var compared])
     Environment.ExitCode = await Comparison.Run(compared);
+else if (args is ["large-node" or "many-brokers", ..])
+    Environment.ExitCode = await SizeWorkloads.Run(args);
+else if (args is [WriteProbe.Command, var probed, var writes])
+    await WriteProbe.Run(probed, Number(writes));
 else if (args is ["client", var server, var records])
     await ClientLoad.Run(server, Number(records));
 else if (args is ["parallel", var broker])

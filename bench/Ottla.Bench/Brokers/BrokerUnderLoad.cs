@@ -90,6 +90,8 @@ internal static class Requests
     public static readonly Api<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse> Heartbeat = new();
     public static readonly Api<OffsetCommitRequest, OffsetCommitResponse> OffsetCommit = new(9);
     public static readonly Api<OffsetFetchRequest, OffsetFetchResponse> OffsetFetch = new(9);
+    public static readonly Api<MetadataRequest, MetadataResponse> Metadata = new();
+    public static readonly Api<DescribeQuorumRequest, DescribeQuorumResponse> DescribeQuorum = new();
     public static readonly Api<DescribeLogDirsRequest, DescribeLogDirsResponse> DescribeLogDirs = new();
     public static readonly Api<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> AlterConfigs = new();
 

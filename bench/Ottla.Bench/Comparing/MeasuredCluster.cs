@@ -18,11 +18,14 @@ internal readonly record struct Cost(double BrokerCpu, double MachineCpu, double
 /// <summary>Nodes of Ottla or of Apache Kafka with default configs, in a temporary directory. It needs Linux.</summary>
 internal sealed class MeasuredCluster : IAsyncDisposable
 {
+    private const int StartingBrokersMax = 4;
+
     /// <summary>User, nice, system, irq and softirq in /proc/stat.</summary>
     private static readonly int[] _busyColumns = [1, 2, 3, 6, 7];
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("ottla-compare-");
     private readonly List<NodeProcess> _nodes = [];
+    private readonly List<NodeProcess> _controllers = [];
     private readonly List<DelayLine> _delays = [];
     private readonly Lazy<Task> _removal;
     private readonly PosixSignalRegistration[] _interruptions;
@@ -45,6 +48,14 @@ internal sealed class MeasuredCluster : IAsyncDisposable
     /// </summary>
     public TimeSpan? RoundTrip { get; init; }
 
+    /// <summary>
+    /// The number of nodes that are only controllers, in addition to the brokers. With 0, every broker is a controller.
+    /// </summary>
+    public int DedicatedControllers { get; init; }
+
+    /// <summary>The brokers are spread over this many racks. With 0, they have no rack.</summary>
+    public int Racks { get; init; }
+
     public int Count => _nodes.Count;
 
     public double StartMs { get; private set; }
@@ -56,28 +67,40 @@ internal sealed class MeasuredCluster : IAsyncDisposable
             Number(File.ReadLines($"/proc/{node.Running.Process.Id}/io").First(IsReadBytes).Split(' ')[1])
         ) >> 20;
 
-    private IEnumerable<BrokerUnderLoad> Processes =>
-        _nodes.Select(node => new BrokerUnderLoad(Servers, node.Running.Process.Id));
+    /// <summary>The brokers' processes.</summary>
+    public IEnumerable<BrokerUnderLoad> Processes =>
+        _nodes.Zip(Servers.Split(','), (node, address) => new BrokerUnderLoad(address, node.Running.Process.Id));
 
     /// <param name="ottla">Its executable; null for Apache Kafka.</param>
     public async Task Start(string? ottla, int count, params (string Name, string Value)[] overrides)
     {
         var ids = Enumerable.Range(1, count).ToList();
         var brokers = ids.ToDictionary(id => id, _ => $"127.0.0.1:{ReservedPort.Next()}");
-        var controllers = ids.ToDictionary(id => id, _ => $"127.0.0.1:{ReservedPort.Next()}");
+        var voterIds = DedicatedControllers > 0 ? Enumerable.Range(count + 1, DedicatedControllers) : ids;
+        var controllers = voterIds.ToDictionary(id => id, _ => $"127.0.0.1:{ReservedPort.Next()}");
+        var voters = string.Join(',', controllers.Select(voter => $"{voter.Key}@{voter.Value}"));
         Servers = string.Join(',', brokers.Values);
-        foreach (var id in ids)
+        foreach (var id in ids.Union(voterIds))
         {
+            List<(string Role, string Listener)> roles = [];
+            var isBroker = brokers.TryGetValue(id, out var brokerAddress);
+            if (isBroker)
+                roles.Add(("broker", $"PLAINTEXT://{brokerAddress}"));
+            if (controllers.TryGetValue(id, out var controllerAddress))
+                roles.Add(("controller", $"CONTROLLER://{controllerAddress}"));
+
             var configs = new Dictionary<string, string>
             {
                 ["node.id"] = $"{id}",
-                ["process.roles"] = "broker,controller",
-                ["listeners"] = $"PLAINTEXT://{brokers[id]},CONTROLLER://{controllers[id]}",
-                ["controller.quorum.voters"] = string.Join(',', ids.Select(voter => $"{voter}@{controllers[voter]}")),
-                ["offsets.topic.replication.factor"] = $"{count}",
+                ["process.roles"] = string.Join(',', roles.Select(role => role.Role)),
+                ["listeners"] = string.Join(',', roles.Select(role => role.Listener)),
+                ["controller.quorum.voters"] = voters,
+                ["offsets.topic.replication.factor"] = $"{Math.Min(count, 3)}",
                 ["min.insync.replicas"] = $"{Math.Min(count, 2)}",
             };
-            if (RoundTrip is { } roundTrip)
+            if (isBroker && Racks > 0)
+                configs["broker.rack"] = $"rack-{id % Racks}";
+            if (isBroker && RoundTrip is { } roundTrip)
             {
                 _delays.Add(new(IPEndPoint.Parse(brokers[id]), roundTrip / 2));
                 configs["advertised.listeners"] = $"PLAINTEXT://{_delays[^1].Address}";
@@ -85,19 +108,27 @@ internal sealed class MeasuredCluster : IAsyncDisposable
 
             foreach (var (name, value) in overrides)
                 configs[name] = value;
-            _nodes.Add(new(Path.Combine(_directory.FullName, $"{id}"), configs));
+            (isBroker ? _nodes : _controllers).Add(new(Path.Combine(_directory.FullName, $"{id}"), configs));
         }
 
-        await Task.WhenAll(
-            _nodes.Select(node =>
-                ottla is null ? node.StartKafkaWith([], JitCompilers.PermanentThreads) : node.StartOttla([ottla])
-            )
-        );
+        // Voters need each other to start. Other brokers start a few at a time, so that none times out on few cores.
+        var waves =
+            DedicatedControllers > 0
+                ? _nodes.Chunk(StartingBrokersMax).Prepend([.. _controllers])
+                :
+                [
+                    [.. _nodes],
+                ];
+        foreach (var wave in waves)
+            await Task.WhenAll(wave.Select(StartNode));
         StartMs = _nodes[0].Running.Age.Elapsed.TotalMilliseconds;
         if (ottla is null && Used().CompilerCpu == 0)
             throw new InvalidOperationException(
                 "Kafka's warm-up cannot be verified: no JIT compiler thread has run. Use a HotSpot JVM."
             );
+
+        Task StartNode(NodeProcess node) =>
+            ottla is null ? node.StartKafkaWith([], JitCompilers.PermanentThreads) : node.StartOttla([ottla]);
     }
 
     public ValueTask Kill(int id) => _nodes[id - 1].Kill();
@@ -138,7 +169,7 @@ internal sealed class MeasuredCluster : IAsyncDisposable
 
     private async Task Remove()
     {
-        foreach (var node in _nodes)
+        foreach (var node in _nodes.Concat(_controllers))
             await node.DisposeAsync();
         foreach (var delay in _delays)
             delay.Dispose();
@@ -149,7 +180,8 @@ internal sealed class MeasuredCluster : IAsyncDisposable
 
     private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
-    private Cost Used()
+    /// <summary>The CPU time since the start.</summary>
+    public Cost Used()
     {
         var columns = File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var machine = _busyColumns.Sum(column => Number(columns[column])) / ProcessStat.ClockTicksPerSecond;
