@@ -2,7 +2,6 @@ using Ottla.Client.Admin;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.MetadataRecords;
-using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
