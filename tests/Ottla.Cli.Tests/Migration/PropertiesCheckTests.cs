@@ -173,6 +173,31 @@ public sealed class PropertiesCheckTests
     }
 
     [Fact]
+    public async Task A_relative_rules_file_is_suggested_with_its_absolute_path()
+    {
+        var node = await CheckedNode.Stopped();
+        node.Variables["KAFKA_OPTS"] = "-javaagent:/opt/exporter.jar=7071:rules.yml";
+
+        var result = await node.Check();
+
+        var expected = Path.GetFullPath("rules.yml").Replace(@"\", @"\\");
+        Assert.Contains($"ottla.metrics.rules.file={expected}", result.LinesToAdd);
+    }
+
+    [Theory]
+    [InlineData(8080, true)]
+    [InlineData(7071, false)]
+    public async Task An_HTTP_listener_on_another_port_closes_the_exporters_port(int port, bool closes)
+    {
+        var node = await CheckedNode.Stopped();
+        node.Variables["KAFKA_OPTS"] = "-javaagent:/opt/exporter.jar=7071:/etc/rules.yml";
+
+        var result = await node.Check($"ottla.http.listener=127.0.0.1:{port}");
+
+        Assert.Equal(closes, result.Findings.Any(finding => finding.Text.Contains("port 7071 closes")));
+    }
+
+    [Fact]
     public async Task A_line_that_a_start_would_refuse_is_not_suggested()
     {
         var node = await CheckedNode.Stopped();

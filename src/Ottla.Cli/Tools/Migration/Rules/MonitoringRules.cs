@@ -47,7 +47,12 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
 
         SuggestHttpListener(exporter.Address ?? DefaultMetricsAddress);
         if (facts.Config[MetricsSettings.RulesFileName] is null)
-            report.LinesToAdd.TryAdd(MetricsSettings.RulesFileName, exporter.RulesFile);
+        {
+            // The node may start in another working directory than the one in which the check validates the file.
+            var path = exporter.RulesFile;
+            var absolutePath = Path.IsPathRooted(path) ? path : Path.GetFullPath(path);
+            report.LinesToAdd.TryAdd(MetricsSettings.RulesFileName, absolutePath);
+        }
 
         report.AddWarning(
             FindingKind.Loss,
@@ -56,6 +61,24 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
             $"{OwnConfig.HttpListenerName} serves /metrics and the console, and "
                 + $"{MetricsSettings.RulesFileName} applies the exporter's rules, so that dashboards and alerts keep "
                 + "their names. Metrics of the JVM end."
+        );
+        ReportClosedPort(exporter);
+    }
+
+    private void ReportClosedPort(ExporterAgent exporter)
+    {
+        if (!HasHttpListener || exporter.Address is not { } address)
+            return;
+
+        var port = address[(address.LastIndexOf(':') + 1)..];
+        if (facts.Node?.Loaded.Draft?.Node.HttpListener is not { } listener || port == $"{listener.Port}")
+            return;
+
+        report.AddWarning(
+            FindingKind.Change,
+            "http-listener",
+            $"the JMX exporter's port {port} closes, because {OwnConfig.HttpListenerName} has port {listener.Port}",
+            $"Let Prometheus scrape port {listener.Port}, or change {OwnConfig.HttpListenerName} to port {port}."
         );
     }
 
