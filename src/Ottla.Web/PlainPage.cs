@@ -24,5 +24,12 @@ public sealed record PlainPage(string Path, Func<string, PlainAnswer> Answer)
     /// <summary>Null if anyone may read the page.</summary>
     public AccessToken? Token { get; init; }
 
+    /// <summary>
+    /// Tests a request's Accept header, and leaves a request that fails to the other routes. Null serves all requests.
+    /// </summary>
+    internal Func<string, bool>? AcceptFilter { get; init; }
+
+    internal bool Matches(string? path, string? accept) => path == Path && AcceptFilter?.Invoke(accept ?? "") != false;
+
     internal PlainAnswer Serve(string query, string? authorization) => Token?.Refuse(authorization) ?? Answer(query);
 }

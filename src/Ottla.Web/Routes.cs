@@ -14,6 +14,9 @@ public sealed class Routes
     /// <summary>Sorted with the longest prefix first.</summary>
     private readonly List<Route> _prefixRoutes = [];
 
+    /// <summary>The pages that depend on the Accept header. They take precedence over all routes.</summary>
+    private readonly List<PlainPage> _negotiatedPages = [];
+
     /// <summary>Serves GET of one path.</summary>
     public Routes Get(string path, RequestDelegate handler) => On(HttpMethods.Get, path, handler);
 
@@ -41,11 +44,10 @@ public sealed class Routes
     {
         foreach (var page in pages)
         {
-            Get(page.Path, context =>
-            {
-                var query = context.Request.QueryString.Value is ['?', .. var rest] ? rest : "";
-                return WriteResponse(context, page.Serve(query, context.Request.Headers.Authorization));
-            });
+            if (page.AcceptFilter is null)
+                Get(page.Path, HandlerOf(page));
+            else
+                _negotiatedPages.Add(page);
         }
 
         return this;
@@ -74,6 +76,22 @@ public sealed class Routes
         var matchingPrefixes = _prefixRoutes.FindAll(route => path.StartsWith(route.Path, StringComparison.Ordinal));
         return FindByMethod(matchingPrefixes, method, ref allowedMethods);
     }
+
+    /// <summary>Returns the handler of the page that the request's Accept header selects, or null.</summary>
+    internal RequestDelegate? FindNegotiated(HttpRequest request)
+    {
+        if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))
+            return null;
+        var page = _negotiatedPages.Find(candidate => candidate.Matches(request.Path.Value, request.Headers.Accept));
+        return page is null ? null : HandlerOf(page);
+    }
+
+    private static RequestDelegate HandlerOf(PlainPage page) =>
+        context =>
+        {
+            var query = context.Request.QueryString.Value is ['?', .. var rest] ? rest : "";
+            return WriteResponse(context, page.Serve(query, context.Request.Headers.Authorization));
+        };
 
     private static Task WriteResponse(HttpContext context, PlainAnswer response)
     {

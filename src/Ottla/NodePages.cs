@@ -23,11 +23,36 @@ internal static class NodePages
             new PlainPage("/health/ready", _ => HealthResponse(problem: node.Missing, healthyText: "ready")),
             new PlainPage("/health/in-sync", _ => HealthResponse(problem: node.WhyNotInSync, healthyText: "in sync")),
             new PlainPage("/metrics", query => Metrics(node, rules, query)) { Token = token },
+            .. rules is null ? [] : ExporterPages(node, token, rules),
         ];
 
     /// <summary>`ottla.http.metrics.token`; null if it is not set.</summary>
     public static string? TokenOf(BrokerSettings settings) =>
         settings.Config.Static[OwnConfig.MetricsTokenName]?.Trim() is { Length: > 0 } token ? token : null;
+
+    /// <summary>
+    /// The JMX exporter serves metrics at any path, and some stacks scrape these. A browser still gets the console.
+    /// </summary>
+    private static PlainPage[] ExporterPages(NodeStatus node, AccessToken? token, RulesExporter rules)
+    {
+        var root = new PlainPage("/", query => Metrics(node, rules, query))
+        {
+            Token = token,
+            AcceptFilter = static accept => accept.Split(',').Any(IsMetricsFormat),
+        };
+        return [root, root with { Path = "/metrics/" }];
+    }
+
+    /// <summary>Only its version distinguishes Prometheus's text format from other plain text.</summary>
+    private static bool IsMetricsFormat(string mediaRange) =>
+        mediaRange.ToLowerInvariant().Split(';', StringSplitOptions.TrimEntries) switch
+        {
+            ["application/openmetrics-text", ..] => true,
+            ["text/plain", .. var parameters] => parameters.Any(static parameter =>
+                parameter.StartsWith("version=", StringComparison.Ordinal)
+            ),
+            var parts => parts.Contains("proto=io.prometheus.client.metricfamily"),
+        };
 
     private static PlainAnswer HealthResponse(string? problem, string healthyText) =>
         problem is null ? PlainAnswer.Line(200, healthyText) : PlainAnswer.Line(Unavailable, problem);

@@ -119,6 +119,8 @@ internal sealed partial class Application(
         // Behind a reverse proxy, handlers must see the request as the browser sent it.
         if (hostPolicy.Proxy is { } proxy)
             ProxiedRequests.RestoreOriginalRequest(context, proxy);
+        if (routes.FindNegotiated(request) is { } negotiated)
+            return negotiated(context);
         if (routes.Find(request.Method, request.Path.Value ?? "/", out var allowedMethods) is { } handler)
             return handler(context);
         if (allowedMethods.Count == 0)

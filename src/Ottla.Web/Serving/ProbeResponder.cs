@@ -58,7 +58,7 @@ internal sealed class ProbeResponder(IReadOnlyList<PlainPage> pages, Audience ho
         if (request.Headers["Host"] is not { } host || host.Contains(',', StringComparison.Ordinal))
             return null;
         return hostPolicy.Refuses(host, changes: false, origin: null, fetchSite: null) is null
-            ? pages.FirstOrDefault(page => page.Path == request.Path)
+            ? pages.FirstOrDefault(page => page.Matches(request.Path, request.Headers["Accept"]))
             : null;
     }
 }
