@@ -53,6 +53,8 @@ internal static class StartReviewer
             var rulesFile = RulesFile.Load(rulesPath, host.Files);
             review.Errors.AddRange(rulesFile.Errors);
             review.Warnings.AddRange(rulesFile.Warnings);
+            if (settings.Node.HttpListener is null)
+                review.Warnings.Add(RulesStart.NoListenerWarning);
         }
 
         review.Errors.AddRange(FindUnwritablePaths(settings, host.Files));

@@ -3,6 +3,15 @@ using Ottla.Broker.Metrics.Exposition;
 
 namespace Ottla.MetricRules;
 
+/// <summary>What an MBean describes, in the order in which the rules are applied.</summary>
+internal enum MBeanScope
+{
+    Node,
+    Topic,
+    Partition,
+    Client,
+}
+
 /// <summary>
 /// One series of a metric, seen as an MBean. It keeps each attribute's value and the rules' decision between scrapes.
 /// </summary>
@@ -17,11 +26,18 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
 
     public int AttributeCount => _states.Length;
 
-    /// <summary>The number of attributes that wait for <see cref="Decide"/>.</summary>
+    /// <summary>The number of attributes that wait for <see cref="TryDecide"/>.</summary>
     public int PendingCount => _states.Count(static state => !state.IsCurrent);
 
-    /// <summary>It is 0 for an MBean of the whole node, 1 for a topic's, and 2 for a partition's.</summary>
-    public int DetailLevel => labels.Count(static label => label.Name is "topic" or "partition");
+    public MBeanScope Scope { get; } = ScopeOf(mapping, labels);
+
+    /// <summary>The number of property separators in the labels. Patterns backtrack at each one.</summary>
+    public int SeparatorCount => labels.Sum(static label => label.Text.AsSpan().CountAny(',', '='));
+
+    public bool IsDropped { get; private set; }
+
+    /// <summary>What precedes an attribute in the text that rules match.</summary>
+    public string MatchPrefix => mapping.NameOf(labels).MatchPrefix;
 
     /// <param name="value">The value of the series, or the count of its summary.</param>
     /// <param name="summary">Used only if the metric is a summary.</param>
@@ -47,7 +63,8 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
     }
 
     /// <summary>Applies the rules to the attributes that are new, or whose changed value matters to a rule.</summary>
-    public void Decide(RuleSet rules, Scrape scrape)
+    /// <returns>False if the budget is exhausted first. The decisions made until then are kept.</returns>
+    public bool TryDecide(RuleSet rules, Scrape scrape, MatchBudget budget)
     {
         var name = mapping.NameOf(labels);
         for (var i = 0; i < _states.Length; i++)
@@ -58,7 +75,8 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
 
             var attribute = mapping.Attributes[i];
             var reading = new AttributeReading(name, attribute.Name, TextOf(attribute, state.Value));
-            var decision = rules.Decide(reading, state.Decision);
+            if (rules.Decide(reading, state.Decision, budget) is not { } decision)
+                return false;
 
             // Text gives a series only if the rule supplies a value.
             if (attribute.Derivation == Derivation.Text && decision.Output is { Value: null })
@@ -67,9 +85,19 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
                 decision = decision with { Output = Share(output, scrape) };
             (state.Decision, state.IsCurrent) = (decision, true);
         }
+
+        return true;
     }
 
-    /// <summary>Returns null if the attribute gives no series, or waits for <see cref="Decide"/>.</summary>
+    /// <summary>Leaves out all attributes for as long as the series exists.</summary>
+    public void Drop()
+    {
+        IsDropped = true;
+        var noOutput = new RuleDecision(RuleIndex: 0, Output: null, ReadsValue: false, DependsOnValue: false);
+        Array.Fill(_states, new AttributeState { Decision = noOutput, IsCurrent = true });
+    }
+
+    /// <summary>Returns null if the attribute gives no series, or waits for <see cref="TryDecide"/>.</summary>
     public RuleOutput? OutputOf(int attribute) =>
         _states[attribute].IsCurrent ? _states[attribute].Decision?.Output : null;
 
@@ -80,7 +108,16 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
     }
 
     /// <summary>Returns the text that rules match, without the value.</summary>
-    public string FullNameOf(int attribute) => mapping.NameOf(labels).MatchPrefix + mapping.Attributes[attribute].Name;
+    public string FullNameOf(int attribute) => MatchPrefix + mapping.Attributes[attribute].Name;
+
+    private static MBeanScope ScopeOf(MBeanMapping mapping, Label[] labels)
+    {
+        if (mapping.IsNamedByClients || labels.Any(static label => label.Name == "clientSoftwareName"))
+            return MBeanScope.Client;
+        if (labels.Any(static label => label.Name == "partition"))
+            return MBeanScope.Partition;
+        return labels.Any(static label => label.Name == "topic") ? MBeanScope.Topic : MBeanScope.Node;
+    }
 
     private static RuleOutput Share(RuleOutput output, Scrape scrape) =>
         output with
@@ -101,9 +138,9 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
         {
             case Derivation.MovingRate:
                 rate ??= new MovingRate(attribute.Window, zeroAt: scrape.Previous);
-                return rate.Read(value, scrape.Now) * attribute.PerSeconds;
+                return Math.Min(rate.Read(value, scrape.ReadUptime()) * attribute.PerSeconds, attribute.RateMax);
             case Derivation.MeanRate:
-                return value / scrape.Now.TotalSeconds * attribute.PerSeconds;
+                return Math.Min(value / scrape.ReadUptime().TotalSeconds * attribute.PerSeconds, attribute.RateMax);
             case Derivation.Quantile:
                 return summary.Quantiles[attribute.QuantileIndex];
             case Derivation.Mean:

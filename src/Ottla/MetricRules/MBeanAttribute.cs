@@ -30,7 +30,11 @@ internal sealed record MBeanAttribute(string Name, Derivation Derivation)
     public static readonly MBeanAttribute[] OfMeter = [new("Count", Derivation.Value), .. Rates(perSeconds: 1)];
 
     /// <summary>Such a meter counts nanoseconds per nanosecond, so its rates are fractions of the time.</summary>
-    public static readonly MBeanAttribute[] OfTimeMeter = [new("Count", Derivation.Value), .. Rates(perSeconds: 1e-9)];
+    public static readonly MBeanAttribute[] OfTimeMeter =
+    [
+        new("Count", Derivation.Value),
+        .. Rates(perSeconds: 1e-9).Select(static rate => rate with { RateMax = 1 }),
+    ];
 
     public static readonly MBeanAttribute[] OfHistogram =
     [
@@ -46,6 +50,9 @@ internal sealed record MBeanAttribute(string Name, Derivation Derivation)
 
     /// <summary>The time unit of a rate.</summary>
     public double PerSeconds { get; private init; } = 1;
+
+    /// <summary>A count and the clock are never read at the same instant, so a fraction needs a bound.</summary>
+    public double RateMax { get; private init; } = double.PositiveInfinity;
 
     /// <summary>The position of a quantile in <see cref="Summary.QuantileLevels"/>.</summary>
     public int QuantileIndex { get; private init; }

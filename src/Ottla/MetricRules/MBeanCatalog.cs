@@ -126,7 +126,11 @@ internal sealed class MBeanCatalog(int nodeId)
 
     private static MBeanMapping? FindQuota(Metric metric) =>
         AttributeAfter(QuotaPrefix, metric) is { } name
-            ? new MBeanMapping(Server, First: [], [new(name, Derivation.Value)]) { ToProperty = SpellQuota }
+            ? new MBeanMapping(Server, First: [], [new(name, Derivation.Value)])
+            {
+                ToProperty = SpellQuota,
+                IsNamedByClients = true,
+            }
             : null;
 
     private static (string Key, string Value) SpellQuota(string label, string value) =>

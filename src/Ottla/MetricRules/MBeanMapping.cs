@@ -12,6 +12,9 @@ internal sealed record MBeanMapping(string Domain, (string Key, string Value)[] 
     /// <summary>The properties that follow those made of the labels.</summary>
     public (string Key, string Value)[] Last { get; init; } = [];
 
+    /// <summary>Whether clients choose the values of the labels.</summary>
+    public bool IsNamedByClients { get; init; }
+
     /// <summary>Spells a label as Kafka's property.</summary>
     public Func<string, string, (string Key, string Value)> ToProperty { get; init; } =
         static (name, value) => (name, value);

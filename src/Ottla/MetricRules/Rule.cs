@@ -57,7 +57,8 @@ internal sealed class Rule(int line, RulePattern? pattern)
     /// <summary>Whether the attribute's value can decide if the rule matches.</summary>
     public bool TestsValue => pattern is { TestsValue: true } && !HidesValue;
 
-    public bool HasTimedOut => pattern is { HasTimedOut: true };
+    /// <summary>Whether the rule is skipped, because its pattern is too slow.</summary>
+    public bool IsDisabled { get; set; }
 
     private bool InsertsWholeText =>
         Name?.InsertsWholeText == true
@@ -69,6 +70,7 @@ internal sealed class Rule(int line, RulePattern? pattern)
     /// <param name="naming">The file's options.</param>
     /// <param name="output">Null also for a match that gives an empty name, or a value that is no number.</param>
     /// <param name="readsValue">Whether another value of the attribute may give another output.</param>
+    /// <exception cref="RegexMatchTimeoutException">The pattern has taken too long.</exception>
     public bool TryApply(AttributeReading reading, Naming naming, out RuleOutput? output, out bool readsValue)
     {
         (output, readsValue) = (null, false);

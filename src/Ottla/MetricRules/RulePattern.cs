@@ -4,14 +4,10 @@ using Ottla.Configuration.Patterns;
 namespace Ottla.MetricRules;
 
 /// <summary>A rule's Java regular expression for texts like `domain&lt;k=v, k=v&gt;&lt;&gt;attribute: value`.</summary>
-/// <remarks>Not thread-safe. A pattern that exceeds the timeout matches nothing from then on.</remarks>
 internal sealed partial class RulePattern
 {
     /// <summary>A reasonable pattern needs less than a millisecond.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
-
-    /// <summary>The first timeout may be due to a pause of the whole process.</summary>
-    private const int AttemptsMax = 2;
 
     private readonly Regex _regex;
 
@@ -39,28 +35,12 @@ internal sealed partial class RulePattern
     /// <summary>Whether the attribute's value can decide if the pattern matches.</summary>
     public bool TestsValue { get; }
 
-    public bool HasTimedOut { get; private set; }
-
     /// <summary>Returns the number of a named group, or -1.</summary>
     public int NumberOf(string group) => _regex.GroupNumberFromName(group);
 
     /// <summary>The match begins at the start of the text, and ends where the user's pattern ends.</summary>
-    public Match Match(string text)
-    {
-        for (var attempt = 1; !HasTimedOut; attempt++)
-        {
-            try
-            {
-                return _regex.Match(text);
-            }
-            catch (RegexMatchTimeoutException)
-            {
-                HasTimedOut = attempt == AttemptsMax;
-            }
-        }
-
-        return System.Text.RegularExpressions.Match.Empty;
-    }
+    /// <exception cref="RegexMatchTimeoutException">It has taken longer than <see cref="Timeout"/>.</exception>
+    public Match Match(string text) => _regex.Match(text);
 
     /// <summary>Finds a colon that is followed by more than a wildcard. The one in `(?:` is syntax.</summary>
     [GeneratedRegex(@"(?<!\(\?):(?! ?(\.[*+]|\(\.[*+]\))?$)")]

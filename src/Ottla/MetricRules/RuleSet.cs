@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Ottla.MetricRules;
 
 /// <summary>What the rules have decided for an MBean attribute.</summary>
@@ -12,11 +14,13 @@ internal sealed class RuleSet(Rule[] rules, MBeanFilter filter, Naming naming)
 {
     public IReadOnlyList<Rule> Rules => rules;
 
+    /// <summary>Returns null if the budget is exhausted before a decision.</summary>
     /// <param name="reading">The attribute.</param>
     /// <param name="earlier">
     /// The decision for another value of the attribute, or null. Rules that ignore values are not tried again.
     /// </param>
-    public RuleDecision Decide(AttributeReading reading, RuleDecision? earlier)
+    /// <param name="budget">It is charged for each rule that is tried.</param>
+    public RuleDecision? Decide(AttributeReading reading, RuleDecision? earlier, MatchBudget budget)
     {
         if (earlier is null && !filter.Allows(reading.MBean, reading.Attribute))
             return new RuleDecision(rules.Length, Output: null, ReadsValue: false, DependsOnValue: false);
@@ -30,8 +34,23 @@ internal sealed class RuleSet(Rule[] rules, MBeanFilter filter, Naming naming)
                 continue;
             if (!rule.TestsValue && earlier is { ReadsValue: false } unchanged && index == unchanged.RuleIndex)
                 return unchanged;
-            if (rule.TryApply(reading, naming, out var output, out var readsValue))
-                return new RuleDecision(index, output, readsValue, DependsOnValue: readsValue || wasValueTested);
+            if (rule.IsDisabled)
+                continue;
+            if (budget.IsScrapeExhausted || budget.IsMBeanExhausted)
+                return null;
+
+            try
+            {
+                var matches = rule.TryApply(reading, naming, out var output, out var readsValue);
+                budget.Charge(rule);
+                if (matches)
+                    return new RuleDecision(index, output, readsValue, DependsOnValue: readsValue || wasValueTested);
+            }
+            catch (RegexMatchTimeoutException)
+            {
+                budget.ChargeTimeout(rule);
+                return null;
+            }
         }
 
         return new RuleDecision(rules.Length, Output: null, ReadsValue: false, DependsOnValue: wasValueTested);

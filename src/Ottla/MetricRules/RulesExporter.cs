@@ -10,21 +10,15 @@ namespace Ottla.MetricRules;
 /// Metrics without an MBean, such as `ottla_*`, keep their names. The rules are applied once for each attribute, so a
 /// scrape takes time in proportion to its series. The lock of <see cref="NodeMetrics"/> guards all state.
 /// </remarks>
-internal sealed partial class RulesExporter(RuleSet rules, int nodeId, TimeProvider time, ILogger log)
+internal sealed class RulesExporter(RuleSet rules, int nodeId, TimeProvider time, ILogger log)
 {
-    /// <summary>
-    /// How long one scrape applies rules; the remaining attributes wait for the next. Prometheus waits 10 s by default.
-    /// </summary>
-    private static readonly TimeSpan _matchingTimeMax = TimeSpan.FromSeconds(4);
-
     private readonly List<MBeanSet> _mbeanSets = [];
-    private readonly HashSet<Rule> _reportedTimeouts = [];
+    private readonly RuleMatcher _matcher = new(rules, time, log);
 
     /// <summary>The metrics that keep their names. It is empty until the first scrape.</summary>
     private readonly List<Metric> _ownMetrics = [];
     private (TimeSpan Uptime, long At) _firstScrape;
     private TimeSpan _previousScrape;
-    private int _pendingAttributes;
 
     private IEnumerable<MBean> MBeans => _mbeanSets.SelectMany(static set => set.All);
 
@@ -50,7 +44,9 @@ internal sealed partial class RulesExporter(RuleSet rules, int nodeId, TimeProvi
 
     private void Prepare(NodeMetrics metrics)
     {
-        _firstScrape = (ProcessUsage.Age(time), time.GetTimestamp());
+        // Age reads the clock before its slow lookup of the start time, so the timestamp must precede it.
+        var timestamp = time.GetTimestamp();
+        _firstScrape = (ProcessUsage.Age(time), timestamp);
         var catalog = new MBeanCatalog(nodeId);
         foreach (var metric in metrics.All)
         {
@@ -64,7 +60,14 @@ internal sealed partial class RulesExporter(RuleSet rules, int nodeId, TimeProvi
             Metric.Gauge(
                 "ottla_metrics_rules_pending_attributes",
                 "MBean attributes that this scrape left out, because it had no time left to apply the rules to them.",
-                () => _pendingAttributes
+                () => _matcher.PendingAttributes
+            )
+        );
+        _ownMetrics.Add(
+            Metric.Gauge(
+                "ottla_metrics_rules_dropped_mbeans",
+                "MBeans that are left out, because the rules took too long for their names.",
+                () => _matcher.DroppedMBeans
             )
         );
     }
@@ -72,28 +75,11 @@ internal sealed partial class RulesExporter(RuleSet rules, int nodeId, TimeProvi
     private void Refresh()
     {
         // The wall clock can jump, so only the first scrape uses it.
-        var scrape = new Scrape(_firstScrape.Uptime + time.GetElapsedTime(_firstScrape.At), _previousScrape);
+        var scrape = new Scrape(() => _firstScrape.Uptime + time.GetElapsedTime(_firstScrape.At), _previousScrape);
         _previousScrape = scrape.Now;
         foreach (var set in _mbeanSets)
             set.Refresh(scrape);
-
-        // The few MBeans of the whole node come first, because most alerts depend on them.
-        var pending = MBeans.Where(static mbean => mbean.PendingCount > 0).OrderBy(static mbean => mbean.DetailLevel);
-        var startedAt = time.GetTimestamp();
-        _pendingAttributes = 0;
-        foreach (var mbean in pending)
-        {
-            if (time.GetElapsedTime(startedAt) < _matchingTimeMax)
-                mbean.Decide(rules, scrape);
-            else
-                _pendingAttributes += mbean.PendingCount;
-        }
-
-        foreach (var rule in rules.Rules)
-        {
-            if (rule.HasTimedOut && _reportedTimeouts.Add(rule))
-                LogTimedOut(log, rule.Line, RulePattern.Timeout.TotalSeconds);
-        }
+        _matcher.DecidePending(MBeans, scrape);
     }
 
     /// <summary>
@@ -132,12 +118,4 @@ internal sealed partial class RulesExporter(RuleSet rules, int nodeId, TimeProvi
 
         return families;
     }
-
-    [LoggerMessage(
-        EventId = 25,
-        Level = LogLevel.Warning,
-        Message = "The rule in line {Line} of ottla.metrics.rules.file is skipped from now on, because its pattern "
-            + "took more than {Seconds} s for one attribute. Remove its nested repetition and restart the node"
-    )]
-    private static partial void LogTimedOut(ILogger logger, int line, double seconds);
 }

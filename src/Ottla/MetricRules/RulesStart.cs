@@ -7,6 +7,10 @@ namespace Ottla.MetricRules;
 /// <summary>Loads `ottla.metrics.rules.file` at a node's start, and logs what has no effect.</summary>
 internal static partial class RulesStart
 {
+    public const string NoListenerWarning =
+        "ottla.metrics.rules.file has no effect, because this node serves no /metrics. "
+        + "Set ottla.http.listener=HOST:PORT";
+
     /// <exception cref="BrokerStartException">The file is invalid or cannot be read.</exception>
     public static RulesExporter Load(string path, BrokerSettings settings, BrokerHost host)
     {
@@ -25,11 +29,6 @@ internal static partial class RulesStart
     [LoggerMessage(EventId = 23, Level = LogLevel.Warning, Message = "{Warning}")]
     private static partial void LogWithoutEffect(ILogger logger, string warning);
 
-    [LoggerMessage(
-        EventId = 24,
-        Level = LogLevel.Warning,
-        Message = "ottla.metrics.rules.file has no effect, because this node serves no /metrics. "
-            + "Set ottla.http.listener=HOST:PORT"
-    )]
+    [LoggerMessage(EventId = 24, Level = LogLevel.Warning, Message = NoListenerWarning)]
     private static partial void LogWithoutListener(ILogger logger);
 }

@@ -3,17 +3,21 @@ using Ottla.Broker.Metrics.Exposition;
 namespace Ottla.MetricRules;
 
 /// <summary>The times of one scrape, and the pools through which its new series share their names and labels.</summary>
-/// <param name="now">The node's uptime.</param>
+/// <param name="readUptime">Returns the node's current uptime.</param>
 /// <param name="previous">The uptime at the previous scrape, or zero.</param>
-internal sealed class Scrape(TimeSpan now, TimeSpan previous)
+internal sealed class Scrape(Func<TimeSpan> readUptime, TimeSpan previous)
 {
     // A partition has about ten series, all with the same labels.
     private readonly HashSet<Label[]> _labels = new(LabelsComparer.Instance);
     private readonly HashSet<string> _names = [];
 
-    public TimeSpan Now => now;
+    /// <summary>The uptime at the start of the scrape.</summary>
+    public TimeSpan Now { get; } = readUptime();
 
     public TimeSpan Previous => previous;
+
+    /// <summary>A rate needs the time at which its count was read, which can be well after <see cref="Now"/>.</summary>
+    public TimeSpan ReadUptime() => readUptime();
 
     public Label[] Share(ReadOnlySpan<Label> labels)
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker.Metrics;
 using Ottla.Broker.Metrics.Exposition;
@@ -9,13 +10,13 @@ using Ottla.Runtime.Files;
 namespace Ottla.Broker.Tests.Metrics;
 
 /// <summary>The `/metrics` page that a rules file makes of some metrics.</summary>
-internal sealed class RuledPage(string rules, NodeMetrics metrics, TimeProvider? time = null)
+internal sealed class RuledPage(string rules, NodeMetrics metrics, TimeProvider? time = null, ILogger? log = null)
 {
     private readonly RulesExporter _exporter = new(
         Load(Encoding.UTF8.GetBytes(rules)).Rules!,
         nodeId: 7,
         time ?? TimeProvider.System,
-        NullLogger.Instance
+        log ?? NullLogger.Instance
     );
 
     public static NodeMetrics NodeWith(params Metric[] metrics) => new([new Source(metrics)]);
@@ -35,7 +36,7 @@ internal sealed class RuledPage(string rules, NodeMetrics metrics, TimeProvider?
         return Encoding.UTF8.GetString(page.ToArray());
     }
 
-    /// <summary>Returns the lines of the series, without the exporter's own metric.</summary>
+    /// <summary>Returns the lines of the series, without the exporter's own metrics.</summary>
     public async Task<string[]> Lines() =>
         [
             .. (await Text())

@@ -1,4 +1,6 @@
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Runtime.Platform;
+using Ottla.TestSupport.Clients;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Metrics;
@@ -7,6 +9,14 @@ public sealed class RulesExporterTests
 {
     /// <summary>Shows the text that each attribute presents to the patterns.</summary>
     private const string EchoRules = "rules: [{pattern: '^(.*): ', name: mbean, value: 1, labels: {text: $1}}]";
+
+    /// <summary>The first pattern backtracks through all the pairs in a name.</summary>
+    private const string PairRules = """
+        rules:
+        - {pattern: 'name=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+)><>Value', name: pairs}
+        - {pattern: 'client-id=(.+)><>([a-z]+)', name: $2, labels: {id: $1}}
+        - {pattern: 'name=(\w+)', name: $1}
+        """;
 
     private const string LeaderCount = "kafka_server_replicamanager_leadercount";
 
@@ -147,24 +157,84 @@ public sealed class RulesExporterTests
     [Fact]
     public async Task A_scrape_that_runs_out_of_time_serves_the_node_first_and_continues_in_the_next()
     {
-        // Each reading of the clock takes 3 s, so a scrape has time for one MBean.
-        var page = new RuledPage(
-            "rules: [{pattern: 'name=(\\w+)', name: $1}]",
-            RuledPage.NodeWith(_logSize, _leaders),
-            new SlowClock()
-        );
+        var sizes = Metric.Gauge("kafka_log_log_size", "Size.", samples =>
+        {
+            for (var partition = 0; partition < 25; partition++)
+                samples.Add(100, new("topic", "t"), new("partition", partition));
+        });
+        var page = new RuledPage("rules: [{}]", RuledPage.NodeWith(sizes, _leaders), new SlowClock());
+
         var first = await page.Text();
-        Assert.Contains("\nLeaderCount 3\n", first);
-        Assert.Contains("\nottla_metrics_rules_pending_attributes 1\n", first);
-        Assert.Equal(["Size 100", "LeaderCount 3"], await page.Lines());
+        Assert.Contains("{name=\"LeaderCount\"} 3\n", first);
+        Assert.DoesNotContain("\nottla_metrics_rules_pending_attributes 0\n", first);
+        Assert.Equal(26, (await page.Lines()).Length);
+    }
+
+    [Fact]
+    public async Task Rules_that_are_too_slow_together_drop_the_MBean()
+    {
+        var rules = $"rules: [{string.Concat(Enumerable.Repeat("{pattern: none}, ", 100))}{{}}]";
+        var page = new RuledPage(rules, RuledPage.NodeWith(_logSize), new SlowClock());
+
+        Assert.Contains("\nottla_metrics_rules_dropped_mbeans 1\n", await page.Text());
+    }
+
+    [Fact]
+    public async Task A_client_ID_that_takes_too_long_drops_only_its_MBean()
+    {
+        List<string> clients = [SlowClientId(0), "app"];
+        var logs = new RecordedLogs();
+        var page = new RuledPage(PairRules, RuledPage.NodeWith(QuotasOf(clients)), log: logs);
+
+        Assert.Equal(["byte{id=\"app\"} 1", "throttle{id=\"app\"} 1"], await page.Lines());
+        Assert.Contains("\nottla_metrics_rules_dropped_mbeans 1\n", await page.Text());
+        Assert.Contains("kafka.server<type=Fetch, client-id=\"app0?, name=a, ", logs.Text);
+        Assert.DoesNotContain("skipped", logs.Text);
+
+        clients.RemoveAt(0);
+        Assert.Contains("\nottla_metrics_rules_dropped_mbeans 0\n", await page.Text());
     }
 
     [Fact, Long]
-    public async Task A_pattern_that_takes_too_long_is_skipped() =>
-        Assert.Equal(
-            ["quick 100"],
-            await Page("rules: [{pattern: '(.*.*)*\\1[!#]', name: slow}, {pattern: ., name: quick}]", _logSize).Lines()
+    public async Task Many_slow_client_IDs_delay_no_other_MBean_and_are_logged_once()
+    {
+        List<string> clients = [.. Enumerable.Range(0, 50).Select(SlowClientId), "app"];
+        var logs = new RecordedLogs();
+        var page = new RuledPage(PairRules, RuledPage.NodeWith([.. QuotasOf(clients), _logSize]), log: logs);
+
+        Assert.Equal(["byte{id=\"app\"} 1", "throttle{id=\"app\"} 1", "Size 100"], await page.Lines());
+        Assert.Single(logs.Text.Split('\n'));
+    }
+
+    [Fact]
+    public async Task A_rule_that_is_slow_for_every_MBean_is_skipped()
+    {
+        var page = Page("rules: [{pattern: '(.*.*)*\\1[!#]'}, {pattern: 'name=(\\w+)', name: $1}]", _logSize, _leaders);
+
+        // On a busy machine, the first scrape can run out of time.
+        await page.Lines();
+        Assert.Equal(["Size 100", "LeaderCount 3"], await page.Lines());
+    }
+
+    [Theory]
+    [InlineData("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count", 1e9, 1)]
+    [InlineData("kafka_server_replicamanager_isrshrinks_total", 1, 1.001)]
+    public async Task A_rate_uses_the_time_at_which_its_count_was_read(string name, double perSecond, double rateMax)
+    {
+        var time = new ShiftedTime { ShiftsTimestamps = true };
+        var slow = Metric.Gauge(LeaderCount, "Leaders.", () => (time.Offset += TimeSpan.FromDays(1)).Days);
+        var meter = Metric.Counter(name, "Time.", () => ProcessUsage.Age(time).TotalSeconds * perSecond);
+        var page = new RuledPage(
+            "rules: [{pattern: '<>(\\w+Rate):', name: $1}]",
+            RuledPage.NodeWith(slow, meter),
+            time
         );
+
+        var rates = (await page.Series()).Values;
+
+        Assert.Equal(4, rates.Count);
+        Assert.All(rates, rate => Assert.InRange(rate, 0.999, rateMax));
+    }
 
     [Fact]
     public async Task A_node_presents_all_its_Kafka_metrics_under_the_names_of_their_MBeans()
@@ -207,10 +277,25 @@ public sealed class RulesExporterTests
 
     private static RuledPage Page(string rules, params Metric[] metrics) => new(rules, RuledPage.NodeWith(metrics));
 
+    private static string SlowClientId(int number) =>
+        $"app{number}\u001b, name=a, {string.Join(", ", Enumerable.Range(0, 300).Select(pair => $"k{pair}=v"))}";
+
+    private static Metric[] QuotasOf(List<string> clients)
+    {
+        return [Quota("kafka_server_quota_byte_rate"), Quota("kafka_server_quota_throttle_time")];
+
+        Metric Quota(string name) => Metric.Gauge(name, "Quota.", samples =>
+            {
+                foreach (var client in clients)
+                    samples.Add(1, new("resource", "Fetch"), new("clientId", client));
+            });
+    }
+
+    /// <summary>Each reading takes a tenth of a second.</summary>
     private sealed class SlowClock : TimeProvider
     {
         private long _readings;
 
-        public override long GetTimestamp() => ++_readings * 3 * TimestampFrequency;
+        public override long GetTimestamp() => ++_readings * TimestampFrequency / 10;
     }
 }

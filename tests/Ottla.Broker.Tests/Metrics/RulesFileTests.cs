@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
 using Ottla.Broker.Metrics.Exposition;
@@ -109,6 +110,36 @@ public sealed class RulesFileTests
     }
 
     [Fact]
+    public async Task Prometheus_gets_metrics_at_the_exporters_other_paths()
+    {
+        const string textFormat = "text/plain;version=0.0.4;q=0.5,*/*;q=0.1";
+        const string secret = "a-token-that-is-long-enough-for-a-test";
+        var address = $"127.0.0.1:{ReservedPort.Next()}";
+        using var node = new NodeProcess(("ottla.http.listener", address), ("ottla.http.metrics.token", secret));
+        await Start(node, "rules: [{pattern: name=LeaderCount, name: leaders}]");
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        await TestWait.Until(() => http.GetAsync($"http://{address}/health/ready"), ready => ready.IsSuccessStatusCode);
+
+        // The browser's request hands the connection to Kestrel, so the second round tests the other server.
+        for (var round = 0; round < 2; round++)
+        {
+            Assert.Contains("\nleaders 0\n", (await Get("/", textFormat, secret)).Body);
+            Assert.Contains("\nleaders 0\n", (await Get("/metrics/", "application/openmetrics-text", secret)).Body);
+            Assert.Equal(HttpStatusCode.Unauthorized, (await Get("/", textFormat, "wrong")).Status);
+            Assert.DoesNotContain("\nleaders 0\n", (await Get("/", "text/html,text/plain,*/*;q=0.8", secret)).Body);
+        }
+
+        async Task<(HttpStatusCode Status, string Body)> Get(string path, string accept, string token)
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{address}{path}");
+            request.Headers.Add("Accept", accept);
+            request.Headers.Authorization = new("Bearer", token);
+            using var response = await http.SendAsync(request);
+            return (response.StatusCode, await response.Content.ReadAsStringAsync());
+        }
+    }
+
+    [Fact]
     public async Task The_garbage_collector_metrics_keep_their_names()
     {
         var address = $"127.0.0.1:{ReservedPort.Next()}";
@@ -134,6 +165,31 @@ public sealed class RulesFileTests
         using var node = new NodeProcess();
         await Start(node, "rules: []");
         await TestWait.Until(() => node.Output.Contains("ottla.metrics.rules.file has no effect"));
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("ottla.http.listener=127.0.0.1:8080", false)]
+    public async Task The_review_of_a_start_predicts_the_warning_about_the_HTTP_listener(string line, bool warns)
+    {
+        using var node = new NodeProcess();
+        var properties = $"""
+            process.roles=broker,controller
+            node.id=1
+            controller.quorum.voters=1@127.0.0.1:9
+            controller.listener.names=CONTROLLER
+            listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:9
+            {line}
+            """;
+        var rules = node.WriteFile("rules.yml", "rules: []");
+
+        var review = await StartReviewer.Review([
+            node.WriteFile("reviewed.properties", properties),
+            $"--override=log.dirs={rules}.data",
+            $"--override=ottla.metrics.rules.file={rules}",
+        ]);
+
+        Assert.Equal(warns, review.Warnings.Contains(RulesStart.NoListenerWarning));
     }
 
     private static RulesFile Load(string file) => RuledPage.Load(Encoding.UTF8.GetBytes(file));
