@@ -137,8 +137,7 @@ internal sealed class ProducerState
     /// version 2, a marker raises the producer's epoch, so one with the current epoch is a repeat.
     /// </summary>
     public bool IsDuplicateMarker(in BatchHeader header, sbyte transactionVersion) =>
-        transactionVersion >= EpochBumpMinVersion
-        && Find(header.ProducerId.Value)?.Epoch == header.ProducerEpoch;
+        transactionVersion >= EpochBumpMinVersion && Find(header.ProducerId.Value)?.Epoch == header.ProducerEpoch;
 
     /// <summary>
     /// Applies a batch that was validated or read from the log. Returns the transaction that it completed, if any.

@@ -1,5 +1,4 @@
 using Ottla.Log.Importing;
-using Ottla.Log.Producers;
 
 namespace Ottla.Log.State;
 

@@ -3,7 +3,9 @@ using System.Runtime.InteropServices;
 
 namespace Ottla.Runtime.Capacity;
 
-/// <summary>A hash table for large state that costs the garbage collector almost nothing. It is not thread-safe.</summary>
+/// <summary>
+/// A hash table for large state that costs the garbage collector almost nothing. It is not thread-safe.
+/// </summary>
 /// <remarks>
 /// <para>
 /// Keys and values have no references, so the collector never reads them, and a value is updated in place. They are

@@ -5,7 +5,6 @@ using Ottla.Metadata.Control;
 using Ottla.Metadata.Formatting;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Log;
-using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
