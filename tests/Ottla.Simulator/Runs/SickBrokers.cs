@@ -71,9 +71,11 @@ internal sealed class SickBrokers(Cluster cluster, string topic, Func<Task<bool>
         cluster.Network.HealAll();
     }
 
-    private async Task Hang(ClusterNode node)
+    private Task Hang(ClusterNode node) => ExpectDemotionAmongFastDisks(node, BlockWrites(cluster, node, FaultMs));
+
+    private async Task ExpectDemotionAmongFastDisks(ClusterNode node, Task fault)
     {
-        var demotion = _checker.ExpectDemotion(node, BlockWrites(cluster, node, FaultMs));
+        var demotion = _checker.ExpectDemotion(node, fault);
         while (!demotion.IsCompleted)
         {
             // After an earlier round in which all disks were slow, only fast writes show that the others have
@@ -88,7 +90,7 @@ internal sealed class SickBrokers(Cluster cluster, string topic, Func<Task<bool>
     }
 
     private Task HangWithMetadata(ClusterNode node) =>
-        _checker.ExpectDemotion(node, BlockWrites(cluster, node, LongFaultMs, withMetadata: true));
+        ExpectDemotionAmongFastDisks(node, BlockWrites(cluster, node, LongFaultMs, withMetadata: true));
 
     private Task Slow(ClusterNode node) => _checker.ExpectDemotion(node, SlowWrites(node));
 
