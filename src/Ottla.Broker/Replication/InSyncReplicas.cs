@@ -413,7 +413,7 @@ internal sealed class InSyncReplicas
         && registeredEpoch != BrokerEpoch.None
         && (follower.Epoch == BrokerEpoch.None || follower.Epoch == registeredEpoch);
 
-    private FollowerState? FindFollower(int broker)
+    public FollowerState? FindFollower(int broker)
     {
         foreach (var follower in _followers)
         {

@@ -119,12 +119,14 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
         var registeredEpoch = context.ActiveBrokerEpochOf(fetch.Broker);
         bool highWatermarkAdvanced;
+        bool movesBack;
         IsrProposal? proposal;
         lock (isrState)
         {
             // The leader or its epoch changed before the lock was taken.
             if (_isrState != isrState)
                 return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
+            movesBack = fetch.LogEnd < isrState.FindFollower(fetch.Broker)?.LogEnd;
             var error = isrState.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, context.NowMs);
             if (error != ErrorCode.None)
                 return error;
@@ -136,6 +138,11 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 hosted.HighWatermark
             );
         }
+
+        // This may be a late request from a connection that the follower has given up. Its current session must then
+        // report the partition again, or the follower would seem to lag until the next append.
+        if (movesBack)
+            partition.WaitingFetches.Wake(FetchSignal.LogEnd, partition.PollingRoundForFetches(hosted));
 
         ActOnFollowerProgress(hosted, proposal, highWatermarkAdvanced);
         return ErrorCode.None;

@@ -67,6 +67,21 @@ public sealed class FetchReaderTests : IHostedTopics
     }
 
     [Fact]
+    public void A_session_corrects_the_position_from_a_late_fetch_of_an_abandoned_connection()
+    {
+        ReplicaFixture.Append(_partition, "a");
+        Read(follower: 2, offset: 1);
+        Read(follower: 2);
+        Read(follower: 2);
+        Assert.Equal(0, _partitionsChecked);
+
+        ReplicaFixture.Fetch(_partition, 2, 0);
+        Read(follower: 2);
+
+        Assert.True(_partition.Leader.IsFollowerUpToDate(2));
+    }
+
+    [Fact]
     public void A_follower_with_empty_responses_stays_in_sync()
     {
         Read(follower: 2);
