@@ -141,7 +141,9 @@ public sealed partial class OsFileSystem : IFileSystem
         var temporary = path + ".tmp";
         using (var file = Open(temporary, OpenFor.WritingOrCreating))
         {
-            file.SetLength(0);
+            // ext4 starts to write a file when it is closed after a truncation, even if the file was empty.
+            if (file.Length > 0)
+                file.SetLength(0);
             file.Write(0, bytes);
 
             // A failure of this flush loses nothing, because the old file remains until the rename.
