@@ -8,12 +8,12 @@ namespace Ottla.Broker.Coordination.Offsets;
 /// <summary>One group's committed offsets.</summary>
 /// <remarks>
 /// A node can hold millions of offsets, so they are values without references, which a commit overwrites in place. The
-/// topic's name is replaced by a number. Most commits have no metadata, so that is kept in a table of its own.
+/// topic's name and ID are replaced by numbers. The fields that most commits lack are kept in a table of their own.
 /// </remarks>
-internal sealed class CommittedOffsets(TopicNumbers topics)
+internal sealed class CommittedOffsets(Numbering<string> topics, Numbering<Uuid> topicIds)
 {
     private readonly ValueTable<PartitionKey, StoredOffset> _offsets = new();
-    private Dictionary<PartitionKey, string>? _metadata;
+    private Dictionary<PartitionKey, RareFields>? _rareFields;
 
     public int Count => _offsets.Count;
 
@@ -24,7 +24,7 @@ internal sealed class CommittedOffsets(TopicNumbers topics)
             for (var index = 0; index < Count; index++)
             {
                 var key = _offsets.KeyAt(index);
-                yield return ((topics.NameOf(key.TopicNumber), key.Partition), OffsetAt(index));
+                yield return ((topics.ValueOf(key.TopicNumber), key.Partition), OffsetAt(index));
             }
         }
     }
@@ -37,12 +37,17 @@ internal sealed class CommittedOffsets(TopicNumbers topics)
         var key = TryFind(topic, partition, out var index)
             ? _offsets.KeyAt(index)
             : new PartitionKey(topics.Hold(topic), partition);
-        _offsets.GetOrAdd(key, out _) = new StoredOffset(offset);
+        var topicIdNumber = topicIds.Hold(offset.TopicId);
+        ref var stored = ref _offsets.GetOrAdd(key, out var isNew);
+        if (!isNew)
+            topicIds.Release(stored.TopicIdNumber);
+        stored = new StoredOffset(offset, topicIdNumber);
 
-        if (offset.Metadata.Length > 0)
-            (_metadata ??= [])[key] = offset.Metadata;
+        var rareFields = new RareFields(offset.Metadata, offset.ExpireTimestampMs);
+        if (rareFields == RareFields.None)
+            _rareFields?.Remove(key);
         else
-            _metadata?.Remove(key);
+            (_rareFields ??= [])[key] = rareFields;
     }
 
     /// <summary>Returns the removed offset, or null if there was none.</summary>
@@ -53,8 +58,9 @@ internal sealed class CommittedOffsets(TopicNumbers topics)
 
         var key = _offsets.KeyAt(index);
         var removed = OffsetAt(index);
+        topicIds.Release(_offsets.ValueAt(index).TopicIdNumber);
         _offsets.RemoveAt(index);
-        _metadata?.Remove(key);
+        _rareFields?.Remove(key);
         topics.Release(key.TopicNumber);
         return removed;
     }
@@ -67,26 +73,40 @@ internal sealed class CommittedOffsets(TopicNumbers topics)
 
     private OffsetAndMetadata OffsetAt(int index)
     {
-        var metadata = _metadata?.GetValueOrDefault(_offsets.KeyAt(index)) ?? "";
-        return _offsets.ValueAt(index).WithMetadata(metadata);
+        var rareFields = _rareFields?.GetValueOrDefault(_offsets.KeyAt(index), RareFields.None) ?? RareFields.None;
+        var stored = _offsets.ValueAt(index);
+        return stored.Complete(topicIds.ValueOf(stored.TopicIdNumber), rareFields);
     }
 
     private readonly record struct PartitionKey(int TopicNumber, int Partition);
 
-    /// <summary>An <see cref="OffsetAndMetadata"/> without its metadata. It is packed to leave no padding.</summary>
+    private readonly record struct RareFields(string Metadata, long ExpireTimestampMs)
+    {
+        public static RareFields None => new("", ExpireTimestampMs: -1);
+    }
+
+    /// <summary>An <see cref="OffsetAndMetadata"/> without its rare fields. It is packed to avoid padding.</summary>
     [StructLayout(LayoutKind.Sequential, Pack = 4)]
-    private readonly struct StoredOffset(in OffsetAndMetadata source)
+    private readonly struct StoredOffset(in OffsetAndMetadata source, int topicIdNumber)
     {
         private readonly LeaderEpoch _leaderEpoch = source.LeaderEpoch;
         private readonly Offset _recordOffset = source.RecordOffset;
         private readonly Offset _offset = source.Offset;
         private readonly long _commitTimestampMs = source.CommitTimestampMs;
-        private readonly long _expireTimestampMs = source.ExpireTimestampMs;
-        private readonly Uuid _topicId = source.TopicId;
         private readonly OffsetChange _lastChange = source.LastChange;
 
-        public OffsetAndMetadata WithMetadata(string metadata) =>
-            new(_recordOffset, _offset, _leaderEpoch, metadata, _commitTimestampMs, _expireTimestampMs, _topicId)
+        public int TopicIdNumber { get; } = topicIdNumber;
+
+        public OffsetAndMetadata Complete(Uuid topicId, RareFields rare) =>
+            new(
+                _recordOffset,
+                _offset,
+                _leaderEpoch,
+                rare.Metadata,
+                _commitTimestampMs,
+                rare.ExpireTimestampMs,
+                topicId
+            )
             {
                 LastChange = _lastChange,
             };

@@ -23,7 +23,8 @@ internal sealed class OffsetStore
     private const int ShortMetadataChars = 64;
 
     private readonly Dictionary<string, CommittedOffsets> _committedByGroup = [];
-    private readonly TopicNumbers _topicNumbers = new();
+    private readonly Numbering<string> _topicNames = new();
+    private readonly Numbering<Uuid> _topicIds = new();
 
     /// <summary>
     /// The offsets that each producer has sent with TxnOffsetCommit in its open transaction. The next two fields index
@@ -163,7 +164,7 @@ internal sealed class OffsetStore
     private void PutCommitted((string Group, string Topic, int Partition) key, OffsetAndMetadata offset)
     {
         if (!_committedByGroup.TryGetValue(key.Group, out var offsets))
-            _committedByGroup[key.Group] = offsets = new CommittedOffsets(_topicNumbers);
+            _committedByGroup[key.Group] = offsets = new CommittedOffsets(_topicNames, _topicIds);
         if (offsets.Find(key.Topic, key.Partition) is { } replaced)
         {
             Bytes -= SizeOf(replaced.Metadata);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Log.Producers;
@@ -22,6 +23,7 @@ internal readonly record struct ProducedBatch(int LastSequence, int OffsetDelta,
 /// A node can hold millions of these, so they are values without references. The log's writer changes them in place,
 /// through a reference into the table of <see cref="ProducerState"/>.
 /// </remarks>
+[StructLayout(LayoutKind.Sequential, Pack = 4)]
 internal struct ProducerEntry(long producerId)
 {
     /// <summary>A producer has at most five batches in flight on one connection.</summary>
@@ -36,9 +38,6 @@ internal struct ProducerEntry(long producerId)
     private long _idleSinceMs = NotIdle;
 
     public readonly long ProducerId => producerId;
-
-    /// <summary>The producer epoch; -1 before the first batch or marker.</summary>
-    public short Epoch { get; set; } = -1;
 
     /// <summary>The transaction coordinator's epoch in the last marker; -1 before the first marker.</summary>
     public int CoordinatorEpoch { get; set; } = -1;
@@ -57,12 +56,6 @@ internal struct ProducerEntry(long producerId)
     public readonly bool HasOpenTransaction => TransactionFirstOffset >= 0;
 
     /// <summary>
-    /// An append copies an entry before changing it, so that a failed write can be rolled back. This is the ID of the
-    /// last append that did so, which keeps an append of several batches from copying the entry twice.
-    /// </summary>
-    public long LastUndoAppendId { get; set; }
-
-    /// <summary>
     /// When idle tracking began, by the monotonic clock: the first eviction check after the producer's last batch. Null
     /// until that check.
     /// </summary>
@@ -79,6 +72,9 @@ internal struct ProducerEntry(long producerId)
     public bool WasAdmittedAsLeader { get; set; }
 
     public byte BatchCount { get; private set; }
+
+    /// <summary>The producer epoch; -1 before the first batch or marker.</summary>
+    public short Epoch { get; set; } = -1;
 
     /// <summary>
     /// A retry that is older than this entry's five batches can only be recognized by searching the log. This counts

@@ -9,8 +9,7 @@ namespace Ottla.Log.Producers;
 /// The state of a partition's producers: their epochs and sequences for idempotence, and their open transactions.
 /// </summary>
 /// <remarks>
-/// Owned by the log's writer. Other threads use only the lists of transactions, for the last stable offset. Those have
-/// their own lock, which methods named ...Locked require.
+/// Owned by the log's writer. Other threads use only <see cref="UnstableTransactions"/>, for the last stable offset.
 /// A batch is checked and applied before it is written, because the next batch of the same append depends on it.
 /// <see cref="Undo"/> rolls back an append whose write failed.
 /// </remarks>
@@ -21,18 +20,11 @@ internal sealed class ProducerState
     /// </summary>
     private const sbyte EpochBumpMinVersion = 2;
 
-    private readonly TransactionVerifications _verifications = new();
     private readonly ValueTable<long, ProducerEntry> _entries = new();
-    private readonly Lock _transactionsLock = new();
 
-    /// <summary>The open transactions: producer ids by first offset.</summary>
-    private readonly SortedDictionary<long, long> _openTransactions = [];
-
-    /// <summary>Completed transactions whose markers are not below the high watermark yet.</summary>
-    private readonly List<CompletedTransaction> _unreplicatedTransactions = [];
-
-    /// <summary>Whether there has ever been a transaction. Until then, readers skip the lock.</summary>
-    private bool _sawTransactions;
+    // Most partitions never have a transaction, so these two are created on first use.
+    private TransactionVerifications? _verifications;
+    private volatile UnstableTransactions? _transactions;
 
     /// <summary>Copies of the entries.</summary>
     public IEnumerable<ProducerEntry> Entries
@@ -53,6 +45,10 @@ internal sealed class ProducerState
     /// Producers that were removed since the active segment began. Crash recovery would load them again.
     /// </summary>
     public int RemovedSinceRoll { get; set; }
+
+    private TransactionVerifications Verifications => _verifications ??= new();
+
+    private UnstableTransactions Transactions => _transactions ??= new();
 
     public bool Contains(long producerId) => _entries.TryFind(producerId, out _);
 
@@ -80,7 +76,7 @@ internal sealed class ProducerState
             if (error != ErrorCode.None)
                 return error;
         }
-        return header.IsTransactional ? _verifications.Check(entry, header, verification) : ErrorCode.None;
+        return header.IsTransactional ? Verifications.Check(entry, header, verification) : ErrorCode.None;
     }
 
     /// <summary>
@@ -91,10 +87,10 @@ internal sealed class ProducerState
     {
         if (Find(producer.Value) is { HasOpenTransaction: true } entry && entry.Epoch == epoch)
             return null;
-        return _verifications.Begin(producer, epoch, sequence, bumpsEpoch);
+        return Verifications.Begin(producer, epoch, sequence, bumpsEpoch);
     }
 
-    public void EndVerification(TransactionVerification verification) => _verifications.End(verification);
+    public void EndVerification(TransactionVerification verification) => Verifications.End(verification);
 
     /// <summary>Whether the log is known to have all of the producer's batches before this one.</summary>
     /// <remarks>
@@ -157,7 +153,7 @@ internal sealed class ProducerState
         ref var entry = ref _entries.GetOrAdd(id, out var isNew);
         if (isNew)
             entry = new ProducerEntry(id);
-        undo?.Save(ref entry, isNew);
+        undo?.Save(entry, isNew);
 
         // Stop the idle timer by which producers are chosen for eviction.
         entry.IdleSinceMs = null;
@@ -199,19 +195,15 @@ internal sealed class ProducerState
     private void OpenTransaction(ref ProducerEntry entry, long firstOffset)
     {
         // The later batches of an open transaction need no verification.
-        _verifications.Remove(entry.ProducerId);
+        _verifications?.Remove(entry.ProducerId);
         entry.TransactionFirstOffset = firstOffset;
-        lock (_transactionsLock)
-        {
-            _sawTransactions = true;
-            _openTransactions[firstOffset] = entry.ProducerId;
-        }
+        Transactions.Open(firstOffset);
     }
 
     /// <summary>Rolls back all changes since <paramref name="undo"/> was begun.</summary>
     public void Undo(ProducerUndo undo)
     {
-        foreach (var (saved, isNew) in undo.Saved)
+        foreach (var (saved, isNew) in undo.Saved.Reverse())
         {
             if (isNew)
                 RemoveAt(IndexOf(saved.ProducerId));
@@ -219,83 +211,36 @@ internal sealed class ProducerState
                 EntryOf(saved.ProducerId).CopyFrom(saved);
         }
 
-        lock (_transactionsLock)
-        {
-            // Only the entries were saved, so rebuild the open transactions from them.
-            _openTransactions.Clear();
-            foreach (var entry in Entries)
-            {
-                if (entry.HasOpenTransaction)
-                    _openTransactions[entry.TransactionFirstOffset] = entry.ProducerId;
-            }
-
-            _unreplicatedTransactions.RemoveAll(completed => completed.MarkerOffset >= undo.FromOffset);
-        }
+        // Only the entries were saved, so rebuild the open transactions from them.
+        var open = Entries.Where(entry => entry.HasOpenTransaction);
+        _transactions?.RollBack(undo.FromOffset, open.Select(entry => entry.TransactionFirstOffset));
     }
 
     /// <summary>
     /// The last stable offset below a high watermark: transactions that are open, or whose marker is not yet below the
     /// high watermark, hold it back.
     /// </summary>
-    public Offset LastStableOffset(Offset highWatermark)
-    {
-        if (!Volatile.Read(ref _sawTransactions))
-            return highWatermark;
-        lock (_transactionsLock)
-        {
-            RemoveReplicatedTransactions(highWatermark);
-            return Offset.Min(highWatermark, new Offset(FirstUnstableLocked()));
-        }
-    }
+    public Offset LastStableOffset(Offset highWatermark) =>
+        _transactions?.LastStableOffset(highWatermark) ?? highWatermark;
 
     /// <summary>
     /// Removes transactions whose markers are below the high watermark, because they no longer limit the last stable
     /// offset. Any thread.
     /// </summary>
-    public void RemoveReplicatedTransactions(Offset highWatermark)
-    {
-        if (!Volatile.Read(ref _sawTransactions))
-            return;
-        lock (_transactionsLock)
-        {
-            // The list is sorted by marker offset.
-            var count = 0;
-            while (
-                count < _unreplicatedTransactions.Count
-                && _unreplicatedTransactions[count].MarkerOffset < highWatermark.Value
-            )
-                count++;
-            _unreplicatedTransactions.RemoveRange(0, count);
-        }
-    }
+    public void RemoveReplicatedTransactions(Offset highWatermark) => _transactions?.RemoveReplicated(highWatermark);
 
     /// <summary>
     /// The first offset of the earliest transaction that is open or whose marker is not replicated yet; null if there
     /// is none.
     /// </summary>
-    public Offset? FirstUnstableOffset
-    {
-        get
-        {
-            lock (_transactionsLock)
-            {
-                var firstOffset = FirstUnstableLocked();
-                return firstOffset == long.MaxValue ? null : new Offset(firstOffset);
-            }
-        }
-    }
+    public Offset? FirstUnstableOffset => _transactions?.FirstOffset;
 
     /// <summary>Adds an entry from a snapshot.</summary>
     public void Load(ProducerEntry entry)
     {
         _entries.GetOrAdd(entry.ProducerId, out _) = entry;
-        if (!entry.HasOpenTransaction)
-            return;
-        lock (_transactionsLock)
-        {
-            _sawTransactions = true;
-            _openTransactions[entry.TransactionFirstOffset] = entry.ProducerId;
-        }
+        if (entry.HasOpenTransaction)
+            Transactions.Open(entry.TransactionFirstOffset);
     }
 
     /// <summary>Removes the matching producers, except those with an open transaction. Returns how many.</summary>
@@ -344,7 +289,7 @@ internal sealed class ProducerState
         long markerOffset
     )
     {
-        _verifications.ApplyMarker(entry.ProducerId, header.ProducerEpoch);
+        _verifications?.ApplyMarker(entry.ProducerId, header.ProducerEpoch);
         entry.UpdateEpoch(header.ProducerEpoch);
         entry.CoordinatorEpoch = marker.CoordinatorEpoch;
         entry.LastTimestamp = header.MaxTimestamp;
@@ -353,42 +298,6 @@ internal sealed class ProducerState
         entry.TransactionFirstOffset = -1;
         if (firstOffset < 0)
             return null;
-        lock (_transactionsLock)
-        {
-            _openTransactions.Remove(firstOffset);
-            // The transaction index stores the last stable offset as it will be once this marker is replicated.
-            var lastStableOffset = FirstOpenTransactionOffsetLocked() ?? (markerOffset + 1);
-            var completed = new CompletedTransaction(
-                entry.ProducerId,
-                firstOffset,
-                markerOffset,
-                lastStableOffset,
-                IsAborted: !marker.Commits
-            );
-            _unreplicatedTransactions.Add(completed);
-            return completed;
-        }
-    }
-
-    /// <summary>The first offset of the earliest open transaction; null if none is open.</summary>
-    private long? FirstOpenTransactionOffsetLocked()
-    {
-        // The keys are sorted, so the first is the lowest.
-        foreach (var offset in _openTransactions.Keys)
-            return offset;
-        return null;
-    }
-
-    /// <summary>
-    /// The first unstable offset, or <see cref="long.MaxValue"/> if there is none. The caller must hold the
-    /// transactions lock.
-    /// </summary>
-    private long FirstUnstableLocked()
-    {
-        var firstOffset = FirstOpenTransactionOffsetLocked() ?? long.MaxValue;
-
-        foreach (var completed in _unreplicatedTransactions)
-            firstOffset = Math.Min(firstOffset, completed.FirstOffset);
-        return firstOffset;
+        return Transactions.Complete(entry.ProducerId, firstOffset, markerOffset, isAborted: !marker.Commits);
     }
 }

@@ -6,30 +6,19 @@ namespace Ottla.Log.Producers;
 /// </remarks>
 internal sealed class ProducerUndo
 {
-    private static long s_lastAppendId;
-
     private readonly List<(ProducerEntry Entry, bool IsNew)> _saved = [];
-    private long _appendId;
 
     /// <summary>The offset of the first batch that can be rolled back.</summary>
     public long FromOffset { get; private set; }
 
-    /// <summary>Each entry as it was before the append, and whether the append has added it.</summary>
+    /// <summary>The entry of each batch's producer before that batch, and whether the batch has added it.</summary>
     public IReadOnlyList<(ProducerEntry Entry, bool IsNew)> Saved => _saved;
 
     public void Begin(long fromOffset)
     {
         FromOffset = fromOffset;
         _saved.Clear();
-        _appendId = Interlocked.Increment(ref s_lastAppendId);
     }
 
-    /// <summary>Saves a copy of the entry, once per append.</summary>
-    public void Save(ref ProducerEntry entry, bool isNew)
-    {
-        if (entry.LastUndoAppendId == _appendId)
-            return;
-        entry.LastUndoAppendId = _appendId;
-        _saved.Add((entry, isNew));
-    }
+    public void Save(in ProducerEntry entry, bool isNew) => _saved.Add((entry, isNew));
 }

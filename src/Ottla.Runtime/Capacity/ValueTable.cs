@@ -144,6 +144,8 @@ internal sealed class ValueTable<TKey, TValue>
         }
     }
 
+    /// <summary>It is packed, because padding after the link would add four bytes to each entry.</summary>
+    [StructLayout(LayoutKind.Sequential, Pack = 4)]
     private struct Entry
     {
         public TKey Key;
