@@ -25,6 +25,9 @@ internal sealed class FetchLoopRun
     /// <summary>The command that is being applied, if any.</summary>
     public FollowerCommand? CurrentCommand { get; set; }
 
+    /// <summary>The number of commands that were applied since the watchdog was last started.</summary>
+    public int RecentCommandCount { get; set; }
+
     public List<PendingFlush>? PendingFlushes { get; set; }
 
     /// <summary>Whether another run has taken over, so that this run must end after its current command.</summary>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Ottla.Log;
 using Ottla.Protocol.Messages;
 using Ottla.Runtime.Loops;
@@ -34,7 +35,7 @@ internal interface IFetchLoop
 /// </para>
 /// <para>
 /// A log can also stall without warning. A run is one task that executes the fetch loop, normally for the fetcher's
-/// whole life. If a run needs more than 100 ms for a response, a watchdog timer starts a new run for the other
+/// whole life. If a run applies only a few commands in 100 ms, a watchdog timer starts a new run for the other
 /// partitions. The old run ends when its blocked append returns.
 /// </para>
 /// </remarks>
@@ -42,6 +43,12 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
 {
     /// <summary>Beyond this many copied bytes, the records of a slow log are dropped and fetched again later.</summary>
     private const int CopiedBytesMax = 32 << 20;
+
+    /// <summary>
+    /// A run that applies this many commands within the stall limit is only busy with a large response. Moving thousands of
+    /// fast appends to other threads would slow them down.
+    /// </summary>
+    private const int BusyRunCommandsMin = 20;
 
     private static readonly TimeSpan _stallLimit = TimeSpan.FromMilliseconds(100);
 
@@ -170,6 +177,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
             if (run.Commands.Count == 0)
                 return false;
             _applyingRun = run;
+            run.RecentCommandCount = 0;
             run.PendingFlushes = null;
             return true;
         }
@@ -187,6 +195,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
                 return false;
 
             run.CurrentCommand = null;
+            run.RecentCommandCount++;
             if (flushed is not null)
             {
                 // The records are cleared, because they belong to the response, which the pending flush can outlive.
@@ -260,6 +269,14 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         {
             if (_applyingRun is not { } blockedRun || _stopping.IsCancellationRequested)
                 return;
+
+            if (blockedRun.RecentCommandCount >= BusyRunCommandsMin)
+            {
+                blockedRun.RecentCommandCount = 0;
+                _watchdog.Change(_stallLimit, Timeout.InfiniteTimeSpan);
+                return;
+            }
+
             _applyingRun = null;
             blockedRun.IsReplaced = true;
             if (blockedRun.CurrentCommand is { } current)
@@ -330,7 +347,9 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
         var applied = new TaskCompletionSource<Task?>(TaskCreationOptions.RunContinuationsAsynchronously);
         partition.WriteMonitor.PostToDiskThread(() =>
         {
-            var stillFollowed = _fetchLoop.Apply(command, new PendingBatch[FetchLoopRun.BatchesPerAppendMax]);
+            var batchBuffer = ArrayPool<PendingBatch>.Shared.Rent(FetchLoopRun.BatchesPerAppendMax);
+            var stillFollowed = _fetchLoop.Apply(command, batchBuffer);
+            ArrayPool<PendingBatch>.Shared.Return(batchBuffer);
             var flush = stillFollowed?.Follower.FlushIfDue();
             applied.SetResult(flush);
         });
@@ -356,7 +375,13 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     /// </summary>
     private void TrackUntilDisposal(Task task)
     {
-        _tasks.RemoveAll(static other => other.IsCompleted);
+        // Searching the list for every task would take quadratic time if a response has many slow logs.
+        if (_tasks.Count == _tasks.Capacity)
+        {
+            _tasks.RemoveAll(static other => other.IsCompleted);
+            _tasks.Capacity = 2 * _tasks.Count + 1;
+        }
+
         _tasks.Add(task);
     }
 

@@ -32,10 +32,17 @@ internal sealed class LeaderLink : IDisposable
     /// </summary>
     private static readonly TimeSpan _abandonGrace = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>
+    /// A new connection also needs a new session, which costs about this much for each partition. Without this allowance,
+    /// a series of metadata changes would abandon each of a large follower's full fetches before its response.
+    /// </summary>
+    private static readonly TimeSpan _gracePerPartition = TimeSpan.FromMicroseconds(50);
+
     private readonly Lock _gate = new();
     private readonly FetcherContext _context;
     private readonly ITimer _abandonTimer;
     private volatile NodeLink _link;
+    private int _partitionCount;
     private bool _isAbandonRequested;
     private bool _isDisposed;
 
@@ -69,10 +76,13 @@ internal sealed class LeaderLink : IDisposable
     /// <summary>
     /// Called when a request is built. Earlier calls of <see cref="AbandonFetch"/> do not apply to it.
     /// </summary>
-    public void BeginFetch()
+    public void BeginFetch(int partitionCount)
     {
         lock (_gate)
+        {
             _isAbandonRequested = false;
+            _partitionCount = partitionCount;
+        }
     }
 
     public ValueTask<Answer<FetchResponse>> SendFetch(FetchRequest request)
@@ -151,7 +161,7 @@ internal sealed class LeaderLink : IDisposable
     private void StartGracePeriod()
     {
         if (!_isDisposed)
-            _abandonTimer.Change(_abandonGrace, Timeout.InfiniteTimeSpan);
+            _abandonTimer.Change(_abandonGrace + _partitionCount * _gracePerPartition, Timeout.InfiniteTimeSpan);
     }
 
     private void ReplaceConnection()

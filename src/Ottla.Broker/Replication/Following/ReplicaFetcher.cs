@@ -199,7 +199,7 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         {
             if (_wakeSignal.Task.IsCompleted)
                 _wakeSignal = NewSignal();
-            _link.BeginFetch();
+            _link.BeginFetch(_stateMachine.PartitionCount);
             woken = _wakeSignal.Task;
             var nowMs = _context.NowMs;
             outOfRange = _stateMachine.GetOutOfRangePartitions(nowMs);
