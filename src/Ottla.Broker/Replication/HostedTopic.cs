@@ -5,13 +5,13 @@ namespace Ottla.Broker.Replication;
 
 /// <summary>A topic of which this broker hosts partitions.</summary>
 /// <remarks>
-/// Changed by the loop that applies metadata; read from any thread: the policy and the array of partitions are replaced
-/// as a whole.
+/// Changed by the loop that applies metadata; read from any thread.
 /// </remarks>
 internal sealed class HostedTopic(string name, Uuid id, TopicPolicy policy)
 {
     private volatile TopicPolicy _policy = policy;
     private volatile Partition?[] _partitions = [];
+    private bool _hasFetchActivity;
 
     public string Name => name;
 
@@ -31,22 +31,31 @@ internal sealed class HostedTopic(string name, Uuid id, TopicPolicy policy)
         return (uint)number < (uint)partitions.Length ? partitions[number] : null;
     }
 
+    /// <summary>Records that a follower of one of the partitions has records to fetch. Any thread.</summary>
+    public void NoteFetchActivity()
+    {
+        if (!Volatile.Read(ref _hasFetchActivity))
+            Volatile.Write(ref _hasFetchActivity, true);
+    }
+
+    /// <summary>Whether there was fetch activity since the last call. The failure detector skips other topics.</summary>
+    public bool TakeFetchActivity() => Interlocked.Exchange(ref _hasFetchActivity, false);
+
     internal void Add(Partition partition)
     {
         var number = partition.Name.Partition;
-        var grown = new Partition?[Math.Max(_partitions.Length, number + 1)];
-        _partitions.CopyTo(grown, 0);
-        Invariant.That(grown[number] is null);
-        grown[number] = partition;
-        _partitions = grown;
+        var partitions = _partitions;
+
+        // Copying the array for every partition would take quadratic time in a large topic.
+        if (number >= partitions.Length)
+            Array.Resize(ref partitions, Math.Max(number + 1, 2 * partitions.Length));
+
+        Invariant.That(partitions[number] is null);
+        Volatile.Write(ref partitions[number], partition);
+        _partitions = partitions;
     }
 
-    internal void Remove(Partition partition)
-    {
-        var remaining = (Partition?[])_partitions.Clone();
-        remaining[partition.Name.Partition] = null;
-        _partitions = remaining;
-    }
+    internal void Remove(Partition partition) => _partitions[partition.Name.Partition] = null;
 
     internal void Apply(TopicPolicy policy)
     {

@@ -1,3 +1,4 @@
+using Ottla.Broker.Cluster.Health;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -141,7 +142,7 @@ internal sealed class InSyncReplicas
     {
         // A follower's log end is negative until its first fetch in this epoch.
         HasFetchActivity = Array.Exists(_followers, follower =>
-            follower.LogEnd >= Offset.Zero && follower.LogEnd < _leaderEndOffset
+            follower.LogEnd >= Offset.Zero && follower.LogEnd < _leaderEndOffset && IsLatencyNeeded(follower.Broker)
         );
         return Array.ConvertAll(_followers, follower => (follower.Broker, follower.LatencyMeter.TakeSample(nowMs)));
     }
@@ -350,6 +351,13 @@ internal sealed class InSyncReplicas
         var hasConfirmedAllChecks = follower.ConfirmedCheckNumber == LeadershipCheckCount;
         return hasConfirmedAllChecks || nowMs - follower.CheckPendingSinceMs <= lagMaxMs;
     }
+
+    /// <summary>
+    /// Outside the ISR, only the recovery of an unhealthy follower is measured. A stopped broker would otherwise keep all
+    /// its partitions in every sample.
+    /// </summary>
+    private bool IsLatencyNeeded(int broker) =>
+        IsInMaximalIsr(broker) || FollowerHealth?.Of(broker) is not FollowerHealthState.Trusted;
 
     private bool MayJoinIsr(FollowerState follower, BrokerEpoch registeredEpoch) =>
         IsIsrEligible(follower, registeredEpoch) && !HealthRules.IsKeptOutOfIsr(follower.Broker, _isr);

@@ -441,6 +441,9 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             _brokerEpochIfIsrEligible
         );
         Invariant.That(updated >= before);
+        if (isrState.HasFetchActivity)
+            partition.Topic.NoteFetchActivity();
+
         if (Volatile.Read(ref _pendingFlushes) > 0)
         {
             var flushedEnd = log.RecoveryPoint;

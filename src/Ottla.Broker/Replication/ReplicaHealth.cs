@@ -57,12 +57,10 @@ internal sealed class ReplicaHealth(
         // followers.
         leaderDelays.Sample(logs.All.Max(directory => directory.Reads.TakeSample().LongestMs));
         var nowMs = context.NowMs;
-        foreach (var partition in partitions.All)
+        foreach (var topic in partitions.Topics)
         {
-            if (partition.Leader.IsrState is not { HasFetchActivity: true } isrState)
-                continue;
-            lock (isrState)
-                AddFollowerSamples(partition, isrState, nowMs);
+            if (topic.TakeFetchActivity())
+                AddFollowerSamples(topic, nowMs);
         }
 
         return
@@ -106,6 +104,22 @@ internal sealed class ReplicaHealth(
         var keys = suspended.Select(record => (record.TopicId, record.PartitionId)).ToHashSet();
         foreach (var partition in partitions.All)
             partition.SetLeadershipSuspended(keys.Contains((partition.Topic.Id, partition.Name.Partition)));
+    }
+
+    private void AddFollowerSamples(HostedTopic topic, long nowMs)
+    {
+        foreach (var partition in topic.Partitions)
+        {
+            if (partition?.Leader.IsrState is not { HasFetchActivity: true } isrState)
+                continue;
+
+            lock (isrState)
+                AddFollowerSamples(partition, isrState, nowMs);
+
+            // A follower that is still behind must be sampled again, even if it never fetches.
+            if (isrState.HasFetchActivity)
+                topic.NoteFetchActivity();
+        }
     }
 
     /// <summary>
