@@ -1,4 +1,5 @@
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Coordination;
 
@@ -29,4 +30,7 @@ public readonly record struct Caller(
 
     /// <summary>The size of the request, from which the size of a new member is estimated.</summary>
     internal int RequestBytes { get; init; }
+
+    /// <summary>Supplies objects that nothing uses once the request has its response, even if that is an error.</summary>
+    internal RequestArena? Arena { get; init; }
 }

@@ -38,8 +38,11 @@ internal static class AccessRules
     {
         var guarded = endpoints.Select(endpoint => GuardEndpoint(endpoint, hasAuthorizer, atController));
 
+        if (atController)
+            return new(guarded);
+
         // A broker serves Envelope only for Ottla's own admin requests, and does not list it in ApiVersions.
-        return new(guarded, unlisted: atController ? null : ApiKey.Envelope);
+        return new(guarded, unlisted: ApiKey.Envelope, withArenas: [ApiKey.Produce, ApiKey.Fetch, ApiKey.OffsetCommit]);
     }
 
     private static Endpoint GuardEndpoint(Endpoint endpoint, bool hasAuthorizer, bool atController)

@@ -1,6 +1,7 @@
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Protocol.Messages;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Fetching;
 
@@ -58,14 +59,15 @@ internal sealed class FetchPlan
     public SessionFetchTime? SessionFetchTime => _session?.FetchTime;
 
     /// <summary>Plans a sessionless fetch of all partitions in the request.</summary>
-    public static FetchPlan Sessionless(FetchRequest request)
+    public static FetchPlan Sessionless(FetchRequest request, RequestArena arena)
     {
-        var entries = new List<FetchEntry>();
+        var entries = arena.TakeList<FetchEntry>();
         foreach (var topic in request.Topics)
         {
             foreach (var partition in topic.Partitions)
             {
-                var entry = new FetchEntry(new FetchKey(topic.TopicId, topic.Topic, partition.Partition));
+                var entry = arena.Take<FetchEntry>();
+                entry.Key = new FetchKey(topic.TopicId, topic.Topic, partition.Partition);
                 entry.Update(partition);
                 entries.Add(entry);
             }

@@ -66,18 +66,24 @@ internal sealed class FetchReader(
 ) : IDisposable
 {
     /// <summary>
-    /// Result arrays of this length or more are rented from the pool, because only a full garbage collection would free
-    /// such large arrays.
+    /// Each partition with records keeps a file open until the response is sent. Without a limit, two followers of a large
+    /// broker could use up its file descriptors. The limit applies only to sessions, in which the other partitions come
+    /// first in the next fetch.
     /// </summary>
-    private const int PoolingThreshold = 256;
+    public const int PartitionsWithRecordsMax = 1_000;
+
+    /// <summary>
+    /// How many partitions stay active only because their follower waits to join the ISR. A demoted follower waits in all
+    /// its partitions, and every fetch would read them all. The others are therefore left to the session's full scans.
+    /// </summary>
+    public const int AwaitingIsrMax = 100;
 
     /// <summary>One result per entry of the plan, at the same index.</summary>
-    private PartitionResult[] _results =
-        plan.Entries.Count < PoolingThreshold
-            ? new PartitionResult[plan.Entries.Count]
-            : ArrayPool<PartitionResult>.Shared.Rent(plan.Entries.Count);
+    private PartitionResult[] _results = ArrayPool<PartitionResult>.Shared.Rent(plan.Entries.Count);
     private int _resultCount = plan.Entries.Count;
     private long _recordBytes;
+    private int _partitionsWithRecordsCount;
+    private int _awaitingIsrCount;
 
     /// <summary>The number of urgent results.</summary>
     private int _urgentCount;
@@ -93,8 +99,13 @@ internal sealed class FetchReader(
     /// </summary>
     public ClientAccess? ConsumerAccess { get; init; }
 
+    /// <summary>Supplies the responses of the partitions.</summary>
+    public RequestArena Arena { get; init; } = RequestArena.None;
+
     /// <summary>Whether the fetch has enough bytes, or a result that the client needs immediately.</summary>
-    public bool IsReadyToRespond => _urgentCount > 0 || _recordBytes >= BytesToComplete;
+    public bool IsReadyToRespond => _urgentCount > 0 || _recordBytes >= BytesToComplete || IsFull;
+
+    private bool IsFull => plan.Session is not null && _partitionsWithRecordsCount >= PartitionsWithRecordsMax;
 
     /// <summary>
     /// Normally the request's MinBytes. Loading remote records extends the wait, so meanwhile any records complete the
@@ -222,10 +233,22 @@ internal sealed class FetchReader(
         var entry = plan.Entries[index];
         if (_results[index].Partition is not { } partition || !WasUpToDate(entry))
             return false;
-        if (source.IsFollower && !partition.Leader.IsFollowerUpToDate(source.Replica.Value))
+        var awaitsIsr = source.IsFollower && !partition.Leader.IsFollowerUpToDate(source.Replica.Value);
+        if (awaitsIsr && !TryLeaveToFullScan(partition))
             return false;
         plan.Watch.Add(entry, partition, source.WakingEvents);
         return ObservedPartitionState.Of(partition) == entry.StateWhenUpToDate;
+    }
+
+    private bool TryLeaveToFullScan(Partition partition)
+    {
+        // A client's request waits for a leadership check, which needs the follower's next fetches.
+        _awaitingIsrCount++;
+        if (_awaitingIsrCount <= AwaitingIsrMax || partition.Leader.LeadershipCheckCount > 0)
+            return false;
+
+        plan.Session!.NeedsEarlyScan = true;
+        return true;
     }
 
     /// <summary>
@@ -238,7 +261,7 @@ internal sealed class FetchReader(
     {
         if (_resultCount == _results.Length)
         {
-            var larger = ArrayPool<PartitionResult>.Shared.Rent(Math.Max(PoolingThreshold, _resultCount * 2));
+            var larger = ArrayPool<PartitionResult>.Shared.Rent(2 * _resultCount + 1);
             Results.CopyTo(larger);
             ReturnToPool();
             _results = larger;
@@ -249,9 +272,8 @@ internal sealed class FetchReader(
 
     private void ReturnToPool()
     {
-        // Arrays below the threshold were allocated, not rented.
-        if (_results.Length >= PoolingThreshold)
-            ArrayPool<PartitionResult>.Shared.Return(_results, clearArray: true);
+        Results.Clear();
+        ArrayPool<PartitionResult>.Shared.Return(_results);
     }
 
     /// <summary>
@@ -299,6 +321,8 @@ internal sealed class FetchReader(
 
         // Remove the previous result from the totals.
         _recordBytes -= result.Bytes;
+        if (result.Bytes > 0)
+            _partitionsWithRecordsCount--;
         if (result.IsUrgent)
             _urgentCount--;
         result.Response?.Records.Source?.Dispose();
@@ -310,6 +334,8 @@ internal sealed class FetchReader(
         // Add the new result to the totals.
         HasPartitionsToWaitFor |= updated.Partition is not null || updated.IsUrgent;
         _recordBytes += updated.Bytes;
+        if (updated.Bytes > 0)
+            _partitionsWithRecordsCount++;
         if (updated.IsUrgent)
             _urgentCount++;
         result = updated;
@@ -433,14 +459,12 @@ internal sealed class FetchReader(
         if (response.ErrorCode != ErrorCode.None)
             return true;
 
-        var mustTruncate = HasDivergingEpoch(response);
+        var mustTruncate = response.HasDivergingEpoch;
         var isRedirected = response.PreferredReadReplica != -1;
 
         // A follower's consumers can read only up to the high watermark that the follower knows (KIP-392).
         return mustTruncate || isRedirected || (HasNewHighWatermark && finder.FollowersServeConsumers);
     }
-
-    private static bool HasDivergingEpoch(FetchResponse.PartitionData response) => response.DivergingEpoch.Epoch != -1;
 
     /// <summary>
     /// Returns true if the read can be skipped, because the partition is unchanged since the session's client was last
@@ -494,7 +518,7 @@ internal sealed class FetchReader(
         if (source.IsFollower && WouldDiscardRetainedRecords(entry, log))
             return ErrorResponse(ErrorCode.KafkaStorageError);
 
-        var response = reusable ?? new FetchResponse.PartitionData();
+        var response = reusable ?? Arena.Take<FetchResponse.PartitionData>();
         response.AbortedTransactions = source.Isolation == FetchIsolation.Committed ? [] : null;
         response.Records = Records.Empty;
         response.UnknownTags = null;
@@ -504,7 +528,7 @@ internal sealed class FetchReader(
             return ErrorResponse(epochError);
 
         // The fetch offset has a meaning in this log only if the client's log matches it.
-        var diverges = HasDivergingEpoch(response);
+        var diverges = response.HasDivergingEpoch;
         if (!diverges)
         {
             var offsetError = AcceptFetchOffset(entry, partition, log, isFirstRead);
@@ -590,6 +614,8 @@ internal sealed class FetchReader(
             return response;
         }
 
+        if (IsFull)
+            return response;
         if (source.IsFollower && finder.LeaderThrottle.GetThrottleMs(partition, finder.Self, source.Replica) > 0)
             return response;
 

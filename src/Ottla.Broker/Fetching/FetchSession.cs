@@ -1,6 +1,7 @@
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Protocol.Messages;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Fetching;
 
@@ -45,6 +46,9 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     /// <summary>The time of the client's last fetch.</summary>
     public SessionFetchTime FetchTime { get; } = new();
 
+    /// <summary>Whether a partition has become idle since the last full scan, although its follower is not in sync.</summary>
+    public bool NeedsEarlyScan { get; set; }
+
     public void AdvanceEpoch(long timestamp)
     {
         LastUsedTimestamp = timestamp;
@@ -73,7 +77,7 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
             {
                 var key = new FetchKey(topic.TopicId, topic.Topic, partition.Partition);
                 if (!_entriesByKey.TryGetValue(key, out var entry))
-                    _entriesByKey.Add(key, entry = new FetchEntry(key));
+                    _entriesByKey.Add(key, entry = new FetchEntry { Key = key });
                 entry.Update(partition);
                 Activate(entry);
             }
@@ -85,7 +89,8 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
     /// <param name="fullScanInterval">
     /// The interval, in timestamp units, after which all partitions are activated.
     /// </param>
-    public List<FetchEntry> GetActiveEntries(long now, long fullScanInterval)
+    /// <param name="arena">Supplies the list.</param>
+    public List<FetchEntry> GetActiveEntries(long now, long fullScanInterval, RequestArena arena)
     {
         // Activate the partitions that have reported a change to the watch since the last fetch.
         foreach (var entry in Watch.TakeChangedPartitions())
@@ -95,11 +100,14 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
         if (now - _lastFullScan >= fullScanInterval)
         {
             _lastFullScan = now;
+            NeedsEarlyScan = false;
             foreach (var entry in _entriesByKey.Values)
                 Activate(entry);
         }
 
-        return [.. _active];
+        var entries = arena.TakeList<FetchEntry>(_active.Count);
+        entries.AddRange(_active);
+        return entries;
     }
 
     /// <summary>Marks the partition as idle, so that fetches skip it until it changes.</summary>

@@ -1,6 +1,7 @@
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime;
 
 namespace Ottla.Broker.Fetching;
@@ -23,6 +24,9 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     /// interval it reads all, to find changes that wake no fetch, such as retention moving the log start offset.
     /// </summary>
     private static readonly TimeSpan FullScanInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>The interval while idle partitions wait for their follower to join the ISR.</summary>
+    private static readonly TimeSpan EarlyScanInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The session epoch with which a client fetches without a session, and closes its previous one.</summary>
     private const int FinalEpoch = -1;
@@ -62,11 +66,11 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     /// Plans a sessionless, full or incremental fetch. Returns an error if the session is unknown or does not match the
     /// request.
     /// </summary>
-    public ErrorCode PlanFetch(FetchRequest request, short version, out FetchPlan plan)
+    public ErrorCode PlanFetch(FetchRequest request, short version, RequestArena arena, out FetchPlan plan)
     {
         if (request is { SessionEpoch: FinalEpoch, SessionId: 0 })
         {
-            plan = FetchPlan.Sessionless(request);
+            plan = FetchPlan.Sessionless(request, arena);
             return ErrorCode.None;
         }
 
@@ -80,16 +84,16 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
                     Remove(request.SessionId);
                 var session = request.SessionEpoch == FinalEpoch ? null : TryCreateSession(request, version);
                 plan = session is null
-                    ? FetchPlan.Sessionless(request)
-                    : FetchPlan.Full(session, RecordFetchAndGetActiveEntries(session));
+                    ? FetchPlan.Sessionless(request, arena)
+                    : FetchPlan.Full(session, RecordFetchAndGetActiveEntries(session, arena));
                 return ErrorCode.None;
             }
         }
 
-        return PlanIncrementalFetch(request, version, out plan);
+        return PlanIncrementalFetch(request, version, arena, out plan);
     }
 
-    private ErrorCode PlanIncrementalFetch(FetchRequest request, short version, out FetchPlan plan)
+    private ErrorCode PlanIncrementalFetch(FetchRequest request, short version, RequestArena arena, out FetchPlan plan)
     {
         plan = FetchPlan.None;
         if (!_sessions.TryGetValue(request.SessionId, out var session))
@@ -107,7 +111,7 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
             session.Update(request);
             if (session.PartitionCount > 0)
             {
-                plan = FetchPlan.Incremental(session, RecordFetchAndGetActiveEntries(session));
+                plan = FetchPlan.Incremental(session, RecordFetchAndGetActiveEntries(session, arena));
                 return ErrorCode.None;
             }
         }
@@ -123,12 +127,14 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     /// Records the time of this fetch, and returns the partitions to read: those that may have changed, or all of them
     /// if a full scan is due.
     /// </summary>
-    private List<FetchEntry> RecordFetchAndGetActiveEntries(FetchSession session)
+    private List<FetchEntry> RecordFetchAndGetActiveEntries(FetchSession session, RequestArena arena)
     {
         session.FetchTime.LastMs = time.MonotonicMs();
+        var scanInterval = session.NeedsEarlyScan ? EarlyScanInterval : FullScanInterval;
         return session.GetActiveEntries(
             time.GetTimestamp(),
-            (long)(FullScanInterval.TotalSeconds * time.TimestampFrequency)
+            (long)(scanInterval.TotalSeconds * time.TimestampFrequency),
+            arena
         );
     }
 
@@ -154,6 +160,8 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         var now = time.GetTimestamp();
         // From version 15, the replica ID is in ReplicaState (KIP-903).
         var isFollower = request.ReplicaId >= 0 || request.ReplicaState.ReplicaId >= 0;
+        if (isFollower)
+            RemoveUnusedFollowerSessions();
         if (_sessions.Count >= slots)
         {
             if (!TryEvict(request.Topics.Sum(t => t.Partitions.Count), isFollower))
@@ -168,6 +176,19 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         session.Update(request);
         _sessions[id] = session;
         return session;
+    }
+
+    /// <summary>
+    /// A follower leaves its session behind if it restarts or abandons a full fetch. On a large broker each takes several
+    /// MiB, so they must not stay until the cache is full.
+    /// </summary>
+    private void RemoveUnusedFollowerSessions()
+    {
+        foreach (var session in _sessions.Values)
+        {
+            if (session.IsFollower && time.GetElapsedTime(session.LastUsedTimestamp) > EvictAfter)
+                Remove(session.Id);
+        }
     }
 
     /// <summary>

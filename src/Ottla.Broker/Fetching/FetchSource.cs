@@ -65,7 +65,9 @@ internal sealed record FetchSource(
     /// field (KIP-903).
     /// </summary>
     public static int ReplicaOf(FetchRequest request) =>
-        request.ReplicaState.ReplicaId != -1 ? request.ReplicaState.ReplicaId : request.ReplicaId;
+        request.HasReplicaState && request.ReplicaState.ReplicaId != -1
+            ? request.ReplicaState.ReplicaId
+            : request.ReplicaId;
 
     public static FetchSource Of(FetchRequest request, RequestContext context)
     {

@@ -67,7 +67,7 @@ internal sealed class Produce(
 
     public ValueTask<HandlerResult> Handle(ProduceRequest request, RequestContext context)
     {
-        var call = new ProduceCall(request, context);
+        var call = ProduceCall.Begin(request, context);
         // The append queues are full and a write to one of these partitions is stuck, so this request would hold its
         // memory indefinitely. Drop it, and close the connection so that the client retries. The close waits until the
         // queues have room, or the retry would come at once.
@@ -83,10 +83,17 @@ internal sealed class Produce(
 
     private async ValueTask<HandlerResult> AppendAndCommit(ProduceCall call)
     {
-        if (call.Request.TransactionalId is { } transactionalId)
-            await AppendInTransaction(call, transactionalId).ConfigureAwait(false);
-        else
-            await AppendAll(call).ConfigureAwait(false);
+        try
+        {
+            if (call.Request.TransactionalId is { } transactionalId)
+                await AppendInTransaction(call, transactionalId).ConfigureAwait(false);
+            else if (AppendAll(call) is { } sharedTurn)
+                await sharedTurn.Ended;
+        }
+        finally
+        {
+            await WaitForQueuedBatches(call).ConfigureAwait(false);
+        }
 
         CompleteQueuedBatches(call);
         if (PrepareCommitWait(call) is { } commit)
@@ -101,27 +108,15 @@ internal sealed class Produce(
         return new HandlerResult(GetResponseOrCloseConnection(call));
     }
 
-    private async ValueTask AppendAll(ProduceCall call)
+    /// <summary>Returns the turn at whose end the request's batch is written, if it shares that write.</summary>
+    private Turn? AppendAll(ProduceCall call)
     {
         // A turn is one round in which a network thread handles all its ready connections. Small requests of the same
         // turn are queued, and share a write at its end. A request is small if it has a single small batch.
         var isSmall =
             call.Request.TopicData is [{ PartitionData: [{ Records.Memory.Length: <= SharedWriteBytesMax }] }];
         var turn = isSmall ? call.Context.Turn : null;
-        try
-        {
-            AdmitAndAppend(call, turn);
-            if (turn is not null && call.Queued is not null)
-                await turn.Ended;
-        }
-        finally
-        {
-            await WaitForQueuedBatches(call).ConfigureAwait(false);
-        }
-    }
 
-    private void AdmitAndAppend(ProduceCall call, Turn? turn)
-    {
         foreach (var topic in call.Request.TopicData)
         {
             var admission = new BatchAdmission(finder, call.Context, call.Request, call.AddTopicResponse(topic));
@@ -131,6 +126,8 @@ internal sealed class Produce(
                     Append(call, batch, verification: null, turn);
             }
         }
+
+        return call.Queued is null ? null : turn;
     }
 
     /// <summary>
@@ -223,7 +220,7 @@ internal sealed class Produce(
             return;
         }
 
-        call.Queued ??= new(capacity: 1);
+        call.Queued ??= call.Context.Arena.TakeList<(AdmittedBatch, QueuedAppend)>(capacity: 1);
         call.Queued.Add((batch, appends.Enqueue(pending, call.WantsAllReplicas, turn)));
     }
 
@@ -282,7 +279,7 @@ internal sealed class Produce(
         {
             // A batch that needs no wait has the shared task OffsetWaits.Completed. The second stage waits for any
             // other task.
-            call.Uncommitted ??= new(capacity: 1);
+            call.Uncommitted ??= call.Context.Arena.TakeList<UncommittedBatch>(capacity: 1);
             call.Uncommitted.Add(new UncommittedBatch(partition, result, outcome.Committed));
         }
     }
@@ -373,31 +370,6 @@ internal sealed class Produce(
                 partition.Records = Records.Null;
                 partition.UnknownTags = null;
             }
-        }
-    }
-
-    /// <summary>The state of one request until its handler ends.</summary>
-    private sealed record ProduceCall(ProduceRequest Request, RequestContext Context)
-    {
-        public ProduceResponse Response { get; } = new();
-
-        public bool WantsResponse => Request.Acks != BatchAdmission.NoAcks;
-
-        public bool WantsAllReplicas => Request.Acks == BatchAdmission.AllAcks;
-
-        public bool MayPipeline { get; set; } = Context.MayPipeline;
-
-        /// <summary>The batches that wait in their partitions' append queues. Null if there are none.</summary>
-        public List<(AdmittedBatch Batch, QueuedAppend Append)>? Queued { get; set; }
-
-        /// <summary>The appended batches that still wait for their commit. Null if there are none.</summary>
-        public List<UncommittedBatch>? Uncommitted { get; set; }
-
-        public ProduceResponse.TopicProduceResponse AddTopicResponse(ProduceRequest.TopicProduceData topic)
-        {
-            var response = new ProduceResponse.TopicProduceResponse { Name = topic.Name, TopicId = topic.TopicId };
-            Response.Responses.Add(response);
-            return response;
         }
     }
 

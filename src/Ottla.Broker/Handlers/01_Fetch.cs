@@ -8,6 +8,7 @@ using Ottla.Broker.Replication.Waiting;
 using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
 using Ottla.Security.Authorization;
 
@@ -80,7 +81,7 @@ internal sealed class Fetch(
 
     public ValueTask<FetchResponse?> Handle(FetchRequest request, RequestContext context)
     {
-        var error = sessions.PlanFetch(request, context.ApiVersion, out var plan);
+        var error = sessions.PlanFetch(request, context.ApiVersion, context.Arena, out var plan);
         if (error != ErrorCode.None)
             return new(new FetchResponse { ErrorCode = error });
         var source = FetchSource.Of(request, context);
@@ -111,6 +112,7 @@ internal sealed class Fetch(
         return new FetchReader(plan, source, finder, UsesTopicIds(context), bytesMax, bytesMin)
         {
             ConsumerAccess = consumerAccess,
+            Arena = context.Arena,
         };
     }
 
@@ -178,7 +180,9 @@ internal sealed class Fetch(
 
     private FetchResponse BuildResponse(FetchPlan plan, FetchReader reader, RequestContext context)
     {
-        var response = new FetchResponse { SessionId = plan.SessionId };
+        var response = context.Arena.Take<FetchResponse>();
+        response.SessionId = plan.SessionId;
+        response.Responses = context.Arena.TakeList<FetchResponse.FetchableTopicResponse>();
         FetchResponse.FetchableTopicResponse? topic = null;
         var results = reader.CollectResponses();
         if (HasFetchQuota(context))
@@ -201,10 +205,7 @@ internal sealed class Fetch(
 
             // Consecutive partitions of the same topic share one topic entry.
             if (topic is null || topic.Topic != entry.Key.Topic || topic.TopicId != entry.Key.TopicId)
-            {
-                topic = new() { Topic = entry.Key.Topic, TopicId = entry.Key.TopicId };
-                response.Responses.Add(topic);
-            }
+                topic = AddTopic(response, entry.Key, context.Arena);
 
             var isLeadershipError =
                 partitionResponse.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch;
@@ -217,6 +218,20 @@ internal sealed class Fetch(
             RecordTopicUsage(response, context);
         reader.UpdateSession();
         return response;
+    }
+
+    private static FetchResponse.FetchableTopicResponse AddTopic(
+        FetchResponse response,
+        FetchKey key,
+        RequestArena arena
+    )
+    {
+        var topic = arena.Take<FetchResponse.FetchableTopicResponse>();
+        topic.Topic = key.Topic;
+        topic.TopicId = key.TopicId;
+        topic.Partitions = arena.TakeList<FetchResponse.PartitionData>();
+        response.Responses.Add(topic);
+        return topic;
     }
 
     private void RecordTopicUsage(FetchResponse response, RequestContext context)

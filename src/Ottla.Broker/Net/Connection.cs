@@ -116,9 +116,14 @@ internal sealed class Connection
         }
     }
 
-    /// <summary>The requests that have no response yet. Any thread.</summary>
-    public IEnumerable<IMessage> ActiveRequests =>
-        new[] { _context.Request }.OfType<IMessage>().Concat(_pipeline.Pending.Select(response => response.Request));
+    /// <summary>Returns the requests that have no response yet. The caller may keep them. Any thread.</summary>
+    public IMessage[] RetainActiveRequests() =>
+        _context.Arenas.Retain(() =>
+        {
+            var current = _context.Request;
+            var pipelined = Array.ConvertAll(_pipeline.Pending, response => response.Request);
+            return current is null ? pipelined : [current, .. pipelined];
+        });
 
     /// <summary>
     /// Returns how long the connection has had no traffic and no request in progress. It compares the byte count with
@@ -278,7 +283,7 @@ internal sealed class Connection
             }
 
             frames.Release();
-            _context.Request = null;
+            _context.EndRequest();
             if (_context.ThrottleMs > 0)
                 await Mute().ConfigureAwait(false);
         }

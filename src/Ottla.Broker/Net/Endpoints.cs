@@ -11,16 +11,23 @@ internal sealed record AdvertisedApi(ApiKey Key, VersionRange Versions);
 internal sealed class Endpoints
 {
     private readonly Endpoint?[] _byKey;
+    private readonly ArenaPool?[] _arenasByKey;
 
     /// <param name="endpoints">What is served.</param>
     /// <param name="unlisted">An API that is served, but left out of the ApiVersions response.</param>
-    public Endpoints(IEnumerable<Endpoint> endpoints, ApiKey? unlisted = null)
+    /// <param name="withArenas">The APIs whose handlers keep no part of a request or response after responding.</param>
+    public Endpoints(IEnumerable<Endpoint> endpoints, ApiKey? unlisted = null, ApiKey[]? withArenas = null)
     {
         var all = endpoints.ToArray();
         Array.Sort(all, (left, right) => ((int)left.Key).CompareTo((int)right.Key));
         _byKey = new Endpoint?[(int)all[^1].Key + 1];
         foreach (var endpoint in all)
             _byKey[(int)endpoint.Key] = endpoint;
+
+        _arenasByKey = new ArenaPool?[_byKey.Length];
+        foreach (var key in withArenas ?? [])
+            _arenasByKey[(int)key] = new ArenaPool(ArenaPool.DefaultArenasMax);
+
         var listed = Array.FindAll(all, endpoint => endpoint.Key != unlisted);
         Advertised = Array.ConvertAll(listed, endpoint =>
         {
@@ -36,6 +43,8 @@ internal sealed class Endpoints
     public IReadOnlyList<AdvertisedApi> Advertised { get; }
 
     public Endpoint? Find(ApiKey key) => (int)key >= 0 && (int)key < _byKey.Length ? _byKey[(int)key] : null;
+
+    public ArenaPool? ArenasOf(Endpoint endpoint) => _arenasByKey[(int)endpoint.Key];
 
     /// <summary>
     /// Builds the response to an ApiVersions request whose version is too new: UNSUPPORTED_VERSION with the supported

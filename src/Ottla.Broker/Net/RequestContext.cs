@@ -117,6 +117,11 @@ internal sealed class RequestContext : IDisposable
     /// <summary>The current request. Null between requests, because it can be large.</summary>
     public IMessage? Request { get; set; }
 
+    /// <summary>Supplies the objects of the current request. They are reused once its response is encoded.</summary>
+    public RequestArena Arena { get; set; } = RequestArena.None;
+
+    public ConnectionArenas Arenas { get; } = new();
+
     /// <summary>
     /// Whether the current request was stuck, for example on a hung disk, and another thread has sent an error response
     /// for it. The client will retry it, so its handler must not start another write. Any thread.
@@ -220,6 +225,14 @@ internal sealed class RequestContext : IDisposable
         IsInterBroker = false;
     }
 
+    /// <summary>Called when the handler has ended normally, and the response is encoded or in the pipeline.</summary>
+    public void EndRequest()
+    {
+        Request = null;
+        Arenas.Release(Arena);
+        Arena = RequestArena.None;
+    }
+
     /// <summary>Charges the request's size to the produce quota, whether or not its records were appended.</summary>
     public void ApplyProduceQuota()
     {
@@ -260,6 +273,7 @@ internal sealed class RequestContext : IDisposable
             MayDescribeTopic = Access?.MayDescribeTopic,
             User = Principal.Name,
             RequestBytes = FrameBytes,
+            Arena = Arena,
         };
 
     /// <summary>Raised when the connection closes, to clean up the state that is tied to it.</summary>
@@ -269,6 +283,7 @@ internal sealed class RequestContext : IDisposable
     public void Dispose()
     {
         Closed?.Invoke();
+        Arenas.AbandonAll();
         Timer?.EndWait();
         _abortSource?.Dispose();
     }

@@ -166,6 +166,7 @@ internal sealed partial class RequestDispatcher(
         {
             Invariant.That(context.MayPipeline && result.Response is not null);
             _sendFailure?.Throw();
+            context.Arenas.AddHolder(context.Arena);
             pipeline.Add(new PendingResponse(_currentHeader, result.Response, result.Commit, context));
             return;
         }
@@ -246,7 +247,7 @@ internal sealed partial class RequestDispatcher(
         var reader = new MessageReader(frame);
 
         // Drop the unknown tags, because they point into the frame, and the header is kept after the frame is released.
-        _currentHeader = RequestHeader.Read(ref reader) with { UnknownTags = null };
+        _currentHeader = RequestHeader.ReadNext(ref reader, context.ClientId) with { UnknownTags = null };
         var (key, version) = (_currentHeader.ApiKey, _currentHeader.ApiVersion);
         var endpoint = endpoints.Find(key)
             ?? throw new MalformedMessageException(
@@ -265,6 +266,8 @@ internal sealed partial class RequestDispatcher(
         context.ApiKey = key;
         context.ApiVersion = version;
         context.ClientId = _currentHeader.ClientId;
+        context.Arena = context.Arenas.Rent(endpoints.ArenasOf(endpoint));
+        reader.Arena = context.Arena;
         endpoint.Read(ref reader, context);
         return endpoint;
     }

@@ -34,6 +34,7 @@ internal sealed class PendingResponse(
 {
     private readonly int _frameBytes = context.FrameBytes;
     private readonly int _throttleMs = context.ThrottleMs;
+    private readonly RequestArena _arena = context.Arena;
 
     public IMessage Request { get; } = context.Request!;
 
@@ -53,6 +54,9 @@ internal sealed class PendingResponse(
             context.RecordErrors(header.ApiKey, Request, Response, error);
         Timer?.End(header.ApiVersion, _frameBytes, _throttleMs);
     }
+
+    /// <summary>Called once the response is encoded and has left the pipeline.</summary>
+    public void ReleaseArena() => context.Arenas.Release(_arena);
 }
 
 /// <summary>
@@ -157,6 +161,7 @@ internal sealed class ResponsePipeline(ResponseBuffer buffer, IByteStream stream
 
                 next.WriteTo(buffer);
                 var remaining = RemoveFirst();
+                next.ReleaseArena();
                 if (remaining == 0 || buffer.ShouldFlush)
                     await buffer.Flush().ConfigureAwait(false);
             }

@@ -63,7 +63,7 @@ internal readonly struct BatchAdmission
             refusal = CheckBatch(partition!, prepared);
         }
 
-        var result = refusal ?? new PartitionResponse();
+        var result = refusal ?? _context.Arena.Take<PartitionResponse>();
         result.Index = data.Index;
         _topicResponse.PartitionResponses.Add(result);
         _hostedTopic?.Traffic.RecordProduceRequest();

@@ -57,12 +57,15 @@ internal sealed class StuckRequestInterrupter(IHostedTopics topics, TimeProvider
         while (TakeLostLeadershipsOrStop(out var hasLostCoordinator))
         {
             var inProgress = Connections
-                .SelectMany(each => each.ActiveRequests, (connection, request) => (connection, request))
+                .SelectMany(each => each.RetainActiveRequests(), (connection, request) => (connection, request))
                 .ToList();
             await Task.Delay(_stuckAfter, time).ConfigureAwait(false);
             foreach (var (connection, request) in inProgress)
             {
-                if (connection.ActiveRequests.Contains(request) && ErrorFor(request, hasLostCoordinator) is { } error)
+                if (
+                    connection.RetainActiveRequests().Contains(request)
+                    && ErrorFor(request, hasLostCoordinator) is { } error
+                )
                     connection.Interrupt(request, error);
             }
         }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Replication;
 using Ottla.Log;
@@ -47,6 +48,7 @@ internal sealed class CoordinatorLog(
         if (findPartition(partition) is not { } hosted)
             return new(LogAppend.Refused(ErrorCode.NotLeaderOrFollower));
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
+        using var builder = new BatchBuilder(OptionsOf(transaction));
         var batch = transaction is { End: { } end }
             ? ControlRecord.EndTransactionMarker(
                 end.Commits,
@@ -56,10 +58,10 @@ internal sealed class CoordinatorLog(
                 now,
                 epoch
             )
-            : BuildBatch(records, transaction, now);
+            : BuildBatch(builder, records, now);
         if (batch.Length > hosted.Topic.Policy.Rules.MessageBytesMax)
             return new(LogAppend.Refused(ErrorCode.MessageTooLarge));
-        var hasHeader = BatchHeader.TryRead(batch, out var header);
+        var hasHeader = BatchHeader.TryRead(batch.Span, out var header);
         Invariant.That(hasHeader);
         var pending = new PendingBatch(batch, header)
         {
@@ -205,9 +207,8 @@ internal sealed class CoordinatorLog(
         return batches;
     }
 
-    private static byte[] BuildBatch(IReadOnlyList<RawRecord> records, TransactionalWrite? transaction, long now)
-    {
-        var options = transaction is null
+    private static BatchOptions OptionsOf(TransactionalWrite? transaction) =>
+        transaction is null
             ? new BatchOptions()
             : new BatchOptions
             {
@@ -215,14 +216,17 @@ internal sealed class CoordinatorLog(
                 ProducerEpoch = transaction.ProducerEpoch,
                 IsTransactional = true,
             };
-        using var builder = new BatchBuilder(options);
+
+    /// <summary>The batch is in the builder's buffer, in which the log may set its offset and epoch.</summary>
+    private static Memory<byte> BuildBatch(BatchBuilder builder, IReadOnlyList<RawRecord> records, long now)
+    {
         foreach (var record in records)
             builder.Append(
                 now,
                 new NullableBytes(record.Key.Span),
                 record.Value is { } value ? new NullableBytes(value.Span) : default
             );
-        return builder.Build().ToArray();
+        return MemoryMarshal.AsMemory(builder.Build());
     }
 
     private static LogBatch ParseBatch(ReadOnlySpan<byte> bytes)

@@ -5,6 +5,7 @@ using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
+using static Ottla.Protocol.Messages.OffsetCommitResponse;
 
 namespace Ottla.Broker.Coordination.Offsets;
 
@@ -35,7 +36,9 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
     {
         CommitValidation? validation = null;
         decision.ExpectedRecordCount = request.Topics.Sum(static topic => topic.Partitions.Count);
-        var response = new OffsetCommitResponse { Topics = new(request.Topics.Count) };
+        var arena = decision.Arena;
+        var response = arena.Take<OffsetCommitResponse>();
+        response.Topics = arena.TakeList<OffsetCommitResponseTopic>(request.Topics.Count);
         foreach (var topic in request.Topics)
         {
             if (topic.Partitions.Count == 0)
@@ -45,18 +48,16 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
                 topic.TopicId,
                 byId: version >= FirstCommitVersionWithTopicIds
             );
-            var topicResponse = new OffsetCommitResponse.OffsetCommitResponseTopic
-            {
-                Name = topic.Name,
-                TopicId = topic.TopicId,
-                Partitions = new(topic.Partitions.Count),
-            };
+            var topicResponse = arena.Take<OffsetCommitResponseTopic>();
+            topicResponse.Name = topic.Name;
+            topicResponse.TopicId = topic.TopicId;
+            topicResponse.Partitions = arena.TakeList<OffsetCommitResponsePartition>(topic.Partitions.Count);
             foreach (var partition in topic.Partitions)
             {
-                var partitionError = topicInfo is null ? topicError : CommitIfPartitionExists(topicInfo, partition);
-                topicResponse.Partitions.Add(
-                    new() { PartitionIndex = partition.PartitionIndex, ErrorCode = partitionError }
-                );
+                var result = arena.Take<OffsetCommitResponsePartition>();
+                result.PartitionIndex = partition.PartitionIndex;
+                result.ErrorCode = topicInfo is null ? topicError : CommitIfPartitionExists(topicInfo, partition);
+                topicResponse.Partitions.Add(result);
             }
             response.Topics.Add(topicResponse);
         }
@@ -149,25 +150,20 @@ internal sealed partial class OffsetManager(GroupTable table, ClassicGroupManage
             return error;
         if (!TryReserveMemory(group, topic.Name, offset, decision))
             return ErrorCode.InvalidCommitOffsetSize;
-        decision.Append(
-            new CoordinatorRecord(
-                new OffsetCommitKey
-                {
-                    Group = group,
-                    Topic = topic.Name,
-                    Partition = offset.Partition,
-                },
-                new OffsetCommitValue
-                {
-                    Offset = offset.Offset,
-                    LeaderEpoch = offset.LeaderEpoch,
-                    Metadata = offset.Metadata ?? "",
-                    CommitTimestamp = decision.NowMs,
-                    ExpireTimestamp = retentionMs < 0 ? -1 : decision.NowMs + retentionMs,
-                    TopicId = topic.Id,
-                }
-            )
-        );
+        var key = decision.Arena.Take<OffsetCommitKey>();
+        key.Group = group;
+        key.Topic = topic.Name;
+        key.Partition = offset.Partition;
+
+        var value = decision.Arena.Take<OffsetCommitValue>();
+        value.Offset = offset.Offset;
+        value.LeaderEpoch = offset.LeaderEpoch;
+        value.Metadata = offset.Metadata ?? "";
+        value.CommitTimestamp = decision.NowMs;
+        value.ExpireTimestamp = retentionMs < 0 ? -1 : decision.NowMs + retentionMs;
+        value.TopicId = topic.Id;
+
+        decision.Append(new CoordinatorRecord(key, value));
         table.Metrics.RecordCommit();
         return ErrorCode.None;
     }

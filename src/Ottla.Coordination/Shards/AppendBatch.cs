@@ -30,7 +30,6 @@ namespace Ottla.Broker.Coordination.Shards;
 internal sealed class AppendBatch(long bytesMax, int incarnation)
 {
     private readonly List<DecisionPart> _parts = [];
-    private readonly List<RawRecord> _records = [];
 
     /// <summary>
     /// The keys that the second and later parts change, each with its changed members, or with null if the whole key
@@ -45,7 +44,7 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
 
     public ReadOnlySpan<DecisionPart> Parts => CollectionsMarshal.AsSpan(_parts);
 
-    public IReadOnlyList<RawRecord> Records => _records;
+    public int RecordCount { get; private set; }
 
     /// <summary>The transaction that the records belong to, or that a marker ends; null for others.</summary>
     public TransactionalWrite? Transaction { get; private set; }
@@ -53,7 +52,7 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
     public bool IsEmpty => _parts.Count == 0;
 
     public bool IsFull =>
-        _records.Count >= Limits.RecordsPerAppendMax || _bytes >= bytesMax || _parts.Count >= Limits.StepsPerAppendMax;
+        RecordCount >= Limits.RecordsPerAppendMax || _bytes >= bytesMax || _parts.Count >= Limits.StepsPerAppendMax;
 
     /// <summary>
     /// Whether a step on this key or member must wait, because this batch changes it and is not replayed yet.
@@ -110,8 +109,20 @@ internal sealed class AppendBatch(long bytesMax, int incarnation)
         else if (_parts.Count > 1)
             TrackKey(changed.Key, changed.Member);
         _bytes += part.Bytes;
-        _records.AddRange(CollectionsMarshal.AsSpan(part.Records));
+        RecordCount += part.Records.Count;
         return true;
+    }
+
+    /// <summary>Returns the records of all parts. The list is valid until one of their requests has a response.</summary>
+    public List<RawRecord> CollectRecords()
+    {
+        if (_parts is [var onlyPart])
+            return onlyPart.Records;
+
+        var records = new List<RawRecord>(RecordCount);
+        foreach (var part in _parts)
+            records.AddRange(part.Records);
+        return records;
     }
 
     private void TrackKey(string key, string? member)

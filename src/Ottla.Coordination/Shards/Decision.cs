@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Coordination.Shards;
@@ -59,6 +60,9 @@ internal sealed class Decision(long nowMs, long clockMs)
     /// <summary>The client that sent the request. It has the default value for a timeout or a callback.</summary>
     public Caller Caller { get; init; }
 
+    /// <inheritdoc cref="Caller.Arena"/>
+    public RequestArena Arena => Caller.Arena ?? RequestArena.None;
+
     /// <summary>
     /// The memory that is reserved, against the node's limits, for the state that this decision creates. It is released
     /// when the records are replayed or rejected. Null if nothing is reserved.
@@ -80,7 +84,11 @@ internal sealed class Decision(long nowMs, long clockMs)
     public ReadOnlySpan<Action> CommitCallbacks => CollectionsMarshal.AsSpan(_commitCallbacks);
 
     /// <summary>Appends a record; the state changes when it is replayed.</summary>
-    public void Append(CoordinatorRecord record) => (_records ??= new(ExpectedRecordCount)).Add((record, Replay: true));
+    public void Append(CoordinatorRecord record)
+    {
+        _records ??= Arena.TakeList<(CoordinatorRecord, bool)>(ExpectedRecordCount);
+        _records.Add((record, Replay: true));
+    }
 
     /// <summary>
     /// Appends a record whose state is already in memory, and must not be replayed. A classic group changes in memory
@@ -142,5 +150,10 @@ internal sealed class Reply<T>(Func<ErrorCode, T> errorResponse) : Reply
 
     public override void Send(object response) => _source.TrySetResult((T)response);
 
-    public override void Fail(ErrorCode error) => _source.TrySetResult(errorResponse(error));
+    public override void Fail(ErrorCode error)
+    {
+        // The error response is built from the request, whose objects may have been reused after an earlier response.
+        if (!Task.IsCompleted)
+            _source.TrySetResult(errorResponse(error));
+    }
 }

@@ -51,7 +51,7 @@ internal sealed record DecisionPart(
         // split.
         List<DecisionPart>? completedParts = null;
         var (firstRecordIndex, bytes) = (0, 0L);
-        var records = new List<RawRecord>(decision.Records.Length);
+        var records = decision.Arena.TakeList<RawRecord>(decision.Records.Length);
         foreach (var (record, _) in decision.Records)
         {
             var serialized = serialize(record);

@@ -426,7 +426,7 @@ internal sealed class ShardHost<TShard>
             if (batch.IsEmpty)
                 continue;
             _appendInFlight = batch;
-            var append = _log.Append(_partition, _epoch, batch.Records, batch.Transaction);
+            var append = _log.Append(_partition, _epoch, batch.CollectRecords(), batch.Transaction);
             if (append.IsCompletedSuccessfully)
                 OnAppended(batch, append.Result);
             else
@@ -506,12 +506,13 @@ internal sealed class ShardHost<TShard>
     {
         _faultLogger.Report(_partition, step.Scope.Key, step.Caller, fault);
 
-        // The step may have thrown before it added its own response to the decision, so fail both.
-        step.Reply?.Fail(ErrorCode.UnknownServerError);
-        decision.Fail(ErrorCode.UnknownServerError);
         if (step.Scope.Key is { } key)
             _shard.OnStepFailed(key);
         _shard.UpdateMemoryUsage(step.Scope.Key, decision);
+
+        // The step may have thrown before it added its own response to the decision, so fail both.
+        step.Reply?.Fail(ErrorCode.UnknownServerError);
+        decision.Fail(ErrorCode.UnknownServerError);
     }
 
     private async Task AwaitAppend(ValueTask<LogAppend> append, AppendBatch batch)
@@ -607,7 +608,7 @@ internal sealed class ShardHost<TShard>
             _options.Topic,
             _partition,
             _options.KeysDescription,
-            batch.Records.Count,
+            batch.RecordCount,
             error
         );
         _hasLoggedAppendFailure = true;

@@ -56,6 +56,16 @@ internal static class FieldCode
         };
     }
 
+    /// <summary>Returns the assignment that resets a field for reuse. It allocates nothing.</summary>
+    public static string ResetAssignment(Field field)
+    {
+        if (field.Type.IsArray || field.Type.Scalar == Scalar.Structure)
+            return " = null;";
+
+        var initializer = Initializer(field);
+        return initializer.Length > 0 ? initializer : " = default;";
+    }
+
     /// <summary>An expression that is true where the field differs from its default.</summary>
     public static string DiffersFromDefault(Field field)
     {

@@ -46,6 +46,8 @@ internal static class MessageEmitter
             interfaces += ", IErrorResponse";
         if (HasThrottleTime(message))
             interfaces += ", IThrottledResponse";
+        if (message.IsReusable)
+            interfaces += ", IReusable";
         code.Open($"public sealed partial class {message.Name} : {interfaces}");
         EmitMessageConstants(code, schema, message, errorField);
         new StructureEmitter(code, message, message.Root, withJson).EmitMembers();
@@ -53,7 +55,8 @@ internal static class MessageEmitter
         foreach (var structure in message.Structures.Skip(1))
         {
             code.Line();
-            code.Open($"public sealed class {structure.Name}");
+            var bases = message.IsReusable ? " : IReusable" : "";
+            code.Open($"public sealed class {structure.Name}{bases}");
             new StructureEmitter(code, message, structure, withJson).EmitMembers();
             code.Close();
         }

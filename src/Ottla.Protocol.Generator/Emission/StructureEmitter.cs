@@ -53,6 +53,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
             code.Line($"internal bool IsDefault => !({string.Join(" || ", differs)});");
             code.Line();
         }
+        if (message.IsReusable)
+            EmitReset();
         EmitRead();
         code.Line();
         EmitWrite();
@@ -80,8 +82,26 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         }
         else
             code.Line($"public {type} {field.Name} {{ get; set; }}{FieldCode.Initializer(field)}");
+        // Reading the property would create the structure.
+        if (message.IsReusable && field is { IsLazy: true, IsTagged: true, Type.IsArray: false })
+            code.Line($"internal bool Has{field.Name} => {FieldCode.DiffersFromDefault(field)};");
         if (field.IsStreamed)
             code.Line($"internal IReadOnlyCollection<{field.Type.Structure}>? Streamed{field.Name} {{ get; set; }}");
+        code.Line();
+    }
+
+    private void EmitReset()
+    {
+        code.Open("void IReusable.Reset()");
+        foreach (var field in structure.Fields)
+        {
+            code.Line($"{FieldCode.StorageName(field)}{FieldCode.ResetAssignment(field)}");
+            if (field.IsStreamed)
+                code.Line($"Streamed{field.Name} = null;");
+        }
+        if (HasTagSection)
+            code.Line("UnknownTags = null;");
+        code.Close();
         code.Line();
     }
 
@@ -90,7 +110,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         code.Open($"public static {structure.Name} Read(ref MessageReader reader, short version)");
         if (IsRoot)
             EmitVersionCheck();
-        code.Line($"var read = new {structure.Name}();");
+        var reused = message.IsReusable ? $"reader.Arena?.Take<{structure.Name}>() ?? " : "";
+        code.Line($"var read = {reused}new {structure.Name}();");
         if (NeedsFlexibleVariable)
             code.Line($"var flexible = version >= {_flexibleVersions.Min};");
         foreach (var field in UntaggedFields)
@@ -240,7 +261,8 @@ internal sealed class StructureEmitter(CodeWriter code, Message message, Structu
         // The reader checks the count against the remaining bytes, using the smallest size of an element.
         code.Line($"var count = reader.ReadArrayLength(flexible, {Math.Max(1, structure.BytesMin)});");
         code.Line("if (count < 0) return null;");
-        code.Line($"var items = new List<{structure.Name}>(count);");
+        var reused = message.IsReusable ? $"reader.Arena?.TakeList<{structure.Name}>(count) ?? " : "";
+        code.Line($"var items = {reused}new List<{structure.Name}>(count);");
         code.Line("for (; count > 0; count--) items.Add(Read(ref reader, version));");
         code.Line("return items;");
         code.Close();

@@ -58,6 +58,9 @@ internal sealed record Message(
 {
     /// <summary>The structure that is the message itself; the others are nested in it.</summary>
     public Structure Root => Structures[0];
+
+    /// <summary>Whether the message's objects can come from a request's arena.</summary>
+    public bool IsReusable { get; init; }
 }
 
 /// <param name="Name">The name of the class.</param>

@@ -24,6 +24,7 @@ internal sealed class SchemaParser
     private int _key = -1;
     private bool _servedByBroker;
     private bool _servedByController;
+    private bool _isReusable;
 
     private SchemaParser(string path) => _problems = new ProblemList(path);
 
@@ -76,7 +77,7 @@ internal sealed class SchemaParser
             _key,
             _servedByBroker,
             _servedByController,
-            EquatableArray.From(messages.Select(message => message!))
+            EquatableArray.From(messages.Select(message => message! with { IsReusable = _isReusable }))
         );
     }
 
@@ -143,6 +144,7 @@ internal sealed class SchemaParser
         CheckName(name);
         if (_kind == SchemaKind.Api)
             ReadServedBy(reader);
+        _isReusable = reader.TryConsume(",") && reader.Expect("reusable");
         reader.ExpectEnd();
         return true;
     }

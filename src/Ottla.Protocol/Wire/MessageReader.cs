@@ -27,6 +27,9 @@ public ref struct MessageReader
         _span = memory.Span;
     }
 
+    /// <summary>Supplies the strings, and the objects of reusable messages. If it is null, they are allocated.</summary>
+    internal RequestArena? Arena { readonly get; set; }
+
     /// <summary>Bytes read so far.</summary>
     public readonly int Position => _position;
 
@@ -84,7 +87,10 @@ public ref struct MessageReader
 
     public string ReadString(bool flexible) => ReadNullableString(flexible) ?? throw UnexpectedNull("string");
 
-    public string? ReadNullableString(bool flexible)
+    public string? ReadNullableString(bool flexible) => ReadNullableString(flexible, expected: null);
+
+    /// <summary>Returns the expected string itself if the message has that text, which saves an allocation.</summary>
+    internal string? ReadNullableString(bool flexible, string? expected)
     {
         var length = flexible ? ReadCompactLength() : ReadInt16();
         if (length == -1)
@@ -95,7 +101,11 @@ public ref struct MessageReader
             ThrowInvalidLength("a string", length);
         if (length == 0)
             return "";
-        var text = Encoding.UTF8.GetString(Consume(length));
+        var utf8 = Consume(length);
+        if (expected is not null && Ascii.Equals(utf8, expected))
+            return expected;
+
+        var text = Arena?.TakeString(utf8) ?? Encoding.UTF8.GetString(utf8);
         if (length > SafeStringBytesMax)
             ThrowIfTooLongToEncode(text);
         return text;

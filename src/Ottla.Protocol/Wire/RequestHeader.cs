@@ -20,16 +20,19 @@ public readonly record struct RequestHeader(
 {
     /// <summary>Reads the header, deriving its version from the API key and version.</summary>
     /// <exception cref="MalformedMessageException">The header is malformed.</exception>
-    public static RequestHeader Read(ref MessageReader reader)
+    public static RequestHeader Read(ref MessageReader reader) => ReadNext(ref reader, previousClientId: null);
+
+    /// <summary>Reads a connection's next header, and reuses the client ID if that is unchanged.</summary>
+    internal static RequestHeader ReadNext(ref MessageReader reader, string? previousClientId)
     {
         var key = (ApiKey)reader.ReadInt16();
         var version = reader.ReadInt16();
-        return Read(ref reader, key, version, HeaderVersions.OfRequest(key, version));
+        return Read(ref reader, key, version, HeaderVersions.OfRequest(key, version), previousClientId);
     }
 
     /// <summary>Reads the header with an explicit header version.</summary>
     public static RequestHeader Read(ref MessageReader reader, short headerVersion) =>
-        Read(ref reader, (ApiKey)reader.ReadInt16(), reader.ReadInt16(), headerVersion);
+        Read(ref reader, (ApiKey)reader.ReadInt16(), reader.ReadInt16(), headerVersion, previousClientId: null);
 
     /// <summary>Writes the header, deriving its version from the API key and version.</summary>
     public void Write(MessageWriter writer) => Write(writer, HeaderVersions.OfRequest(ApiKey, ApiVersion));
@@ -44,10 +47,16 @@ public readonly record struct RequestHeader(
             writer.WriteUnknownTags(UnknownTags);
     }
 
-    private static RequestHeader Read(ref MessageReader reader, ApiKey key, short version, short headerVersion)
+    private static RequestHeader Read(
+        ref MessageReader reader,
+        ApiKey key,
+        short version,
+        short headerVersion,
+        string? previousClientId
+    )
     {
         var correlationId = reader.ReadInt32();
-        var clientId = reader.ReadNullableString(flexible: false);
+        var clientId = reader.ReadNullableString(flexible: false, previousClientId);
         return new RequestHeader(
             key,
             version,

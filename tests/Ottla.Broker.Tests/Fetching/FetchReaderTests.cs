@@ -5,11 +5,12 @@ using Ottla.Broker.Tests.Replication;
 using Ottla.Log;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
 
 namespace Ottla.Broker.Tests.Fetching;
 
-/// <summary>A session of one partition, led by broker 1 and followed by 2.</summary>
+/// <summary>A session of one topic, which is led by broker 1 and followed by 2.</summary>
 public sealed class FetchReaderTests : IHostedTopics
 {
     private readonly ReplicaFixture _fixture;
@@ -19,6 +20,8 @@ public sealed class FetchReaderTests : IHostedTopics
     private int _session;
     private int _epoch;
     private int _partitionsChecked;
+    private int _partitionCount = 1;
+    private readonly List<int> _partitionsWithRecords = [];
     private bool _wasEnough;
     private Action<FileCall>? _beforeFileCall;
 
@@ -194,9 +197,41 @@ public sealed class FetchReaderTests : IHostedTopics
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, await _partition.Leader.WhenCommitted(new(0)));
     }
 
+    [Fact]
+    public void A_response_keeps_a_bounded_number_of_files_open_and_the_other_partitions_come_next()
+    {
+        const int partitionCount = FetchReader.PartitionsWithRecordsMax + 5;
+        AddPartitions(partitionCount, isr: [1, 2]).ForEach(partition => ReplicaFixture.Append(partition, "a"));
+        Read(follower: 2);
+        Assert.Equal(FetchReader.PartitionsWithRecordsMax, _partitionsWithRecords.Count);
+        Read(follower: 2);
+        Assert.Equal(partitionCount, _partitionsWithRecords.Distinct().Count());
+    }
+
+    [Fact]
+    public void A_follower_that_is_kept_out_of_many_ISRs_has_cheap_fetches_and_joins_all_of_them_later()
+    {
+        _fixture.Registered.Remove(2);
+        var partitions = AddPartitions(3 * FetchReader.AwaitingIsrMax, isr: [1]);
+        Read(follower: 2);
+        Read(follower: 2);
+        Assert.Equal(FetchReader.AwaitingIsrMax, _partitionsChecked);
+
+        _fixture.Registered[2] = 102;
+        _fixture.Time.Advance(TimeSpan.FromMilliseconds(500));
+        Read(follower: 2);
+        Assert.Equal(partitions.Count, _fixture.Proposals.Count);
+    }
+
     HostedTopic? IHostedTopics.Find(string topic) => _partition.Topic;
 
     HostedTopic? IHostedTopics.Find(Uuid topicId) => _partition.Topic;
+
+    private List<Partition> AddPartitions(int count, int[] isr)
+    {
+        _partitionCount += count;
+        return [.. Enumerable.Range(1, count).Select(number => _fixture.Host(_partition.Topic, number, [1, 2], isr))];
+    }
 
     private string Read(int follower, long? offset = null, Action? whileItWaits = null)
     {
@@ -208,18 +243,21 @@ public sealed class FetchReaderTests : IHostedTopics
         };
         if (_session == 0 || offset is not null)
         {
-            var partition = new FetchRequest.FetchPartition
-            {
-                FetchOffset = offset ?? 0,
-                PartitionMaxBytes = 1 << 20,
-                CurrentLeaderEpoch = 0,
-            };
-            if (follower > 0)
-                partition.HighWatermark = _partition.HighWatermark.Value.Value;
-            request.Topics.Add(new() { TopicId = ReplicaFixture.Id, Partitions = [partition] });
+            var highWatermark = follower > 0 ? _partition.HighWatermark.Value.Value : long.MaxValue;
+            var partitions = Enumerable
+                .Range(0, _partitionCount)
+                .Select(number => new FetchRequest.FetchPartition
+                {
+                    Partition = number,
+                    FetchOffset = offset ?? 0,
+                    PartitionMaxBytes = 1 << 20,
+                    CurrentLeaderEpoch = 0,
+                    HighWatermark = highWatermark,
+                });
+            request.Topics.Add(new() { TopicId = ReplicaFixture.Id, Partitions = [.. partitions] });
         }
 
-        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(request, 18, out var plan));
+        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(request, 18, RequestArena.None, out var plan));
         (_session, _epoch) = (plan.SessionId, _epoch + 1);
         var isolation = follower > 0 ? FetchIsolation.LogEnd : FetchIsolation.HighWatermark;
         var source = new FetchSource(
@@ -244,6 +282,8 @@ public sealed class FetchReaderTests : IHostedTopics
         foreach (var (entry, response) in reading.CollectResponses())
         {
             using var range = response.Records.Source;
+            if (range is not null)
+                _partitionsWithRecords.Add(entry.Key.Partition);
             if (!plan.RecordAndCheckIfIncluded(entry, response))
                 continue;
             result =

@@ -67,7 +67,7 @@ public sealed class FetchSessionCacheTests
         id = Begin(Request(0, 0, 0)).SessionId;
         var renewed = Begin(Request(id, 0, 0, 1)).SessionId;
         Assert.Equal(1, _sessions.SessionCount);
-        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(Request(renewed, 1), ByName, out _));
+        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(Request(renewed, 1), ByName, RequestArena.None, out _));
     }
 
     [Fact]
@@ -84,7 +84,10 @@ public sealed class FetchSessionCacheTests
     public void A_session_created_with_topic_names_rejects_topic_IDs()
     {
         var id = Begin(Request(0, 0, 0)).SessionId;
-        Assert.Equal(ErrorCode.FetchSessionTopicIdError, _sessions.PlanFetch(Request(id, 1), ById, out _));
+        Assert.Equal(
+            ErrorCode.FetchSessionTopicIdError,
+            _sessions.PlanFetch(Request(id, 1), ById, RequestArena.None, out _)
+        );
     }
 
     [Fact]
@@ -96,7 +99,7 @@ public sealed class FetchSessionCacheTests
         _time.Advance(TimeSpan.FromSeconds(121));
         Begin(Request(used, 1));
         Assert.NotEqual(0, Begin(Request(0, 0, 5)).SessionId);
-        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(Request(used, 2), ByName, out _));
+        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(Request(used, 2), ByName, RequestArena.None, out _));
         Assert.Equal(2, _sessions.SessionCount);
     }
 
@@ -112,6 +115,23 @@ public sealed class FetchSessionCacheTests
         Assert.Equal(0, Begin(Request(0, 0, 7)).SessionId);
         Assert.NotEqual(0, Begin(Request(0, 0, 7, 8)).SessionId);
         Assert.Equal(ErrorCode.FetchSessionIdNotFound, ErrorOf(Request(one, 2)));
+    }
+
+    [Fact]
+    public void The_session_that_a_follower_has_left_behind_is_removed_before_the_cache_is_full()
+    {
+        var sessions = new FetchSessionCache(100, _time, new Random(1));
+        var fromFollower = Request(0, 0, 0);
+        fromFollower.ReplicaId = 2;
+        sessions.PlanFetch(Request(0, 0, 0), ByName, RequestArena.None, out _);
+        for (var restart = 0; restart < 10; restart++)
+        {
+            _time.Advance(TimeSpan.FromSeconds(70));
+            sessions.PlanFetch(fromFollower, ByName, RequestArena.None, out _);
+        }
+
+        // The consumer's session stays, and so do the two that were used within two minutes.
+        Assert.Equal(3, sessions.SessionCount);
     }
 
     [Fact]
@@ -181,9 +201,9 @@ public sealed class FetchSessionCacheTests
 
     private FetchPlan Begin(FetchRequest request)
     {
-        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(request, ByName, out var plan));
+        Assert.Equal(ErrorCode.None, _sessions.PlanFetch(request, ByName, RequestArena.None, out var plan));
         return plan;
     }
 
-    private ErrorCode ErrorOf(FetchRequest request) => _sessions.PlanFetch(request, ByName, out _);
+    private ErrorCode ErrorOf(FetchRequest request) => _sessions.PlanFetch(request, ByName, RequestArena.None, out _);
 }

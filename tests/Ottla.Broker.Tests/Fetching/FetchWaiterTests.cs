@@ -126,7 +126,7 @@ public sealed class FetchWaiterTests
         Assert.True(first.IsExpired);
     }
 
-    private static FetchEntry Entry(int partition) => new(new(default, "t", partition));
+    private static FetchEntry Entry(int partition) => new() { Key = new(default, "t", partition) };
 
     private FetchWaiter AttachWaiter() => _watch.BeginWait(_time, TimeSpan.FromSeconds(1), CancellationToken.None);
 

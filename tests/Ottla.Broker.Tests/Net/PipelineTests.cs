@@ -11,6 +11,7 @@ public sealed class PipelineTests
 {
     private readonly Commit[] _commits = [.. Enumerable.Range(0, 7).Select(_ => new Commit())];
     private readonly TaskCompletionSource _appended = new();
+    private readonly List<ProduceRequest> _requests = [];
     private int _started;
 
     [Fact]
@@ -75,9 +76,9 @@ public sealed class PipelineTests
         var stream = Requests(2);
         var connection = CreateConnection(stream, Pipelined(blocked: 1));
         var serving = connection.Serve();
-        connection.Interrupt(connection.ActiveRequests.First(), ErrorCode.NotLeaderOrFollower);
+        connection.Interrupt(connection.RetainActiveRequests().First(), ErrorCode.NotLeaderOrFollower);
         Assert.Empty(stream.Calls);
-        connection.Interrupt(connection.ActiveRequests.Last(), ErrorCode.NotLeaderOrFollower);
+        connection.Interrupt(connection.RetainActiveRequests().Last(), ErrorCode.NotLeaderOrFollower);
         await TestWait.Until(() => stream.IsClosed);
         _appended.SetResult();
         await serving.WaitAsync(TestWait.Timeout);
@@ -111,6 +112,52 @@ public sealed class PipelineTests
         Assert.All(_commits.Take(_started), commit => Assert.True(commit.Task.IsCompleted));
     }
 
+    [Fact]
+    public async Task A_request_is_reused_only_after_its_response()
+    {
+        var serving = Serve(Requests(5), Pipelined());
+        Assert.Equal(5, _requests.Distinct().Count());
+        Assert.All(_requests, request => Assert.Single(request.TopicData));
+
+        Array.ForEach(_commits, commit => commit.SetResult());
+        await serving.WaitAsync(TestWait.Timeout);
+        Assert.All(_requests, request => Assert.Empty(request.TopicData));
+    }
+
+    [Fact]
+    public async Task Requests_that_another_thread_has_seen_are_not_reused()
+    {
+        var connection = CreateConnection(Requests(7), Pipelined(blocked: 1));
+        var serving = connection.Serve();
+        var seen = connection.RetainActiveRequests();
+        _appended.SetResult();
+        Array.ForEach(_commits, commit => commit.SetResult());
+        await serving.WaitAsync(TestWait.Timeout);
+
+        Assert.Equal(2, seen.Length);
+        Assert.All(seen.Cast<ProduceRequest>(), request => Assert.Single(request.TopicData));
+    }
+
+    [Fact]
+    public void A_closed_connection_leaves_room_in_the_pool_but_does_not_return_its_arena()
+    {
+        var pool = new ArenaPool(arenasMax: 1);
+        var context = new RequestContext
+        {
+            ListenerName = "PLAINTEXT",
+            ClientHost = "10.0.0.1",
+            Stopping = default,
+        };
+        var abandoned = context.Arenas.Rent(pool);
+        Assert.Null(pool.TryRent());
+
+        context.Dispose();
+        context.Arenas.Release(abandoned);
+        var next = pool.TryRent();
+        Assert.NotNull(next);
+        Assert.NotSame(abandoned, next);
+    }
+
     private static ScriptedStream Requests(int count) => new(Enumerable.Range(0, count).Select(id => Produce([0], id)));
 
     private static List<int> ResponsesOf(ScriptedStream stream)
@@ -130,6 +177,7 @@ public sealed class PipelineTests
             async (_, context) =>
             {
                 var number = _started++;
+                _requests.Add((ProduceRequest)context.Request!);
                 context.ReleaseFrame();
                 if (number == blocked)
                     await _appended.Task;

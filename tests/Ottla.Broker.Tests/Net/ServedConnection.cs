@@ -32,13 +32,16 @@ internal static class ServedConnection
         CancellationToken stopping = default
     )
     {
-        var endpoints = new Endpoints([
-            new ProduceEndpoint(FakeProduceHandler.Versions, produce.Handle),
-            Endpoint.Of<HeartbeatRequest, HeartbeatResponse, FakeHeartbeatHandler>(
-                ApiKey.Heartbeat,
-                heartbeat ?? new FakeHeartbeatHandler(() => new(new HeartbeatResponse()))
-            ),
-        ]);
+        var endpoints = new Endpoints(
+            [
+                new ProduceEndpoint(FakeProduceHandler.Versions, produce.Handle),
+                Endpoint.Of<HeartbeatRequest, HeartbeatResponse, FakeHeartbeatHandler>(
+                    ApiKey.Heartbeat,
+                    heartbeat ?? new FakeHeartbeatHandler(() => new(new HeartbeatResponse()))
+                ),
+            ],
+            withArenas: [ApiKey.Produce]
+        );
         var context = new RequestContext
         {
             ListenerName = "PLAINTEXT",

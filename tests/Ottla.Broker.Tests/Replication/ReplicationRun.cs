@@ -457,7 +457,7 @@ internal sealed class ReplicationRun : IHostedTopics
                 ApiVersion = 18,
             };
             request.MaxWaitMs = 0;
-            var error = _sessions.PlanFetch(request, 18, out var plan);
+            var error = _sessions.PlanFetch(request, 18, RequestArena.None, out var plan);
             if (error != ErrorCode.None)
                 return new() { ErrorCode = error };
             var source = FetchSource.Of(request, context);

@@ -58,6 +58,12 @@ public sealed class MessageType
 
     public IMessage Read(ReadOnlyMemory<byte> bytes, short version) => Read(bytes, version, out _);
 
+    internal IMessage Read(ReadOnlyMemory<byte> bytes, short version, RequestArena arena)
+    {
+        var reader = new MessageReader(bytes) { Arena = arena };
+        return _read(ref reader, version);
+    }
+
     public static byte[] Write(IMessage message, short version)
     {
         using var writer = new MessageWriter(16);

@@ -137,8 +137,10 @@ internal sealed class RequestTimer(RequestMeter meter)
     {
         if (key != ApiKey.Fetch)
             return (RequestKind)key;
-        return request is FetchRequest { ReplicaId: < 0, ReplicaState.ReplicaId: < 0 }
-            ? RequestKind.FetchConsumer
-            : RequestKind.FetchFollower;
+        var isFollower =
+            request
+            is FetchRequest { ReplicaId: >= 0 }
+                or FetchRequest { HasReplicaState: true, ReplicaState.ReplicaId: >= 0 };
+        return isFollower ? RequestKind.FetchFollower : RequestKind.FetchConsumer;
     }
 }

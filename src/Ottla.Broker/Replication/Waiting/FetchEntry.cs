@@ -1,5 +1,6 @@
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Protocol.Wire;
 
 namespace Ottla.Broker.Replication.Waiting;
 
@@ -13,7 +14,7 @@ internal readonly record struct FetchKey(Uuid TopicId, string Topic, int Partiti
 /// A <see cref="FetchWatch"/> registers the entry with its partition, and wakes the waiting fetch when that partition
 /// changes.
 /// </remarks>
-internal sealed class FetchEntry(FetchKey key)
+internal sealed class FetchEntry : IReusable
 {
     private const long NotSent = -1;
 
@@ -24,7 +25,7 @@ internal sealed class FetchEntry(FetchKey key)
     private long _sentHighWatermark = NotSent;
     private long _sentLogStartOffset = NotSent;
 
-    public FetchKey Key => key;
+    public FetchKey Key { get; set; }
 
     /// <summary>
     /// This entry's node in the session's list of active partitions, which the next fetch must read. The node is in no
@@ -108,12 +109,25 @@ internal sealed class FetchEntry(FetchKey key)
             response.Records.Length > 0
             || response.ErrorCode != ErrorCode.None
             || response.PreferredReadReplica != -1
-            || response.DivergingEpoch.Epoch != -1
+            || response.HasDivergingEpoch
             || response.HighWatermark != _sentHighWatermark
             || response.LogStartOffset != _sentLogStartOffset;
         // After an error, the next response must include the partition again.
         _sentHighWatermark = response.ErrorCode == ErrorCode.None ? response.HighWatermark : NotSent;
         _sentLogStartOffset = response.ErrorCode == ErrorCode.None ? response.LogStartOffset : NotSent;
         return mustInclude;
+    }
+
+    /// <summary>Only the entries of sessionless fetches are reused.</summary>
+    void IReusable.Reset()
+    {
+        Invariant.That(WatchedPartition is null && _activeNode is null && !IsForgotten);
+        Key = default;
+        IndexInPlan = 0;
+        ResolvedTopicName = null;
+        HasUnreadChange = false;
+        StateWhenUpToDate = default;
+        _sentHighWatermark = NotSent;
+        _sentLogStartOffset = NotSent;
     }
 }

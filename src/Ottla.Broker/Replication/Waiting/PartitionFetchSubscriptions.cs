@@ -51,7 +51,9 @@ internal sealed class PartitionFetchSubscriptions
         lock (_gate)
         {
             var subscriptions = _subscriptions!;
-            var index = subscriptions.FindIndex(subscription => subscription.Entry == entry);
+            var index = subscriptions.Count - 1;
+            while (index >= 0 && subscriptions[index].Entry != entry)
+                index--;
             Invariant.That(index >= 0);
             subscriptions.RemoveAt(index);
             _subscriptionCount = subscriptions.Count;
