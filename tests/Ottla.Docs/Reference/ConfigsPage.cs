@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Definitions;
 
@@ -16,6 +17,7 @@ internal static class ConfigsPage
             Apache Kafka's configs have the same meaning in Ottla. Some are accepted but have *no effect*. The tables give the reason, and the node
             logs it when such a config is set. A few others *stop the start* if they are set.
             *Dynamic update* shows whether `ottla configs --alter` can change the config without a restart, per broker or cluster-wide.
+            As in Kafka, a `short` is a signed whole number of 16 bits, an `int` has 32 bits, and a `long` has 64.
 
 
             """
@@ -69,11 +71,41 @@ internal static class ConfigsPage
                 };
             var meaning = Documentation.Of(config.Name) + (isObeyed(config.Name) ? "" : WhyNotApplied(config.Name));
             page.Append(
-                $"| `{config.Name}` | {Cell(usual)} | {Cell(config.Allowed.Describe(config))} | {whileRunning(config)} | {Cell(meaning)} |\n"
+                $"| `{config.Name}` | {Cell(usual)} | {Cell(ValidValues(config))} | {whileRunning(config)} | {Cell(meaning)} |\n"
             );
         }
 
         page.Append('\n');
+    }
+
+    /// <summary>Names an integer's type instead of that type's bounds, which only error messages need.</summary>
+    private static string ValidValues(ConfigDefinition config)
+    {
+        var description = config.Allowed.Describe(config);
+        return config.Type switch
+        {
+            ConfigType.Short => WithoutTypeBounds(description, "short", short.MinValue, short.MaxValue),
+            ConfigType.Int => WithoutTypeBounds(description, "int", int.MinValue, int.MaxValue),
+            ConfigType.Long => WithoutTypeBounds(description, "long", long.MinValue, long.MaxValue),
+            _ => description,
+        };
+    }
+
+    private static string WithoutTypeBounds(string description, string type, long min, long max)
+    {
+        var range = Regex.Match(description, @"^a whole number.* from (.+) to (\d+)(.*)$");
+        Assert.True(range.Success, $"This is not the description of an integer: {description}");
+        var (low, high, alternative) = (range.Groups[1].Value, range.Groups[2].Value, range.Groups[3].Value);
+        var hasMinimum = low != $"{min}";
+        var hasMaximum = high != $"{max}";
+        var bounds = (hasMinimum, hasMaximum) switch
+        {
+            (true, true) => $", from {low} to {high}",
+            (true, false) => $", at least {low}",
+            (false, true) => $", at most {high}",
+            (false, false) => "",
+        };
+        return $"`{type}`{bounds}{alternative}";
     }
 
     private static string WhyNotApplied(string name) =>
