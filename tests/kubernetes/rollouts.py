@@ -11,7 +11,8 @@ from isolation import NODE_ADDRESS
 from load import RegistryReads, Writes
 from release import ROOT, Release, output, report
 
-PREVIOUS_RELEASE = "191e6b3e"
+PREVIOUS_RELEASE = (ROOT / "packaging/previous-release").read_text().strip()
+RELEASE_WITHOUT_LABEL = "191e6b3e"
 # Without the pause, only the readiness probe and the preStop hook protect the cluster.
 NO_PAUSE = {"minReadySeconds": 0}
 BAD_CONFIG = r"--set config.num\.partitions=none"
@@ -47,13 +48,16 @@ def dropping(hook, packets):
         output("nft delete table ip fault".split())
 
 
-def upgrade():
-    """From the chart and the image of the previous release, whose pods have neither the hook nor the new label."""
-    archive = subprocess.check_output(["git", "-C", ROOT, "archive", PREVIOUS_RELEASE, "packaging/helm", "docs/prometheus-alerts.yml"])
+def install_earlier_chart(namespace, commit):
+    """Installs the chart of a commit with the image of the previous release."""
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit, "packaging/helm", "docs/prometheus-alerts.yml"])
     subprocess.run(["tar", "-x"], input=archive, check=True)
-    release = Release("upgrade")
+    release = Release(namespace)
     release.install("--set image.tag=previous", chart="packaging/helm/ottla")
-    release.apply("--set strictSelectors=true", "lacks the label")
+    return release
+
+
+def roll_back_and_upgrade(release):
     # The new chart is rolled back after its first pod, whose hook then has only older peers.
     for tag in "previous", "current":
         with Writes(release, f"rolled-back-{tag}"):
@@ -67,6 +71,18 @@ def upgrade():
     assert not release.kubectl("get events --field-selector reason=FailedPreStopHook")
     with Writes(release, "upgraded"):
         release.install()
+
+
+def upgrade():
+    """From the chart and the image of the previous release."""
+    roll_back_and_upgrade(install_earlier_chart("upgrade", PREVIOUS_RELEASE))
+
+
+def unlabeled():
+    """From a chart whose pods have neither the hook nor the label for strict selectors."""
+    release = install_earlier_chart("unlabeled", RELEASE_WITHOUT_LABEL)
+    release.apply("--set strictSelectors=true", "lacks the label")
+    roll_back_and_upgrade(release)
     assert "ottla/cluster" not in api(f"{release.path}/services/ottla")["spec"]["selector"]
     release.apply("--set strictSelectors=true")
     assert "ottla/cluster" in api(f"{release.path}/services/ottla")["spec"]["selector"]
@@ -235,4 +251,4 @@ def lagging():
     release.helm("rollback ottla", "ottla-check-drained")
 
 
-SCENARIOS = upgrade, twice, stops, lost, dns, liveness, password, dedicated, lagging
+SCENARIOS = upgrade, unlabeled, twice, stops, lost, dns, liveness, password, dedicated, lagging
