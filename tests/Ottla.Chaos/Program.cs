@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Ottla.Chaos;
+using Ottla.Chaos.ExternalClients;
 using Ottla.Chaos.Nodes;
 using Ottla.Chaos.Runs;
 using Ottla.Runtime.Platform;
@@ -22,6 +23,7 @@ if (needed.FirstOrDefault(file => file is not null && !File.Exists(file)) is { }
     return 2;
 }
 
+LibrdkafkaClient.UsePackagedLibrary();
 var directory = Directory.CreateTempSubdirectory("ottla-chaos-").FullName;
 
 // A socket poller would run continuations on threads outside the pool.

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Confluent.Kafka;
 using Ottla.Histories.Checkers;
 
@@ -21,6 +22,17 @@ internal sealed class LibrdkafkaClient(
     private const int DeliveryTimeoutMs = 120_000;
 
     private int _inFlight;
+
+    /// <summary>
+    /// Prefers the package's build that needs no libsasl2.so.3. Debian lacks that library, so the default build fails
+    /// to load there, and .NET would fall back to an old system library if librdkafka-dev is installed.
+    /// </summary>
+    public static void UsePackagedLibrary() =>
+        NativeLibrary.SetDllImportResolver(typeof(Library).Assembly, static (name, assembly, paths) =>
+            name == "librdkafka" && NativeLibrary.TryLoad("centos8-librdkafka", assembly, paths, out var library)
+                ? library
+                : 0
+        );
 
     protected override async Task Write()
     {
