@@ -10,6 +10,7 @@ namespace Ottla.Backup.Tests;
 /// Exactly-once Kafka Connect reads a file that grows during a backup, and continues in the restored cluster.
 /// </summary>
 [Trait("Category", "Toolchain")]
+[Trait("Needs", "Kafka")]
 public sealed class ConnectTests(ITestOutputHelper output) : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("connect-").FullName;

@@ -30,6 +30,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     [Theory]
     [InlineData("ottla")]
     [InlineData("kafka")]
+    [Trait("Needs", "Kafka")]
     public async Task A_cluster_under_load_is_saved_to_S3_destroyed_and_restored_although_both_commands_are_killed(
         string kind
     )

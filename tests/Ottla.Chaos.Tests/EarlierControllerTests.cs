@@ -25,6 +25,7 @@ public sealed class EarlierControllerTests : IAsyncDisposable
     public EarlierControllerTests() => _nodes = [.. Enumerable.Range(1, 3).Select(CreateNode)];
 
     [Fact, Long]
+    [Trait("Needs", "Kafka")]
     public async Task A_restored_leader_copies_the_better_log_under_a_controller_of_Apache_Kafka()
     {
         Assert.SkipUnless(Directory.Exists(NodeProcess.KafkaHome), "Set KAFKA_HOME to the folder of Apache Kafka.");

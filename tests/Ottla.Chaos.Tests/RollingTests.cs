@@ -13,6 +13,7 @@ namespace Ottla.Chaos.Tests;
 public sealed class RollingTests(ITestOutputHelper output)
 {
     [Fact, Long]
+    [Trait("Needs", "Kafka")]
     public async Task A_cluster_migrates_from_Apache_Kafka_and_back_under_load()
     {
         var kafka = Environment.GetEnvironmentVariable("KAFKA_HOME");

@@ -14,6 +14,7 @@ public sealed class ConnectingTests
 
     [Fact]
     [Long]
+    [Trait("Needs", "Kafka")]
     public async Task The_Java_sample_produces_and_consumes()
     {
         // Kafka's distribution keeps its jars in libs; the one of the acceptance suites has a folder per release

@@ -5,6 +5,7 @@ namespace Ottla.Docs;
 /// <summary>Runs the single-node migration of `docs/coming-from-kafka.md` on an Apache Kafka node.</summary>
 /// <remarks>Needs Java, and Kafka at `KAFKA_HOME` or at `../shared/peers/kafka` beside the checkout.</remarks>
 [Long]
+[Trait("Needs", "Kafka")]
 public sealed partial class MigrationTests
 {
     private const string Config = "config/server.properties";

@@ -11,6 +11,7 @@ namespace Ottla.Mirroring.Tests;
 /// executable.
 /// </summary>
 [Long]
+[Trait("Needs", "Kafka")]
 public sealed class KafkaTests(ITestOutputHelper output)
 {
     [Fact]

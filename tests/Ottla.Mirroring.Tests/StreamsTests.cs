@@ -13,6 +13,7 @@ namespace Ottla.Mirroring.Tests;
 /// Kafka Streams loses its Apache Kafka cluster while the mirror lags, and continues at the destination.
 /// </summary>
 [Trait("Category", "Toolchain")]
+[Trait("Needs", "Kafka")]
 public sealed class StreamsTests(ITestOutputHelper output)
 {
     private const int Words = 1_500;

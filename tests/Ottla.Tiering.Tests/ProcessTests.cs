@@ -116,6 +116,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     }
 
     [Fact]
+    [Trait("Needs", "Kafka")]
     public async Task Ottla_and_Apache_Kafka_each_read_and_continue_what_the_other_tiered()
     {
         Assert.SkipUnless(

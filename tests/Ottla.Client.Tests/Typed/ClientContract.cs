@@ -12,6 +12,7 @@ internal sealed partial class OrderJson : JsonSerializerContext;
 public sealed class OttlaContractTests(OttlaCluster cluster) : ClientContract(cluster), IClassFixture<OttlaCluster>;
 
 [Long]
+[Trait("Needs", "Kafka")]
 public sealed class ApacheKafkaContractTests(ApacheKafka cluster) : ClientContract(cluster), IClassFixture<ApacheKafka>;
 
 /// <summary>What the typed client does on any cluster.</summary>
