@@ -47,6 +47,7 @@ public sealed partial class GroupCoordinator(
     private readonly ShardOptions _options = new(
         OffsetsTopic,
         "groups",
+        new LoadQueue(time),
         settings.OffsetsCommitTimeoutMs,
         settings.AppendLingerMs,
         ShardOptions.CreateGcTrigger(time)

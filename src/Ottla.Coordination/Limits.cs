@@ -53,7 +53,7 @@ internal static class Limits
     /// The read size while a partition is loaded, unless a batch is larger. Each read occupies the loop, so requests
     /// wait for it.
     /// </summary>
-    public const int LoadReadBytes = 1 << 20;
+    public const int LoadReadBytes = 128 << 10;
 
     /// <summary>
     /// The maximum length of a subscription regex: the size of a protocol string, which is enough for a hundred topic

@@ -291,8 +291,8 @@ internal sealed class ShardHost<TShard>
         switch (_loader.ReplayNextBatches(_shard))
         {
             case LoadStatus.Reading:
-                // Post instead of looping, so that requests and a resignation are handled during a long load.
-                _loop.Post(ContinueLoading);
+                // Queue the next read, so that requests and a resignation are handled during a long load.
+                _options.Loads.Enqueue(_loop, ContinueLoading);
                 break;
             case LoadStatus.Paused:
                 // The retry reads the log from its start, so discard the partial state.

@@ -10,6 +10,7 @@ namespace Ottla.Broker.Coordination.Shards;
 /// <param name="KeysDescription">
 /// The plural noun for what the shards coordinate, such as "groups", for log messages.
 /// </param>
+/// <param name="Loads">Runs each read of a load except the first, which is all that a small log needs.</param>
 /// <param name="CommitTimeoutMs">How long a response waits for its records to be replicated.</param>
 /// <param name="LingerMs">
 /// How long an append waits for more records. If it is not positive, an append includes only the steps that are already
@@ -19,6 +20,7 @@ namespace Ottla.Broker.Coordination.Shards;
 internal sealed record ShardOptions(
     string Topic,
     string KeysDescription,
+    LoadQueue Loads,
     int CommitTimeoutMs,
     int LingerMs = -1,
     LoadingGarbage? GcTrigger = null

@@ -44,6 +44,7 @@ internal sealed class ShareCoordinator(
 
     /// <summary>Triggers a garbage collection after large loads. All shards share it.</summary>
     private LoadingGarbage? _gcTrigger;
+    private readonly LoadQueue _loads = new(time);
     private volatile bool _isStopped;
     private long _writes;
 
@@ -69,6 +70,7 @@ internal sealed class ShareCoordinator(
         var options = new ShardOptions(
             StateTopic,
             "share partitions",
+            _loads,
             currentSettings.WriteTimeoutMs,
             currentSettings.AppendLingerMs,
             _gcTrigger
