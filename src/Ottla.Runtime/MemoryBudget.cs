@@ -37,5 +37,8 @@ public readonly record struct MemoryBudget(long HeapBytes)
     /// <summary>The metrics that clients have pushed.</summary>
     public int ClientMetricBytes => Share(16);
 
+    /// <summary>The fetch sessions. Beyond this, consumers fetch without one.</summary>
+    internal long FetchSessionBytes => HeapBytes / 16;
+
     private int Share(int parts) => (int)Math.Min(HeapBytes / parts, int.MaxValue);
 }

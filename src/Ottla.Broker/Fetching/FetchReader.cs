@@ -3,6 +3,7 @@ using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Waiting;
 using Ottla.Broker.Security;
 using Ottla.Log;
+using Ottla.Log.Handles;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -66,9 +67,8 @@ internal sealed class FetchReader(
 ) : IDisposable
 {
     /// <summary>
-    /// Each partition with records keeps a file open until the response is sent. Without a limit, two followers of a large
-    /// broker could use up its file descriptors. The limit applies only to sessions, in which the other partitions come
-    /// first in the next fetch.
+    /// The limit for a response in a session, whose other partitions come first in the next fetch. It keeps the work for
+    /// one response short, on the leader and on a follower.
     /// </summary>
     public const int PartitionsWithRecordsMax = 1_000;
 
@@ -102,10 +102,29 @@ internal sealed class FetchReader(
     /// <summary>Supplies the responses of the partitions.</summary>
     public RequestArena Arena { get; init; } = RequestArena.None;
 
+    /// <summary>The files of all logs. If it is null, a response may keep any number of them open.</summary>
+    public FileCache? OpenFiles { get; init; }
+
     /// <summary>Whether the fetch has enough bytes, or a result that the client needs immediately.</summary>
     public bool IsReadyToRespond => _urgentCount > 0 || _recordBytes >= BytesToComplete || IsFull;
 
-    private bool IsFull => plan.Session is not null && _partitionsWithRecordsCount >= PartitionsWithRecordsMax;
+    /// <summary>
+    /// Whether no further partition may add records. Each one keeps a file open until the response is sent, so a few wide
+    /// fetches could use up the file descriptors. Consumers that do not read their responses must not limit followers.
+    /// </summary>
+    private bool IsFull
+    {
+        get
+        {
+            if (plan.Session is not null && _partitionsWithRecordsCount >= PartitionsWithRecordsMax)
+                return true;
+            if (OpenFiles is null || _partitionsWithRecordsCount == 0)
+                return false;
+
+            var hasItsShare = _partitionsWithRecordsCount >= OpenFiles.LeasesPerReaderMax;
+            return hasItsShare || (!source.IsFollower && OpenFiles.IsOverLimit);
+        }
+    }
 
     /// <summary>
     /// Normally the request's MinBytes. Loading remote records extends the wait, so meanwhile any records complete the
@@ -164,7 +183,7 @@ internal sealed class FetchReader(
 
     /// <summary>
     /// Called after the response is built. Partitions with nothing left to send become idle until they change. A
-    /// partition whose follower is not in sync stays active, because any fetch may let it join the ISR.
+    /// partition whose follower is not in sync usually stays active, because any fetch may let it join the ISR.
     /// </summary>
     public void UpdateSession()
     {

@@ -34,11 +34,18 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     /// <summary>The session epoch with which a client requests a new session.</summary>
     private const int InitialEpoch = 0;
 
+    /// <summary>The memory of one partition in a session, including its subscription.</summary>
+    public const int BytesPerPartition = 400;
+
     private readonly Lock _gate = new();
 
     /// <summary>Changed under the gate. An incremental request takes only the lock of its own session.</summary>
     private readonly SharedTable<int, FetchSession> _sessions = new();
     private long _evictions;
+    private int _partitionCount;
+
+    /// <summary>The memory of all sessions beyond which a consumer's session is neither created nor enlarged.</summary>
+    public long BytesMax { get; init; } = long.MaxValue;
 
     public int SessionCount
     {
@@ -50,14 +57,7 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
     }
 
     /// <summary>Partitions of all sessions.</summary>
-    public int PartitionCount
-    {
-        get
-        {
-            lock (_gate)
-                return _sessions.Values.Sum(static session => session.PartitionCount);
-        }
-    }
+    public int PartitionCount => Volatile.Read(ref _partitionCount);
 
     /// <summary>The number of sessions evicted since startup.</summary>
     public long Evictions => Volatile.Read(ref _evictions);
@@ -98,6 +98,7 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         plan = FetchPlan.None;
         if (!_sessions.TryGetValue(request.SessionId, out var session))
             return ErrorCode.FetchSessionIdNotFound;
+        bool hasGrownTooLarge;
         lock (session)
         {
             // The session may have been removed before its lock was acquired.
@@ -108,20 +109,34 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
             if (session.UsesTopicIds != UsesTopicIds(version))
                 return ErrorCode.FetchSessionTopicIdError;
             session.AdvanceEpoch(time.GetTimestamp());
-            session.Update(request);
-            if (session.PartitionCount > 0)
+            var addedCount = Update(session, request);
+            hasGrownTooLarge = addedCount > 0 && !session.IsFollower && !HasMemoryFor(partitions: 0);
+            if (session.PartitionCount > 0 && !hasGrownTooLarge)
             {
                 plan = FetchPlan.Incremental(session, RecordFetchAndGetActiveEntries(session, arena));
                 return ErrorCode.None;
             }
         }
 
-        // The client has removed its last partition, which closes the session and leaves the plan empty. The session's
-        // lock is released first, because the gate must be taken before it.
+        // The session is too large, or the client has removed its last partition, which leaves the plan empty. The
+        // session's lock is released first, because the gate must be taken before it.
         lock (_gate)
             Remove(session.Id);
-        return ErrorCode.None;
+        return hasGrownTooLarge ? ErrorCode.FetchSessionIdNotFound : ErrorCode.None;
     }
+
+    /// <summary>Applies a request to its session, and returns by how many partitions the session has grown.</summary>
+    private int Update(FetchSession session, FetchRequest request)
+    {
+        var countBefore = session.PartitionCount;
+        session.Update(request);
+        var addedCount = session.PartitionCount - countBefore;
+        if (addedCount != 0)
+            Interlocked.Add(ref _partitionCount, addedCount);
+        return addedCount;
+    }
+
+    private bool HasMemoryFor(int partitions) => ((long)PartitionCount + partitions) * BytesPerPartition <= BytesMax;
 
     /// <summary>
     /// Records the time of this fetch, and returns the partitions to read: those that may have changed, or all of them
@@ -146,6 +161,7 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         {
             _sessions.TryRemove(id, out _);
             session.Close();
+            Interlocked.Add(ref _partitionCount, -session.PartitionCount);
         }
 
         return true;
@@ -160,11 +176,15 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         var now = time.GetTimestamp();
         // From version 15, the replica ID is in ReplicaState (KIP-903).
         var isFollower = request.ReplicaId >= 0 || request.ReplicaState.ReplicaId >= 0;
-        if (isFollower)
-            RemoveUnusedFollowerSessions();
+        var size = request.Topics.Sum(topic => topic.Partitions.Count);
+        if (isFollower || !HasMemoryFor(size))
+            RemoveUnusedSessions(includesConsumers: !HasMemoryFor(size));
+        if (!isFollower && !HasMemoryFor(size))
+            return null;
+
         if (_sessions.Count >= slots)
         {
-            if (!TryEvict(request.Topics.Sum(t => t.Partitions.Count), isFollower))
+            if (!TryEvict(size, isFollower))
                 return null;
             _evictions++;
         }
@@ -173,20 +193,21 @@ internal sealed class FetchSessionCache(int slots, TimeProvider time, Random ran
         do id = random.Next(1, int.MaxValue);
         while (_sessions.ContainsKey(id));
         var session = new FetchSession(id, UsesTopicIds(version), now, isFollower);
-        session.Update(request);
+        Update(session, request);
         _sessions[id] = session;
         return session;
     }
 
     /// <summary>
-    /// A follower leaves its session behind if it restarts or abandons a full fetch. On a large broker each takes several
-    /// MiB, so they must not stay until the cache is full.
+    /// A client leaves its session behind if it is killed or abandons a full fetch. On a large broker each takes several
+    /// MiB, so they must not stay until all slots are taken.
     /// </summary>
-    private void RemoveUnusedFollowerSessions()
+    private void RemoveUnusedSessions(bool includesConsumers)
     {
         foreach (var session in _sessions.Values)
         {
-            if (session.IsFollower && time.GetElapsedTime(session.LastUsedTimestamp) > EvictAfter)
+            var isUnused = time.GetElapsedTime(session.LastUsedTimestamp) > EvictAfter;
+            if (isUnused && (session.IsFollower || includesConsumers))
                 Remove(session.Id);
         }
     }

@@ -5,6 +5,7 @@ using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Waiting;
+using Ottla.Log.Handles;
 using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
@@ -79,6 +80,9 @@ internal sealed class Fetch(
     /// </summary>
     public PipeliningSupport? Pipelining { get; init; }
 
+    /// <inheritdoc cref="FetchReader.OpenFiles"/>
+    public FileCache? OpenFiles { get; init; }
+
     public ValueTask<FetchResponse?> Handle(FetchRequest request, RequestContext context)
     {
         var error = sessions.PlanFetch(request, context.ApiVersion, context.Arena, out var plan);
@@ -113,6 +117,7 @@ internal sealed class Fetch(
         {
             ConsumerAccess = consumerAccess,
             Arena = context.Arena,
+            OpenFiles = OpenFiles,
         };
     }
 

@@ -11,8 +11,8 @@ namespace Ottla.Broker.Net;
 /// </remarks>
 internal sealed class ArenaPool(int arenasMax)
 {
-    /// <summary>An arena usually has a few KiB and at most 200, so a pool takes about 1 % of the heap at worst.</summary>
-    public static readonly int DefaultArenasMax = (int)Math.Clamp(ProcessMemory.HeapBytesMax / (16 << 20), 8, 256);
+    /// <summary>An arena usually has a few KiB and at most 200, so a pool takes 5 % of the heap at worst.</summary>
+    public static readonly int DefaultArenasMax = (int)Math.Clamp(ProcessMemory.HeapBytesMax / (4 << 20), 8, 2_048);
 
     private readonly Lock _lock = new();
     private readonly Stack<RequestArena> _free = [];

@@ -49,6 +49,9 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     private int _count;
     private long _lastSweepMs;
 
+    /// <summary>The cached handles, and those that only a lease keeps open.</summary>
+    private int _openCount;
+
     /// <summary>Handles that the cache holds now.</summary>
     public int Count
     {
@@ -61,6 +64,14 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
 
     /// <summary>The soft limit, which only busy files may exceed. It is unlimited by default.</summary>
     internal int IdleHandlesMax { get; init; } = int.MaxValue;
+
+    /// <summary>The number of files that one reader should lease at a time, so that others can lease some too.</summary>
+    internal int LeasesPerReaderMax => Math.Max(1, handlesMax / 4);
+
+    /// <summary>Whether leases keep so many evicted files open that readers should take no more than they must.</summary>
+    internal bool IsOverLimit => Volatile.Read(ref _openCount) - handlesMax >= handlesMax / 2;
+
+    internal void OnFileClosed() => Interlocked.Decrement(ref _openCount);
 
     /// <summary>
     /// Closes files that were not used since the last sweep, down to <see cref="IdleHandlesMax"/>. One thread calls it
@@ -103,7 +114,8 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
             return cachedLease;
         }
 
-        var opened = Open(slot, mode);
+        var opened = new OpenFile(Open(slot, mode), this);
+        Interlocked.Increment(ref _openCount);
         // A new handle starts with one reference, which the cache takes over. The reference of a handle that is not
         // cached, or that is evicted, is released outside the lock, because that may close the file.
         OpenFile? toRelease = null;
@@ -133,7 +145,7 @@ public sealed class FileCache(IFileSystem files, int handlesMax = FileCache.Hand
     /// <summary>
     /// Opens the file. If the process is out of file descriptors, it evicts handles and retries once.
     /// </summary>
-    private OpenFile Open(FileSlot slot, OpenFor mode)
+    private IStorageFile Open(FileSlot slot, OpenFor mode)
     {
         try
         {

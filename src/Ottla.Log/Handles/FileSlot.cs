@@ -66,13 +66,13 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
     }
 
     /// <summary>Opens the file under the folder's lock, so that the folder is not renamed meanwhile.</summary>
-    public OpenFile OpenFile(IFileSystem files, OpenFor mode)
+    public IStorageFile OpenFile(IFileSystem files, OpenFor mode)
     {
         lock (folder)
         {
             if (MayNameBeReused)
                 throw new FileNotFoundException($"{Path} is being deleted");
-            return new OpenFile(files.Open(Path, mode));
+            return files.Open(Path, mode);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class FileSlot(LogFolder folder, long baseOffset, string suffix)
 }
 
 /// <summary>A reference-counted file handle. The cache holds one reference, and each lease another.</summary>
-internal sealed class OpenFile(IStorageFile file)
+internal sealed class OpenFile(IStorageFile file, FileCache cache)
 {
     private int _referenceCount = 1;
 
@@ -115,8 +115,11 @@ internal sealed class OpenFile(IStorageFile file)
     {
         var remaining = Interlocked.Decrement(ref _referenceCount);
         Invariant.That(remaining >= 0);
-        if (remaining == 0)
-            file.Dispose();
+        if (remaining > 0)
+            return;
+
+        cache.OnFileClosed();
+        file.Dispose();
     }
 }
 

@@ -3,6 +3,7 @@ using Ottla.Broker.Fetching;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Replication;
 using Ottla.Log;
+using Ottla.Log.Handles;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -22,6 +23,7 @@ public sealed class FetchReaderTests : IHostedTopics
     private int _partitionsChecked;
     private int _partitionCount = 1;
     private readonly List<int> _partitionsWithRecords = [];
+    private FileCache? _openFiles;
     private bool _wasEnough;
     private Action<FileCall>? _beforeFileCall;
 
@@ -198,7 +200,7 @@ public sealed class FetchReaderTests : IHostedTopics
     }
 
     [Fact]
-    public void A_response_keeps_a_bounded_number_of_files_open_and_the_other_partitions_come_next()
+    public void A_response_has_records_of_a_bounded_number_of_partitions_and_the_other_partitions_come_next()
     {
         const int partitionCount = FetchReader.PartitionsWithRecordsMax + 5;
         AddPartitions(partitionCount, isr: [1, 2]).ForEach(partition => ReplicaFixture.Append(partition, "a"));
@@ -206,6 +208,29 @@ public sealed class FetchReaderTests : IHostedTopics
         Assert.Equal(FetchReader.PartitionsWithRecordsMax, _partitionsWithRecords.Count);
         Read(follower: 2);
         Assert.Equal(partitionCount, _partitionsWithRecords.Distinct().Count());
+    }
+
+    [Fact]
+    public void Unsent_responses_that_keep_too_many_files_open_limit_consumers_but_not_followers()
+    {
+        var partitions = AddPartitions(20, isr: [1]);
+        partitions.ForEach(partition => ReplicaFixture.Append(partition, "a"));
+        _openFiles = _partition.Directory!.Context.Handles;
+        var unsent = partitions.ConvertAll(partition =>
+            partition.Log!.ReadToEnd(Offset.Zero, 1, atLeastOneBatch: true)
+        );
+        Assert.Equal((1, 2), (CountPartitionsWithRecords(-1), CountPartitionsWithRecords(2)));
+
+        unsent.ForEach(slice => slice.Records!.Dispose());
+        Assert.Equal(2, CountPartitionsWithRecords(-1));
+
+        int CountPartitionsWithRecords(int follower)
+        {
+            (_session, _epoch) = (0, 0);
+            _partitionsWithRecords.Clear();
+            Read(follower);
+            return _partitionsWithRecords.Count;
+        }
     }
 
     [Fact]
@@ -268,7 +293,10 @@ public sealed class FetchReaderTests : IHostedTopics
             "PLAINTEXT",
             follower < 0
         );
-        using var reading = new FetchReader(plan, source, _finder, usesTopicIds: true, 1 << 20, 1);
+        using var reading = new FetchReader(plan, source, _finder, usesTopicIds: true, 1 << 20, 1)
+        {
+            OpenFiles = _openFiles,
+        };
         reading.ReadAll();
         if (whileItWaits is not null)
         {

@@ -135,6 +135,31 @@ public sealed class FetchSessionCacheTests
     }
 
     [Fact]
+    public void The_sessions_of_consumers_stay_within_their_memory()
+    {
+        var sessions = new FetchSessionCache(100, _time, new Random(1))
+        {
+            BytesMax = 4 * FetchSessionCache.BytesPerPartition,
+        };
+        Assert.NotEqual(0, Plan(Request(0, 0, 0, 1, 2)).SessionId);
+        Assert.Equal((ErrorCode.None, 0), Plan(Request(0, 0, 0, 1)));
+
+        var growing = Plan(Request(0, 0, 0)).SessionId;
+        Assert.Equal(ErrorCode.FetchSessionIdNotFound, Plan(Request(growing, 1, 1)).Error);
+        Assert.Equal(3, sessions.PartitionCount);
+
+        var fromFollower = Request(0, 0, 0, 1);
+        fromFollower.ReplicaId = 2;
+        Assert.NotEqual(0, Plan(fromFollower).SessionId);
+
+        _time.Advance(TimeSpan.FromSeconds(121));
+        Assert.NotEqual(0, Plan(Request(0, 0, 0, 1, 2, 3)).SessionId);
+
+        (ErrorCode Error, int SessionId) Plan(FetchRequest request) =>
+            (sessions.PlanFetch(request, ByName, RequestArena.None, out var plan), plan.SessionId);
+    }
+
+    [Fact]
     public void Partitions_that_returned_data_move_to_the_end()
     {
         var plan = Begin(Request(0, 0, 0, 1, 2));

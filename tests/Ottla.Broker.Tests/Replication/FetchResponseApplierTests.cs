@@ -31,12 +31,14 @@ public sealed class FetchResponseApplierTests : IFetchLoop
         Assert.Equal((551, 1), (_appliedCount, _replacementCount));
     }
 
-    [Fact]
-    public async Task A_series_of_slow_appends_is_left_behind()
+    [Theory]
+    [InlineData(30, 4)]
+    [InlineData(4, 275)]
+    public async Task A_series_of_slow_appends_is_left_behind(int appendMs, int appliedCount)
     {
-        _appendMsOf = _ => 30;
+        _appendMsOf = _ => appendMs;
         await ApplyResponse();
-        Assert.Equal((4, 1), (_appliedCount, _replacementCount));
+        Assert.Equal((appliedCount, 1), (_appliedCount, _replacementCount));
     }
 
     Partition? IFetchLoop.Find(FollowKey key) => null;

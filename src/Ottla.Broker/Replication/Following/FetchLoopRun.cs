@@ -28,6 +28,9 @@ internal sealed class FetchLoopRun
     /// <summary>The number of commands that were applied since the watchdog was last started.</summary>
     public int RecentCommandCount { get; set; }
 
+    /// <summary>How often the watchdog has allowed more time for the current response.</summary>
+    public int ExtensionCount { get; set; }
+
     public List<PendingFlush>? PendingFlushes { get; set; }
 
     /// <summary>Whether another run has taken over, so that this run must end after its current command.</summary>

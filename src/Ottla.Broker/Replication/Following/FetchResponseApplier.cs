@@ -50,6 +50,9 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
     /// </summary>
     private const int BusyRunCommandsMin = 20;
 
+    /// <summary>A disk that is only a little slow can hold up the other disks' partitions for about a second.</summary>
+    private const int ExtensionsMax = 10;
+
     private static readonly TimeSpan _stallLimit = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
@@ -178,6 +181,7 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
                 return false;
             _applyingRun = run;
             run.RecentCommandCount = 0;
+            run.ExtensionCount = 0;
             run.PendingFlushes = null;
             return true;
         }
@@ -270,8 +274,9 @@ internal sealed class FetchResponseApplier : IAsyncDisposable
             if (_applyingRun is not { } blockedRun || _stopping.IsCancellationRequested)
                 return;
 
-            if (blockedRun.RecentCommandCount >= BusyRunCommandsMin)
+            if (blockedRun.RecentCommandCount >= BusyRunCommandsMin && blockedRun.ExtensionCount < ExtensionsMax)
             {
+                blockedRun.ExtensionCount++;
                 blockedRun.RecentCommandCount = 0;
                 _watchdog.Change(_stallLimit, Timeout.InfiniteTimeSpan);
                 return;

@@ -23,7 +23,10 @@ internal sealed class RecordsFeature(
         node.Settings.Requests.FetchSessionCacheSlots,
         node.Host.Time,
         node.Host.Random
-    );
+    )
+    {
+        BytesMax = node.Host.Memory.FetchSessionBytes,
+    };
     private readonly ExpirationCounters _expirations = new();
 
     /// <summary>
@@ -53,6 +56,7 @@ internal sealed class RecordsFeature(
                     Expirations = _expirations,
                     Pipelining = _pipelining,
                     Delays = replication.Delays,
+                    OpenFiles = replication.Logs.All[0].Context.Handles,
                 }
             ),
             Serve.With<ListOffsetsRequest, ListOffsetsResponse, ListOffsets>(
