@@ -1,3 +1,5 @@
+using Ottla.Runtime.Text;
+
 namespace Ottla.Runtime.Capacity;
 
 /// <summary>The client whose request creates state.</summary>
@@ -82,7 +84,7 @@ internal sealed class TopCreators(long halfLifeBytes)
     private static bool IsStablePart(string part) => !part.Any(char.IsAsciiDigit) && !part.All(char.IsAsciiHexDigit);
 
     private static string Sanitize(string name) =>
-        new([.. name.Take(NameCharsMax).Select(c => char.IsControl(c) ? '?' : c)]);
+        new([.. name.Take(NameCharsMax).Select(c => UnsafeText.IsUnsafe(c) ? '?' : c)]);
 
     private sealed class Entry(Creator normalizedClient)
     {

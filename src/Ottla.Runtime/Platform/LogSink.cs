@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Runtime.Logging;
 
@@ -200,8 +201,7 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
         {
             foreach (var character in message)
             {
-                var isUnicodeLineBreak = character is '\u2028' or '\u2029';
-                if ((char.IsControl(character) && character != '\t') || isUnicodeLineBreak)
+                if (UnsafeText.IsUnsafe(character) && character != '\t')
                     return false;
             }
 
@@ -217,7 +217,7 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
             var line = new StringBuilder(message.ReplaceLineEndings(" | "));
             for (var at = 0; at < line.Length; at++)
             {
-                if (char.IsControl(line[at]) && line[at] != '\t')
+                if (UnsafeText.IsUnsafe(line[at]) && line[at] != '\t')
                     line[at] = '\uFFFD';
             }
 
