@@ -164,6 +164,11 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
 
     private void ValidateLength(int length)
     {
+        if (length > (LoginBytesMax ?? frameBytesMax) && IsHttpRequest(length))
+            throw new MalformedMessageException(
+                $"{HttpMethodPrefix.Description}, but this listener serves the Kafka protocol"
+            );
+
         var isLoggingIn = LoginBytesMax is not null;
         if (isLoggingIn && length > LoginBytesMax)
         {
@@ -393,6 +398,13 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     /// that is 352 MiB.
     /// </summary>
     private static bool IsTlsHandshake(int length) => length >> 8 is >= 0x160300 and <= 0x160304;
+
+    private static bool IsHttpRequest(int length)
+    {
+        Span<byte> received = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(received, length);
+        return HttpMethodPrefix.Matches(received);
+    }
 
     /// <summary>
     /// The part of a buffer that counts as shared request memory: at most one share, and none under an overflow

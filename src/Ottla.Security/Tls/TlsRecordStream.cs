@@ -117,7 +117,12 @@ internal sealed class TlsRecordStream(IByteStream connection) : SequentialStream
             // The first byte of a TLS connection is the type of its first record, which must be a handshake or an
             // alert.
             if (!HasReceivedHandshakeBytes && receiveBuffer[0] is not (HandshakeContentType or AlertContentType))
-                throw new TlsException(TlsFailure.NotTls, "the peer does not use TLS");
+            {
+                var sent = HttpMethodPrefix.Matches(_unreadInput.Span)
+                    ? $", and sent {HttpMethodPrefix.Description}"
+                    : "";
+                throw new TlsException(TlsFailure.NotTls, $"the peer does not use TLS{sent}");
+            }
             HasReceivedHandshakeBytes = true;
             // Continue the handshake on a crypto worker thread.
             await workers;
