@@ -40,6 +40,8 @@ public sealed partial class BrokerServer
         sources.Add(new GarbageCollectorMetrics(_host.CollectionPauses));
         sources.Add(new LimitMetrics(_directories.Limits));
         sources.Add(new HealthMetrics(_clusterMember.Health));
+        if (_host.Status.HostMetrics is { } hostMetrics)
+            sources.Add(hostMetrics);
         if (_meter is not null)
             sources.Add(new RequestMetrics(_meter, _host.Time));
         if (_broker is not null)

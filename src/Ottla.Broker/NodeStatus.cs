@@ -1,4 +1,5 @@
 using Ottla.Broker.Metrics;
+using Ottla.Broker.Metrics.Exposition;
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Log;
@@ -58,6 +59,9 @@ public sealed class NodeStatus
     /// check that its peers can connect to it, because the result is meant for `/health/in-sync`.
     /// </summary>
     internal bool IsServedOverHttp { get; set; }
+
+    /// <summary>Metrics of the program that hosts the node. They must be set before the node starts.</summary>
+    internal IMetricSource? HostMetrics { get; set; }
 
     internal Action<AuditEvent>? AuditSink { get; set; }
 

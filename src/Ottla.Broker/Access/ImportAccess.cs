@@ -3,6 +3,7 @@ using Ottla.Client.Admin;
 using Ottla.Client.Connections;
 using Ottla.Mirroring;
 using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
 using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Access;
@@ -14,14 +15,18 @@ namespace Ottla.Broker.Access;
 /// Four kinds of command need Alter on the cluster. An import appends batches from a backup at their original offsets,
 /// and bypasses record validation. A mirror command makes brokers connect to another cluster to copy its topics. A
 /// scrub command checks stored segments for damage. A stop ticket makes other nodes wait before they stop. Read-only
-/// queries need Describe, and any other Envelope needs ClusterAction.
+/// queries need Describe, and any other Envelope needs ClusterAction. The activity report needs no right, because it
+/// contains only what the user may see.
 /// </remarks>
 internal static class ImportAccess
 {
     /// <summary>The rule for an Envelope on a broker's listener.</summary>
     public static AccessRule OfEnvelope() =>
         Rules.WholeRequest<EnvelopeRequest>(
-            (request, context) => context.Check(RequiredOperation(request), ResourceType.Cluster)
+            (request, context) =>
+                ActivityRequest.Envelope.Matches(request)
+                    ? ErrorCode.None
+                    : context.Check(RequiredOperation(request), ResourceType.Cluster)
         );
 
     private static Operation RequiredOperation(EnvelopeRequest request)
@@ -34,10 +39,7 @@ internal static class ImportAccess
         if (isCommand)
             return Operation.Alter;
 
-        var isQuery =
-            MirrorClient.QueryEnvelope.Matches(request)
-            || ClientQuery.Envelope.Matches(request)
-            || ActivityRequest.Envelope.Matches(request);
+        var isQuery = MirrorClient.QueryEnvelope.Matches(request) || ClientQuery.Envelope.Matches(request);
         return isQuery ? Operation.Describe : Operation.ClusterAction;
     }
 }

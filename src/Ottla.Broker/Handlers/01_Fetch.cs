@@ -236,6 +236,11 @@ internal sealed class Fetch(
             {
                 if (partition.ErrorCode == ErrorCode.None)
                     context.TopicUsage?.Record(hosted.Name, writes: false, partition.Records.Length);
+                else if (partition.ErrorCode == ErrorCode.TopicAuthorizationFailed)
+                {
+                    context.RecordDenial(Operation.Read, ResourceType.Topic, hosted.Name);
+                    break;
+                }
             }
         }
     }

@@ -23,7 +23,12 @@ internal sealed class ClientIncidents(TimeProvider time, Func<Uuid, string?> top
     /// </summary>
     private readonly IncidentTable _churn = new(time);
 
-    public void Record(IncidentSource source, IncidentCause cause, string? detail = null)
+    public void Record(
+        IncidentSource source,
+        IncidentCause cause,
+        string? detail = null,
+        RequestTraits traits = RequestTraits.None
+    )
     {
         // The diagnosing tool's own requests must not appear in its report.
         if (source.ClientId == ActivityRequest.ClientId)
@@ -33,7 +38,7 @@ internal sealed class ClientIncidents(TimeProvider time, Func<Uuid, string?> top
             cause.Kind is IncidentKind.NewProducer or IncidentKind.ShortTopicConnection or IncidentKind.ShortConnection;
         var table = isChurn ? _churn : _failures;
         // Clients control these texts, so Quote.Of limits their length.
-        table.Record(source, cause with { Resource = Quote.Of(cause.Resource)! }, Quote.Of(detail));
+        table.Record(source, cause with { Resource = Quote.Of(cause.Resource)! }, Quote.Of(detail), traits);
     }
 
     public void RecordErrors(
@@ -53,7 +58,8 @@ internal sealed class ClientIncidents(TimeProvider time, Func<Uuid, string?> top
             Record(
                 source,
                 new IncidentCause(IncidentKind.ErrorResponse, api.ToString(), error, type, resource),
-                message
+                message,
+                FailedRequests.TraitsOf(request)
             );
     }
 

@@ -17,13 +17,16 @@ internal readonly record struct IncidentSource(string Principal, string Host, st
 /// <remarks>
 /// The table has a fixed capacity. While it is full, the first occurrence of a new incident is only noted as a
 /// sighting: its hash and time. If the incident repeats, it is admitted, and displaces the entries that were active
-/// least often. So a flood of clients that each fail once cannot hide a steady fault.
+/// least often. So a flood of clients that each fail once cannot hide a steady fault. Each sort of incident, such as
+/// one error code of one API, keeps its most active entries, so that a widespread fault cannot hide another one.
 /// </remarks>
 internal sealed class IncidentTable(TimeProvider time)
 {
     public const int Capacity = 512;
 
-    /// <summary>An incident that has not occurred for this long has ended, and is no longer reported.</summary>
+    /// <summary>
+    /// An incident that has not occurred for this long has ended, unless it recurs at longer intervals.
+    /// </summary>
     public const int ExpiryMs = 15 * 60_000;
 
     /// <summary>How many original client IDs, with their instance numbers, an entry keeps as examples.</summary>
@@ -46,6 +49,10 @@ internal sealed class IncidentTable(TimeProvider time)
     /// </summary>
     private const uint RepeatGapMsMin = 1_000;
 
+    /// <summary>A sort of incident with fewer entries is admitted to a full table at once.</summary>
+    private const int EntriesPerSortMin = 8;
+
+    private readonly Dictionary<IncidentCause, int> _countsBySort = [];
     private readonly Lock _lock = new();
     private readonly Dictionary<Key, Entry> _entries = [];
 
@@ -54,7 +61,12 @@ internal sealed class IncidentTable(TimeProvider time)
     /// </summary>
     private Sighting[]? _sightings;
 
-    public void Record(IncidentSource source, IncidentCause cause, string? detail)
+    public void Record(
+        IncidentSource source,
+        IncidentCause cause,
+        string? detail,
+        RequestTraits traits = RequestTraits.None
+    )
     {
         var key = new Key(source.WithoutInstanceNumber(), cause);
         using var locked = _lock.EnterScope();
@@ -62,14 +74,17 @@ internal sealed class IncidentTable(TimeProvider time)
         var entry = _entries.GetValueOrDefault(key);
         if (entry is null && _entries.Count == Capacity)
         {
-            if (!RecordSightingAndCheckRepeat(key, nowMs))
+            var isRareSort = _countsBySort.GetValueOrDefault(key.Sort) < EntriesPerSortMin;
+            if (!isRareSort && !RecordSightingAndCheckRepeat(key, nowMs))
                 return;
             EvictLeastActive(nowMs);
         }
 
+        if (entry is null)
+            _countsBySort[key.Sort] = _countsBySort.GetValueOrDefault(key.Sort) + 1;
         if (entry is null || entry.HasEnded(nowMs))
-            _entries[key] = entry = new Entry(nowMs);
-        entry.Add(source.ClientId, detail, nowMs);
+            _entries[key] = entry = new Entry(nowMs, entry?.Series.Next(nowMs) ?? new Series(nowMs));
+        entry.Add(source.ClientId, detail, traits, nowMs);
         Invariant.That(_entries.Count <= Capacity);
     }
 
@@ -97,28 +112,59 @@ internal sealed class IncidentTable(TimeProvider time)
     }
 
     /// <summary>
-    /// Frees a quarter of the table: first the incidents that have ended, then those that occurred in the fewest
-    /// distinct seconds.
+    /// Frees a quarter of the table: first the incidents that have ended, and then those of the most common sorts that
+    /// occurred in the fewest distinct seconds.
     /// </summary>
     private void EvictLeastActive(long nowMs)
     {
-        var leastActiveFirst = _entries
-            .OrderBy(entry => entry.Value.HasEnded(nowMs) ? 0 : entry.Value.ActiveSeconds)
-            .ThenBy(entry => entry.Value.LastMs);
-        foreach (var (key, _) in leastActiveFirst.Take(Capacity / 4).ToList())
+        var rankedWithinSort = _entries
+            .OrderByDescending(entry => entry.Value.HasEnded(nowMs) ? 0 : entry.Value.ActiveSeconds)
+            .ThenByDescending(entry => entry.Value.LastMs)
+            .GroupBy(entry => entry.Key.Sort)
+            .SelectMany(sort => sort.Index());
+        var leastActiveFirst = rankedWithinSort
+            .OrderByDescending(ranked => ranked.Item.Value.HasEnded(nowMs))
+            .ThenByDescending(ranked => ranked.Index)
+            .Select(ranked => ranked.Item.Key);
+        foreach (var key in leastActiveFirst.Take(Capacity / 4).ToList())
+        {
             _entries.Remove(key);
+            if (--_countsBySort[key.Sort] == 0)
+                _countsBySort.Remove(key.Sort);
+        }
+
+        Invariant.That(_countsBySort.Values.Sum() == _entries.Count);
     }
 
-    private readonly record struct Key(IncidentSource Source, IncidentCause Cause);
+    private readonly record struct Key(IncidentSource Source, IncidentCause Cause)
+    {
+        public IncidentCause Sort => Cause with { Resource = "" };
+    }
+
+    /// <summary>The latest run of occurrences without an interruption.</summary>
+    /// <param name="PeriodMs">The time since the start of the series before it.</param>
+    /// <param name="RegularCount">How many series in a row have had about that period.</param>
+    private readonly record struct Series(long StartMs, long PeriodMs = 0, int RegularCount = 1)
+    {
+        /// <summary>Any two series have a period, so only a third one confirms it.</summary>
+        public bool IsPeriodic => RegularCount > 2;
+
+        public Series Next(long nowMs)
+        {
+            var periodMs = nowMs - StartMs;
+            var isRegular = Math.Abs(periodMs - PeriodMs) <= PeriodMs / 4;
+            return new Series(nowMs, periodMs, isRegular ? RegularCount + 1 : 2);
+        }
+    }
 
     /// <param name="AtMs">The lower 32 bits of the time, which suffice for a difference.</param>
     private readonly record struct Sighting(int Hash, uint AtMs);
 
-    private sealed class Entry(long firstMs)
+    private sealed class Entry(long firstMs, Series series)
     {
         private readonly long _firstMs = firstMs;
         private readonly List<string> _clientIds = [];
-        private long _uninterruptedSinceMs = firstMs;
+        private RequestTraits _traits;
         private long _count;
 
         /// <summary>
@@ -132,9 +178,11 @@ internal sealed class IncidentTable(TimeProvider time)
         /// <summary>The number of distinct seconds in which the incident occurred.</summary>
         public int ActiveSeconds { get; private set; } = 1;
 
-        public bool HasEnded(long nowMs) => nowMs - LastMs > ExpiryMs;
+        public Series Series { get; private set; } = series;
 
-        public void Add(string clientId, string? detail, long nowMs)
+        public bool HasEnded(long nowMs) => nowMs - LastMs > ExpiryMs + (Series.IsPeriodic ? Series.PeriodMs : 0);
+
+        public void Add(string clientId, string? detail, RequestTraits traits, long nowMs)
         {
             var isNewSecond = nowMs / 1_000 != LastMs / 1_000;
             if (isNewSecond)
@@ -144,11 +192,12 @@ internal sealed class IncidentTable(TimeProvider time)
             }
 
             if (nowMs - LastMs > InterruptionGapMs)
-                _uninterruptedSinceMs = nowMs;
+                Series = Series.Next(nowMs);
             if (_clientIds.Count < ClientIdsMax && !_clientIds.Contains(clientId))
                 _clientIds.Add(clientId);
             _count++;
             _detail = detail;
+            _traits |= traits;
             LastMs = nowMs;
         }
 
@@ -160,7 +209,10 @@ internal sealed class IncidentTable(TimeProvider time)
                 RecentGapMs = _recentGapMs,
                 ActiveSeconds = ActiveSeconds,
                 DurationMs = LastMs - _firstMs,
-                UninterruptedMs = LastMs - _uninterruptedSinceMs,
+                UninterruptedMs = LastMs - Series.StartMs,
+                RegularSeries = Series.RegularCount,
+                SeriesPeriodMs = Series.PeriodMs,
+                Traits = _traits,
                 LastAgoMs = nowMs - LastMs,
             };
     }

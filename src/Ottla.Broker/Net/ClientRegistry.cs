@@ -103,6 +103,12 @@ internal sealed class ClientRegistry(int broker, TimeProvider time, Func<Uuid, s
         bool IsShown(string name) => (topic is null || name == topic) && mayDescribe(name);
     }
 
+    public CoordinatorUse[] CoordinatorUses()
+    {
+        lock (_lock)
+            return [.. _openConnectionPorts.Keys.Select(connection => connection.CoordinatorUse)];
+    }
+
     /// <summary>Returns the clients that hold very many connections open.</summary>
     public IEnumerable<ClientIncident> FindClientsWithExcessiveConnections()
     {

@@ -277,6 +277,7 @@ internal sealed class Connection
                 frames.LoginBytesMax = login.LoginBytesMax;
             }
 
+            _context.CoordinatorUse.Observe(_context.Request);
             frames.Release();
             _context.Request = null;
             if (_context.ThrottleMs > 0)

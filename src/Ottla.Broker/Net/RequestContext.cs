@@ -54,6 +54,8 @@ internal sealed class RequestContext : IDisposable
     /// <summary>Records this client's errors for `ottla doctor`. Null on a controller listener.</summary>
     public ClientIncidents? Incidents { get; init; }
 
+    public CoordinatorUse CoordinatorUse { get; } = new();
+
     public Principal Principal
     {
         get;
@@ -171,6 +173,12 @@ internal sealed class RequestContext : IDisposable
         if (Access is not { } access || access.Authorize(operation, type, name, ApiKey))
             return true;
 
+        RecordDenial(operation, type, name);
+        return false;
+    }
+
+    public void RecordDenial(Operation operation, ResourceType type, string name)
+    {
         var cause = new IncidentCause(
             IncidentKind.Denial,
             operation.ToString(),
@@ -178,8 +186,10 @@ internal sealed class RequestContext : IDisposable
             (AclResourceType)type,
             name
         );
-        RecordIncident(cause, access.Explain(operation, type, name));
-        return false;
+        var traits = FailedRequests.TraitsOfDenied(Request, cause, Software.Name);
+        if (CoordinatorUse.LookedUpGroup is { } group && Allows(Operation.Read, ResourceType.Group, group))
+            traits |= RequestTraits.UsesGroup;
+        Incidents?.Record(ToIncidentSource(), cause, Access?.Explain(operation, type, name), traits);
     }
 
     /// <summary>Returns whether the operation is allowed, without recording a denial. For filtering lists.</summary>

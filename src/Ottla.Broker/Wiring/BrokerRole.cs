@@ -60,10 +60,11 @@ internal sealed class BrokerRole
         var transactions = Add(new TransactionFeature(node, controllerLink, Replication, groups, Topics.Creation));
         Registry = Add(new RegistryFeature(node, Replication, groups, Topics));
         Add(new RecordsFeature(node, Replication, transactions.Gate, Registry));
-        var activity = Add(new ActivityFeature(node, Replication, groups));
+        var shares = new ShareFeature(node, Replication, groups, Topics);
+        var activity = Add(new ActivityFeature(node, Replication, groups, transactions, shares));
         Clients = activity.Clients;
         Add(new ImportFeature(node, Replication, Registry, scrub, Clients, activity.Service));
-        Add(new ShareFeature(node, Replication, groups, Topics));
+        Add(shares);
         Add(new StreamsFeature(node, groups, Topics));
         var telemetry = node.Host.IsMeasured ? Add(new TelemetryFeature(node)) : null;
         // Added last, because it reports to the controller that an image has been applied.

@@ -59,6 +59,36 @@ internal sealed record ClientIncident(IncidentCause Cause, string Principal, str
     public long RecentGapMs { get; init; }
 
     public long LastAgoMs { get; init; }
+
+    /// <summary>How many series in a row have begun at about equal intervals, as those of a scheduled job do.</summary>
+    public int RegularSeries { get; init; }
+
+    /// <summary>The time between the starts of the last two series; 0 after the first.</summary>
+    public long SeriesPeriodMs { get; init; }
+
+    public RequestTraits Traits { get; init; }
+}
+
+/// <summary>What the failed requests of an incident have revealed about their client.</summary>
+[Flags]
+internal enum RequestTraits
+{
+    None = 0,
+
+    /// <summary>The client sent the resource's name itself, so showing that name to its user reveals nothing.</summary>
+    NamesResource = 1,
+
+    /// <summary>The request only looked up a leader or coordinator, so the next one may need a further right.</summary>
+    IsLookup = 2,
+
+    /// <summary>The request has settings that its client library uses for producers.</summary>
+    IsFromProducer = 4,
+
+    /// <summary>The request committed offsets without a member ID.</summary>
+    CommitsWithoutMember = 8,
+
+    /// <summary>The connection has looked up the coordinator of a group that its user may join.</summary>
+    UsesGroup = 16,
 }
 
 /// <summary>A change of a group's members.</summary>
@@ -81,6 +111,40 @@ internal sealed record OffsetProgress(
     int IntervalMs,
     int Step,
     long CommittedAgoMs
+)
+{
+    /// <summary>The committed offset. Older brokers do not report it.</summary>
+    public long? Offset { get; init; }
+}
+
+/// <summary>A member whose last heartbeat is older than those of a consumer with default settings.</summary>
+/// <param name="IsConnected">Whether the connection that carried its heartbeats is still open.</param>
+internal sealed record SilentMember(string Id, long SilentMs, long SessionTimeoutMs, bool IsConnected)
+{
+    public const int SilentMsMin = 15_000;
+}
+
+/// <summary>A run of a group lasts from the join of its first member to the departure of its last one.</summary>
+/// <param name="PausesMs">The latest times between two runs, the oldest first.</param>
+/// <param name="StartedAgoMs">When the latest run began; null if the coordinator has not seen that.</param>
+/// <param name="LeftAgoMs">When a member last left.</param>
+/// <param name="OffsetsExpiredAgoMs">When the group's offsets expired because it had no members.</param>
+internal sealed record GroupRuns(long[] PausesMs, long? StartedAgoMs, long? LeftAgoMs, long? OffsetsExpiredAgoMs);
+
+/// <summary>A transaction that its coordinator aborted because it had exceeded its timeout.</summary>
+internal sealed record TimedOutTransaction(string Id, int TimeoutMs, long AgoMs);
+
+/// <summary>How a share group's deliveries from one partition have ended since the leader loaded it.</summary>
+/// <param name="Exhausted">The records that have reached the delivery limit.</param>
+/// <param name="FailedInARow">The records that were rejected or exhausted since one was last accepted.</param>
+/// <param name="WorkedAgoMs">When a record was last completed, or had its lock renewed.</param>
+internal sealed record ShareDeliveries(
+    string Group,
+    string Topic,
+    long Exhausted,
+    long? ExhaustedAgoMs,
+    long FailedInARow,
+    long? WorkedAgoMs
 );
 
 /// <summary>What only the coordinator knows about a group.</summary>
@@ -93,7 +157,22 @@ internal sealed record GroupActivity(
     OffsetProgress[] Offsets,
     long? RebalancingMs,
     string[] AwaitedMembers
-);
+)
+{
+    /// <summary>Null if the coordinator does not report heartbeats and connections.</summary>
+    public SilentMember[]? SilentMembers { get; init; }
+
+    /// <summary>The most times that one connection which is still open has left the group.</summary>
+    public int DeparturesOfOpenConnection { get; init; }
+
+    /// <summary>Whether a client that was a member, or has committed offsets, is still connected.</summary>
+    public bool HasConnectedClient { get; init; }
+
+    /// <summary>The coordinator's Unix time, to which the ages in <see cref="Offsets"/> refer.</summary>
+    public long AtMs { get; init; }
+
+    public GroupRuns? Runs { get; init; }
+}
 
 /// <summary>A broker's throughput in bytes per second, in the interval that ended at a Unix time.</summary>
 internal sealed record TrafficSample(long AtMs, long In, long Out)
@@ -114,6 +193,9 @@ internal sealed record ActivityRequest(string[] LaggingGroups)
     public const string ClientId = "ottla-doctor";
 
     public static readonly ServiceEnvelope Envelope = new("ottla.activity.v0", "Describe");
+
+    /// <summary>Whether the report should include <see cref="ActivityReport.Readers"/>.</summary>
+    public bool IncludesReaders { get; init; }
 }
 
 /// <summary>
@@ -132,6 +214,21 @@ internal sealed record ActivityReport(
     /// broker is no longer waiting.
     /// </summary>
     public string? RestartWait { get; init; }
+
+    /// <summary>Whether only the user's own clients are included, because it lacks Describe on the cluster.</summary>
+    public bool IsLimitedToUser { get; init; }
+
+    /// <summary>The open and recently closed connections that fetch. Null unless they were requested.</summary>
+    public ClientRow[]? Readers { get; init; }
+
+    /// <summary>The transactional IDs that open connections have used. Null if they are unknown.</summary>
+    public string[]? ConnectedTransactionalIds { get; init; }
+
+    /// <summary>The oldest comes first. Null from an older broker.</summary>
+    public TimedOutTransaction[]? TimedOutTransactions { get; init; }
+
+    /// <summary>Null if they are unknown.</summary>
+    public ShareDeliveries[]? ShareDeliveries { get; init; }
 }
 
 [JsonSerializable(typeof(ActivityRequest))]

@@ -223,6 +223,7 @@ internal sealed class ClassicJoinHandler(GroupTable table, ClassicTimers timers,
             group.MemberJoinedDuringInitialDelay = true;
         group.Add(member, join.Reply);
         table.History?.Record(group.Id, MembershipChange.Joined, member.Identity);
+        table.History?.Runs.RecordJoin(group.Id, member.Id, group.Members.Keys);
         // This fixed timeout replaces the session timeout while the request waits, because the new member cannot send
         // heartbeats yet and a dead connection goes unnoticed.
         timers.StartSessionTimer(group, memberId, Limits.NewMemberJoinTimeoutMs, decision);

@@ -10,7 +10,7 @@ namespace Ottla.Broker.Coordination.Classic;
 internal sealed class ClassicTimers(GroupTable table)
 {
     public void RenewSession(ClassicGroup group, ClassicMember member, Decision decision) =>
-        table.Deadlines.Set(SessionTimerKey(group, member.Id), decision.MonotonicMs + member.SessionTimeoutMs);
+        table.Deadlines.RenewSession(SessionTimerKey(group, member.Id), decision.MonotonicMs, member.SessionTimeoutMs);
 
     public void CancelSessionTimer(ClassicGroup group, string memberId) =>
         table.Deadlines.Cancel(SessionTimerKey(group, memberId));

@@ -80,7 +80,10 @@ internal sealed class AssignmentUpdater(GroupTable table)
         if (replacedId is not null)
             ReplaceStaticMember(group, replacedId, memberBefore, decision);
         if (group.FindMember(member.Id) is null)
+        {
             table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Identity);
+            table.History?.Runs.RecordJoin(group.Id, member.Id, group.Members.Keys);
+        }
 
         // A new member always needs a metadata record. For a replacement, ReplaceStaticMember has just added one.
         var isNewMember = replacedId is null && group.FindMember(memberBefore.Id) is null;

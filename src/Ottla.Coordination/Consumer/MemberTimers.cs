@@ -45,7 +45,7 @@ internal sealed class MemberTimers(GroupTable table)
         var timeoutMs = member.ClassicInfo?.SessionTimeoutMs
             ?? table.Settings.Overrides(group)?.ConsumerSessionTimeoutMs
             ?? table.Settings.ConsumerSessionTimeoutMs;
-        table.Deadlines.Set(SessionTimerKey(group, member.Id), decision.MonotonicMs + timeoutMs);
+        table.Deadlines.RenewSession(SessionTimerKey(group, member.Id), decision.MonotonicMs, timeoutMs);
     }
 
     /// <summary>

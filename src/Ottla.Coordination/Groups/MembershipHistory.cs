@@ -42,6 +42,8 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
     private long _minuteStartedAt;
     private int _linesInMinute;
 
+    public RunHistory Runs { get; } = new(time);
+
     /// <param name="clientReason">The reason in the client's request (KIP-800), if it has one.</param>
     public void Record(string group, MembershipChange change, GroupMemberIdentity member, string? clientReason = null)
     {
@@ -54,6 +56,8 @@ internal sealed partial class MembershipHistory(TimeProvider time, ILogger logge
             Printable.Of(member.ClientId),
             member.Host.TrimStart('/')
         );
+        if (change is not (MembershipChange.Joined or MembershipChange.Rejoined))
+            Runs.RecordDeparture(group);
         // A group with a very long ID is only logged, which keeps the memory of the history bounded.
         if (group.Length <= Quote.CharsMax)
             Store(group, new MembershipEvent(change, member, reason, time.GetTimestamp()));

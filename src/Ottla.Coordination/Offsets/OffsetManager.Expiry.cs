@@ -52,6 +52,7 @@ internal sealed partial class OffsetManager
             return !hasRemaining;
         var offsets = Store.CommittedOffsetsOf(group.Id);
         var unsubscribedSinceMs = group.TrackUnsubscribedTopics(offsets.Select(entry => entry.Key.Topic).Distinct());
+        var hasExpired = false;
         foreach (var ((topic, partition), committed) in offsets)
         {
             var isExpired =
@@ -69,7 +70,11 @@ internal sealed partial class OffsetManager
             decision.Append(Tombstone(group.Id, topic, partition));
             if (isExpired)
                 table.Metrics.RecordExpiration();
+            hasExpired |= isExpired;
         }
+
+        if (hasExpired && group.IsEmpty)
+            table.History?.Runs.RecordOffsetExpiry(group.Id);
         return !hasRemaining;
     }
 

@@ -101,16 +101,32 @@ internal sealed class Deadlines
     public int QueueLength => _queue.Count;
 
     /// <summary>Sets a deadline, or moves it if it is already set.</summary>
-    public void Set(DeadlineKey key, long dueMs)
+    public void Set(DeadlineKey key, long dueMs) => Set(key, dueMs, sessionTimeoutMs: 0);
+
+    /// <summary>Sets the end of a member's session after a heartbeat.</summary>
+    public void RenewSession(DeadlineKey key, long nowMs, long timeoutMs) => Set(key, nowMs + timeoutMs, timeoutMs);
+
+    /// <summary>Lists the sessions that were last renewed before the given time.</summary>
+    public IEnumerable<(DeadlineKey Key, long RenewedMs, long TimeoutMs)> SessionsRenewedBefore(long timeMs)
+    {
+        foreach (var (key, entry) in _entries)
+        {
+            var renewedMs = entry.DueMs - entry.SessionTimeoutMs;
+            if (entry.SessionTimeoutMs > 0 && renewedMs < timeMs)
+                yield return (key, renewedMs, entry.SessionTimeoutMs);
+        }
+    }
+
+    private void Set(DeadlineKey key, long dueMs, long sessionTimeoutMs)
     {
         ref var entry = ref CollectionsMarshal.GetValueRefOrAddDefault(_entries, key, out var isSet);
         // The existing queue entry comes up early enough, and is requeued then.
         if (isSet && entry.QueuedMs <= dueMs)
         {
-            entry = entry with { DueMs = dueMs };
+            entry = entry with { DueMs = dueMs, SessionTimeoutMs = sessionTimeoutMs };
             return;
         }
-        entry = new Entry(DueMs: dueMs, QueuedMs: dueMs);
+        entry = new Entry(DueMs: dueMs, QueuedMs: dueMs, sessionTimeoutMs);
         _queue.Enqueue(key, dueMs);
         CompactIfNeeded();
     }
@@ -161,5 +177,6 @@ internal sealed class Deadlines
     /// <summary>
     /// A deadline's actual time, and the time of its queue entry, which is earlier if it was postponed.
     /// </summary>
-    private readonly record struct Entry(long DueMs, long QueuedMs);
+    /// <param name="SessionTimeoutMs">0 unless the deadline ends a session.</param>
+    private readonly record struct Entry(long DueMs, long QueuedMs, long SessionTimeoutMs);
 }

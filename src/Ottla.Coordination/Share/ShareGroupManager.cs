@@ -68,7 +68,11 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         }
 
         var member = UpdateAndReconcile(group, existing, updated, settings, decision);
-        table.Deadlines.Set(SessionTimerKey(group.Id, member.Id), decision.MonotonicMs + settings.SessionTimeoutMs);
+        table.Deadlines.RenewSession(
+            SessionTimerKey(group.Id, member.Id),
+            decision.MonotonicMs,
+            settings.SessionTimeoutMs
+        );
         return BuildResponse(request, existing, member, settings);
     }
 
@@ -164,7 +168,7 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
     {
         var timeoutMs = table.Settings.ShareSettingsOf(group.Id).SessionTimeoutMs;
         foreach (var member in group.Members.Keys)
-            table.Deadlines.Set(SessionTimerKey(group.Id, member), decision.MonotonicMs + timeoutMs);
+            table.Deadlines.RenewSession(SessionTimerKey(group.Id, member), decision.MonotonicMs, timeoutMs);
         partitionLifecycle.Resume(group.Id, decision);
     }
 
@@ -215,7 +219,10 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
     )
     {
         if (existing is null)
+        {
             table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Identity);
+            table.History?.Runs.RecordJoin(group.Id, member.Id, group.Members.Keys);
+        }
         if (existing is null || !member.HasSameMetadataAs(existing))
             decision.Append(ShareRecords.MemberMetadata(group.Id, member));
         var hasNewSubscription =

@@ -69,9 +69,10 @@ internal sealed partial class StreamsGroupManager
         var (targetEpoch, target) = UpdateTarget(heartbeat, groupEpoch, decision);
         var reconciled = Reconcile(heartbeat, targetEpoch, target, decision);
 
-        table.Deadlines.Set(
+        table.Deadlines.RenewSession(
             SessionTimerKey(group.Id, reconciled.Id),
-            decision.MonotonicMs + heartbeat.Settings.SessionTimeoutMs
+            decision.MonotonicMs,
+            heartbeat.Settings.SessionTimeoutMs
         );
         ApplyInMemoryStateAfterAppend(heartbeat.Request, decision);
         AddStatuses(heartbeat, version);
@@ -122,7 +123,10 @@ internal sealed partial class StreamsGroupManager
         if (isReplacement)
             AppendMemberTombstones(group, heartbeat.StoredMemberId, decision);
         if (existing is null)
+        {
             table.History?.RecordWhenAppended(decision, group.Id, MembershipChange.Joined, member.Identity);
+            table.History?.Runs.RecordJoin(group.Id, member.Id, group.Members.Keys);
+        }
         if (existing is null || !member.HasSameMetadataAs(existing))
             decision.Append(StreamsRecords.MemberMetadata(group.Id, member));
         if (isReplacement)

@@ -102,7 +102,7 @@ internal sealed partial class StreamsGroupManager(GroupTable table)
         var timeoutMs = table.Settings.StreamsSettingsOf(group.Id).SessionTimeoutMs;
         foreach (var member in group.Members.Values)
         {
-            table.Deadlines.Set(SessionTimerKey(group.Id, member.Id), decision.MonotonicMs + timeoutMs);
+            table.Deadlines.RenewSession(SessionTimerKey(group.Id, member.Id), decision.MonotonicMs, timeoutMs);
             if (member.State == StreamsMemberState.UnrevokedTasks)
                 table.Deadlines.Set(
                     RevocationTimerKey(group.Id, member.Id),

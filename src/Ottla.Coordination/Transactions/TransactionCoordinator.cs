@@ -67,6 +67,8 @@ internal sealed class TransactionCoordinator(
     private volatile bool _isStopped;
     private int _pendingCompletionRetries;
 
+    public TimeoutHistory Timeouts { get; } = new();
+
     /// <summary>Limits the memory that transactional IDs may take on this node. Null means no limit.</summary>
     public StateLimits? StateLimits { get; init; }
 
@@ -102,7 +104,7 @@ internal sealed class TransactionCoordinator(
             epoch,
             loop,
             log,
-            () => new TransactionShard(partition, epoch, settings, markers, StateLimits),
+            () => new TransactionShard(partition, epoch, settings, markers, StateLimits) { Timeouts = Timeouts },
             _options,
             time,
             logger,

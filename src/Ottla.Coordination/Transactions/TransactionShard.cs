@@ -46,6 +46,8 @@ internal sealed class TransactionShard : IShard
 
     public TransactionListing Listing { get; }
 
+    public TimeoutHistory? Timeouts { get; init; }
+
     public Deadlines Deadlines { get; } = new();
 
     /// <summary>The transactional IDs. Every <c>key</c> parameter in this class is one of them.</summary>
@@ -93,7 +95,11 @@ internal sealed class TransactionShard : IShard
     public void Sweep(DeadlineKind kind, string key, Decision decision)
     {
         if (kind == DeadlineKind.TransactionTimeouts)
+        {
+            if (_table.Find(key) is { } ongoing && ongoing.IsTimedOut(decision.NowMs))
+                Timeouts?.Record(ongoing, decision.MonotonicMs);
             EndTransaction.AbortIfTimedOut(key, decision);
+        }
         else if (_table.Find(key) is { } transaction && IsIdExpired(transaction, decision.NowMs))
             decision.Append(new CoordinatorRecord(key, null));
     }

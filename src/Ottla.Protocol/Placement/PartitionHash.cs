@@ -36,4 +36,15 @@ public static class PartitionHash
         hash = (hash ^ (hash >> 13)) * Multiplier;
         return hash ^ (hash >> 15);
     }
+
+    /// <summary>
+    /// The absolute value of Java's hash of a group ID or transactional ID, which selects its coordinator.
+    /// </summary>
+    internal static int OfCoordinatorKey(string key)
+    {
+        var hash = 0;
+        foreach (var character in key)
+            hash = unchecked((31 * hash) + character);
+        return hash == int.MinValue ? 0 : Math.Abs(hash);
+    }
 }

@@ -35,6 +35,39 @@ public sealed class IncidentTableTests
     }
 
     [Fact]
+    public void Many_clients_that_fail_steadily_do_not_hide_a_rarer_fault_of_another_sort()
+    {
+        var table = new IncidentTable(_time);
+        var unknown = TooLarge with { Error = ErrorCode.UnknownTopicOrPartition };
+        for (var second = 1; second <= 50; second++)
+        {
+            for (var client = 0; client < 1_000; client++)
+                table.Record(new IncidentSource($"User:{client}", "10.0.0.1", "flood"), unknown, detail: null);
+            if (second % 15 == 0)
+                table.Record(new IncidentSource("User:alice", "10.0.0.1", "shop"), TooLarge, detail: null);
+            _time.Advance(1_000);
+        }
+
+        Assert.Equal(3, Assert.Single(table.Snapshot(), incident => incident.Cause == TooLarge).Count);
+    }
+
+    [Fact]
+    public void A_daily_failure_is_kept_until_its_next_attempt_is_overdue()
+    {
+        const int dayMs = 86_400_000;
+        var table = new IncidentTable(_time);
+        for (var day = 0; day < 3; day++)
+        {
+            table.Record(new IncidentSource("User:alice", "10.0.0.1", "shop"), TooLarge, detail: null);
+            _time.Advance(dayMs);
+        }
+
+        Assert.Equal(3, Assert.Single(table.Snapshot()).RegularSeries);
+        _time.Advance(dayMs);
+        Assert.Empty(table.Snapshot());
+    }
+
+    [Fact]
     public void Numbered_instances_count_as_one_client_until_the_entry_expires()
     {
         var table = new IncidentTable(_time);

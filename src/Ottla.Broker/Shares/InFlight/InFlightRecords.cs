@@ -38,6 +38,8 @@ internal sealed partial class InFlightRecords
         _ranges.AdvanceStart();
     }
 
+    public DeliveryOutcomes Outcomes { get; private set; }
+
     public long StartOffset => _ranges.StartOffset;
 
     /// <summary>Whether something has changed since the last <see cref="TakeChanges"/>.</summary>
@@ -243,6 +245,7 @@ internal sealed partial class InFlightRecords
         Invariant.That(acquiredRange.State == DeliveryState.Acquired);
         if (acquiredRange.DeliveryCount >= settings.DeliveryCountLimit)
         {
+            Outcomes = Outcomes.AfterExhaustion(acquiredRange.Size, nowMs);
             ArchiveOrDeadLetter(acquiredRange, isRejected: false, settings);
             return;
         }
@@ -269,15 +272,18 @@ internal sealed partial class InFlightRecords
         switch (type)
         {
             case AcknowledgeType.Renew:
+                Outcomes = Outcomes.AfterRenewal(nowMs);
                 Put(acquiredRange with { DueMs = nowMs + settings.RecordLockDurationMs });
                 break;
             case AcknowledgeType.Release:
                 Release(acquiredRange, settings, nowMs);
                 break;
             case AcknowledgeType.Reject:
+                Outcomes = Outcomes.AfterRejection(acquiredRange.Size, nowMs);
                 ArchiveOrDeadLetter(acquiredRange, isRejected: true, settings);
                 break;
             case AcknowledgeType.Accept:
+                Outcomes = Outcomes.AfterAcceptance(nowMs);
                 PutAndMarkChanged(acquiredRange.WithState(DeliveryState.Acknowledged));
                 break;
             default:

@@ -102,6 +102,15 @@ internal sealed class SharePartition(
         }
     }
 
+    public DeliveryOutcomes Outcomes
+    {
+        get
+        {
+            lock (_gate)
+                return _records?.Outcomes ?? default;
+        }
+    }
+
     /// <summary>Whether a failed write waits for its retry. The caller must hold the lock.</summary>
     private bool IsBackingOff => _writeRetryAtMs != 0;
 

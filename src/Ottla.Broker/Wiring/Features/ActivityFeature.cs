@@ -13,7 +13,13 @@ internal sealed class ActivityFeature : BrokerFeature
 {
     private readonly TrafficHistory? _traffic;
 
-    public ActivityFeature(NodeParts node, ReplicationFeature replication, GroupFeature groups)
+    public ActivityFeature(
+        NodeParts node,
+        ReplicationFeature replication,
+        GroupFeature groups,
+        TransactionFeature transactions,
+        ShareFeature shares
+    )
     {
         var time = node.Host.Time;
         _traffic = node.Host.IsMeasured ? new TrafficHistory(replication.Partitions.GetTotalTraffic, time) : null;
@@ -23,6 +29,8 @@ internal sealed class ActivityFeature : BrokerFeature
         Service = new ActivityService(
             Clients,
             groups.Coordinator,
+            transactions.Coordinator.Timeouts,
+            shares.Partitions,
             replication.Logs.Cleaner,
             _traffic,
             node.ClusterMember.ReachabilityWait,

@@ -115,6 +115,8 @@ internal sealed class ShareFeature : BrokerFeature
         replication.ServingChanged += _leadership.Reload;
     }
 
+    public SharePartitions Partitions => _sharePartitions;
+
     public override IEnumerable<Endpoint> Endpoints()
     {
         var (groups, protocols, metadata) = (_groups.Coordinator, _groups.Protocols, _node.PublishedMetadata);
