@@ -42,12 +42,14 @@ public sealed class CliContext : IDisposable
         Out = new ScreenWriter(Output, 4096, () => Colours.AreWanted(IsTerminal, Variables))
         {
             AutoFlush = false,
+            IsTerminal = () => IsTerminal,
             NewLine = "\n",
         };
         _errorStream = Stream.Synchronized(error);
         Error = new ScreenWriter(_errorStream, 1024, () => Colours.AreWanted(IsErrorTerminal, Variables))
         {
             AutoFlush = true,
+            IsTerminal = () => IsErrorTerminal,
             NewLine = "\n",
         };
     }
@@ -165,9 +167,14 @@ public sealed class CliContext : IDisposable
         Error.Dispose();
     }
 
-    /// <summary>Colors the text if standard output is a terminal that shows colors.</summary>
-    internal string Colorize(string color, string text) =>
-        Colours.AreWanted(IsTerminal, Variables) ? $"{color}{text}{Colours.Reset}" : text;
+    /// <summary>Keeps a name on one line of a terminal. Other output gets the name as it is.</summary>
+    internal string EscapeName(string name) => IsTerminal ? UnsafeText.Escape(name) : name;
+
+    internal void ClearScreen() => ((ScreenWriter)Out).WriteUnescaped("\e[H\e[J");
+
+    /// <summary>Replaces the current line of standard error, which must be a terminal.</summary>
+    internal void ReplaceStatusLine(string line) =>
+        ((ScreenWriter)Error).WriteUnescaped("\r\e[K" + UnsafeText.Escape(line));
 
     /// <summary>
     /// Prints an error to standard output, as Kafka's group tools do, and sets <see cref="HasFailure"/>.
@@ -185,6 +192,8 @@ public sealed class CliContext : IDisposable
         {
             if (Disposed.IsCancellationRequested)
                 return;
+            if (IsErrorTerminal)
+                line = string.Join('\n', line.Split('\n').Select(UnsafeText.Escape));
             // Not through Error, whose buffer belongs to the tool's own thread.
             _errorStream.Write(Encoding.UTF8.GetBytes(line + "\n"));
             _errorStream.Flush();

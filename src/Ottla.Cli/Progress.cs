@@ -10,8 +10,6 @@ namespace Ottla.Cli;
 /// <param name="unit">What is counted.</param>
 internal sealed class Progress(string work, string unit, long total, CliContext context) : IDisposable
 {
-    public const string ClearLine = "\r\e[K";
-
     private static readonly TimeSpan _updateInterval = TimeSpan.FromSeconds(1);
 
     private long _lastUpdateTimestamp = context.Time.GetTimestamp();
@@ -23,8 +21,8 @@ internal sealed class Progress(string work, string unit, long total, CliContext 
             return;
         _lastUpdateTimestamp = context.Time.GetTimestamp();
         _isShown = true;
-        context.Error.Write(
-            string.Create(CultureInfo.InvariantCulture, $"{ClearLine}ottla: {work}: {done:N0} of {total:N0} {unit}")
+        context.ReplaceStatusLine(
+            string.Create(CultureInfo.InvariantCulture, $"ottla: {work}: {done:N0} of {total:N0} {unit}")
         );
     }
 
@@ -32,6 +30,6 @@ internal sealed class Progress(string work, string unit, long total, CliContext 
     public void Dispose()
     {
         if (_isShown)
-            context.Error.Write(ClearLine);
+            context.ReplaceStatusLine("");
     }
 }

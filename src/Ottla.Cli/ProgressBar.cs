@@ -36,12 +36,12 @@ internal sealed class ProgressBar(CliContext context) : IDisposable
         // A line that wraps cannot be replaced.
         if (context.TerminalColumns is { } columns && line.Length >= columns)
             line = line[^(columns - 1)..];
-        context.Error.Write(Progress.ClearLine + line);
+        context.ReplaceStatusLine(line);
     }
 
     public void Dispose()
     {
         if (_elapsedAtLastUpdate > TimeSpan.Zero)
-            context.Error.Write(Progress.ClearLine);
+            context.ReplaceStatusLine("");
     }
 }

@@ -8,8 +8,16 @@ using Ottla.Runtime;
 
 namespace Ottla.Diagnosis;
 
-/// <param name="Findings">Failures first, then warnings, then what is in order.</param>
-internal sealed record DiagnosisResult(IReadOnlyList<Finding> Findings, ClusterSnapshot Snapshot);
+/// <param name="Findings">The most harmful first.</param>
+internal sealed record DiagnosisResult(IReadOnlyList<Finding> Findings, ClusterSnapshot Snapshot)
+{
+    /// <summary>Whether every check has run on every topic, and no suspicion still awaits a second sample.</summary>
+    public bool IsComplete { get; } =
+        Snapshot is { SeesAllTopics: true, SkippedChecks.IsEmpty: true }
+        && (
+            Snapshot.EarlierOffsets is not null || !Snapshot.Options.IsRepeated || !AllRules.NeedSecondSample(Snapshot)
+        );
+}
 
 /// <summary>
 /// Examines a cluster for `ottla doctor` and the console: it gathers a snapshot and applies the rules to it.
@@ -40,6 +48,7 @@ internal sealed class ClusterDiagnosis(ClientOptions connection, NetworkPlatform
             cluster.EarlierOffsets = ExchangeSample(cluster.Offsets, nowMs);
         else if (AllRules.NeedSecondSample(cluster))
             await _gatherer.SampleAgain(cluster, deadlineStartMs, cancellation);
+        await _gatherer.ReadWaitingTimeTrends(cluster, deadlineStartMs, cancellation);
         return new DiagnosisResult(AllRules.Apply(cluster), cluster);
     }
 

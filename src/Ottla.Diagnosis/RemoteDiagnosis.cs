@@ -21,7 +21,7 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
     {
         using var examinationCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var examination = Examine(examinationCancellation.Token);
-        var outage = await new QuorumCheck(_platform, cancellation).FindOutage(connection.BootstrapServers);
+        var outage = await FindOutage(cancellation);
         if (outage is null)
             return await examination;
 
@@ -29,6 +29,24 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
         await examinationCancellation.CancelAsync();
         await ((Task)examination).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return [QuorumRules.OutageFinding(outage)];
+    }
+
+    private async Task<QuorumOutage?> FindOutage(CancellationToken cancellation)
+    {
+        using var timeout = new CancellationTokenSource(
+            TimeSpan.FromMilliseconds(options.TimeoutMs ?? Timeout.Infinite),
+            _platform.Time
+        );
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
+        try
+        {
+            return await new QuorumCheck(_platform, linked.Token).FindOutage(connection.BootstrapServers);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            // The examination reports whatever has not responded.
+            return null;
+        }
     }
 
     private static async Task<NodeAddress?> FirstResponding(List<Task<AddressProbe>> probes)
@@ -46,7 +64,9 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
     {
         var startedMs = _platform.Time.MonotonicMs();
         var probes = connection
-            .BootstrapServers.Select(address => AddressProber.Probe(address, expected: null, _platform, cancellation))
+            .BootstrapServers.Select(address =>
+                AddressProber.Probe(address, expected: null, _platform, options.ProbeTimeoutMs, cancellation)
+            )
             .ToList();
         IReadOnlyList<Finding> clusterFindings = [];
         if (await FirstResponding(probes) is { } responding)
@@ -58,7 +78,7 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
             clientCertificate?.NotAfter.ToUniversalTime(),
             _platform.Time.GetUtcNow()
         );
-        return [.. bootstrapFindings.Concat(clusterFindings).OrderByDescending(finding => finding.Severity)];
+        return [.. FindingList.OrderByHarm(bootstrapFindings.Concat(clusterFindings))];
     }
 
     private async Task<IReadOnlyList<Finding>> ExamineCluster(

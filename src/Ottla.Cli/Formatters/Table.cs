@@ -50,7 +50,7 @@ internal sealed class Table(string separator, params (string Name, int MinWidth)
         foreach (var name in names)
         {
             if (context.Format == OutputFormat.Kafka)
-                context.Out.WriteLine(name);
+                context.Out.WriteLine(context.EscapeName(name));
             else
                 table.Add(name);
         }
@@ -70,8 +70,9 @@ internal sealed class Table(string separator, params (string Name, int MinWidth)
             return;
         }
 
+        var rows = _rows.ConvertAll(row => Array.ConvertAll(row, context.EscapeName));
         var contentWidths = columns
-            .Select((column, i) => _rows.Select(row => row[i].Length).Append(column.Name.Length).Max())
+            .Select((column, i) => rows.Select(row => row[i].Length).Append(column.Name.Length).Max())
             .ToArray();
         var separatorsWidth = separator.Length * (columns.Length - 1);
         var widths = ColumnWidths.Compute(
@@ -81,8 +82,8 @@ internal sealed class Table(string separator, params (string Name, int MinWidth)
             context.TerminalColumns
         );
         var headings = FormatRow([.. columns.Select(column => column.Name)], widths);
-        context.Out.WriteLine(context.Colorize(Colours.Heading, headings));
-        foreach (var row in _rows)
+        context.Out.WriteHeading(headings);
+        foreach (var row in rows)
             context.Out.WriteLine(FormatRow(row, widths));
     }
 

@@ -16,7 +16,23 @@ public static class Colours
         && variables.GetValueOrDefault("NO_COLOR") is not { Length: > 0 }
         && variables.GetValueOrDefault("TERM") != "dumb";
 
-    /// <summary>Writes a heading of a help page, in bold on a color terminal.</summary>
-    internal static void WriteHeading(this TextWriter output, string text) =>
-        output.WriteLine(output is ScreenWriter { UsesColors: true } ? $"{Heading}{text}{Reset}" : text);
+    /// <summary>Writes a heading, in bold on a color terminal.</summary>
+    internal static void WriteHeading(this TextWriter output, string text)
+    {
+        output.WriteColored(Heading, text);
+        output.WriteLine();
+    }
+
+    internal static void WriteColored(this TextWriter output, string color, string text)
+    {
+        if (output is not ScreenWriter { UsesColors: true } screen)
+        {
+            output.Write(text);
+            return;
+        }
+
+        screen.WriteUnescaped(color);
+        screen.Write(text);
+        screen.WriteUnescaped(Reset);
+    }
 }

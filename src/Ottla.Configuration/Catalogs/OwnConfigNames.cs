@@ -9,6 +9,7 @@ internal static class OwnConfigNames
     public const string BalancerThrottle = "ottla.balancer.throttle.bytes.per.second";
     public const string HealthEnable = "ottla.health.enable";
     public const string CompressedBatchValidation = "ottla.compressed.batch.validation";
+    public const string DoctorSilence = "ottla.doctor.silence";
     public const string PolicyPrefix = "ottla.topic.policy.";
     public const string PolicyPattern = PolicyPrefix + "name.pattern";
     public const string PolicyExempt = PolicyPrefix + "exempt.pattern";
@@ -22,7 +23,8 @@ internal static class OwnConfigNames
 
     /// <summary>Whether a cluster-wide dynamic config overrides the properties file.</summary>
     public static bool IsDynamic(string name) =>
-        name is BalancerEnable or BalancerDelay or BalancerThrottle or HealthEnable || IsTopicRule(name);
+        name is BalancerEnable or BalancerDelay or BalancerThrottle or HealthEnable or DoctorSilence
+        || IsTopicRule(name);
 
     public static bool IsTopicRule(string name) => TopicRuleNames.Contains(name);
 }

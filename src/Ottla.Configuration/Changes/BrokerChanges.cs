@@ -250,6 +250,9 @@ public static class BrokerChanges
         if (change.Name == HealthSettings.EnableName && !HealthSettings.IsValid(change.Value))
             return HealthSettings.AllowedValues;
 
+        if (change.Name == DoctorSettings.SilenceName && DoctorSettings.ParseSilences(change.Value) is null)
+            return DoctorSettings.AllowedSilences;
+
         return BalancerSettings.AllowedValuesIfInvalid(change.Name, change.Value)
             ?? TopicRules.AllowedValuesIfInvalid(change.Name, change.Value);
     }

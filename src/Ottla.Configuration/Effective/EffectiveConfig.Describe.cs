@@ -183,7 +183,8 @@ public sealed partial class EffectiveConfig
     /// name pattern for new topics.
     /// </summary>
     private static bool IsDescribableOttlaConfig(string name) =>
-        name is OwnConfigNames.HttpListener or RegistryListener || OwnConfigNames.IsTopicRule(name);
+        name is OwnConfigNames.HttpListener or RegistryListener or OwnConfigNames.DoctorSilence
+        || OwnConfigNames.IsTopicRule(name);
 
     private static List<ConfigEntry> DescribeRequested(
         IEnumerable<string> present,

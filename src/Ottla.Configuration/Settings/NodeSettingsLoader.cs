@@ -40,6 +40,7 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
         var scrub = ScrubSettings.Load(config.Static, diagnostics);
         var metrics = MetricsSettings.Load(config.Static, diagnostics);
         ValidateHealthAndCacheConfigs();
+        DoctorSettings.Validate(config.Static, diagnostics);
         TopicRules.Validate(config.Static, diagnostics);
         var balancer = BalancerSettings.Load(config.Static, diagnostics);
         var console = ConsoleSettings.Load(config.Static, diagnostics);

@@ -150,6 +150,18 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             null,
             "The highest retention.ms that a topic may be given, unless it is only compacted."
         ),
+        new(
+            DoctorSettings.IntervalName,
+            "0",
+            "How often a node with the console runs the checks of ottla doctor, and exports their findings as metrics. "
+                + "0 turns that off."
+        ),
+        new(
+            DoctorSettings.SilenceName,
+            null,
+            "Warnings of ottla doctor to silence, as comma-separated RULE:SUBJECT. A subject may end with *. "
+                + "Set it on all brokers, or at run time as a cluster-wide default."
+        ),
         new(AuthenticationTimeoutName, "30000", "Time that a connection has for its TLS handshake and its SASL login."),
         new(
             AuditSettings.EnableName,

@@ -6,6 +6,10 @@ namespace Ottla.Diagnosis.Findings;
 /// <param name="ConfigFile">The user's --command-config, if any.</param>
 internal sealed record Commands(string BootstrapServers, string? ConfigFile = null)
 {
+    /// <summary>Puts each different command on its own line. Returns null if there is none.</summary>
+    public static string? Join(IEnumerable<string?> commands) =>
+        string.Join('\n', commands.OfType<string>().Distinct()) is { Length: > 0 } lines ? lines : null;
+
     public string Of(string verb, params string[] arguments)
     {
         string[] config = ConfigFile is null ? [] : ["--command-config", ConfigFile];

@@ -11,6 +11,22 @@ internal enum Severity
     Failure,
 }
 
+/// <summary>What a finding costs. Findings are listed from the greatest harm to the least.</summary>
+internal enum Harm
+{
+    None,
+
+    /// <summary>Nothing fails, and the behavior may be intended.</summary>
+    Advice,
+    Risk,
+
+    /// <summary>An application makes no progress, or too little.</summary>
+    Stall,
+
+    /// <summary>Records are being lost or refused.</summary>
+    Loss,
+}
+
 internal enum SubjectKind
 {
     Broker,
@@ -46,6 +62,19 @@ internal sealed record Finding(Severity Severity, string Rule, string Summary)
     /// <summary>The main subject comes first. A finding about the whole cluster has none.</summary>
     public IReadOnlyList<Subject> Subjects { get; init; } = [];
 
+    public Harm Harm { get; init; } = RuleCatalog.UsualHarmOf(Severity, Rule);
+
+    /// <summary>
+    /// Findings of one rule with equal keys have one cause, and are merged. Null keeps a finding apart.
+    /// </summary>
+    public string? CauseKey { get; init; }
+
+    /// <summary>The findings that were merged into this one, which has their subjects and commands.</summary>
+    public IReadOnlyList<Finding> Merged { get; init; } = [];
+
+    /// <summary>The subjects of the same kind as the first one.</summary>
+    public IEnumerable<Subject> MainSubjects => Subjects.Where(subject => subject.Kind == Subjects[0].Kind);
+
     /// <summary>What applications notice.</summary>
     public string? Effect { get; init; }
 
@@ -54,7 +83,7 @@ internal sealed record Finding(Severity Severity, string Rule, string Summary)
 
     public string? Remedy { get; init; }
 
-    /// <summary>The shell command to which the remedy refers.</summary>
+    /// <summary>The shell commands to which the remedy refers, one on each line.</summary>
     public string? Command { get; init; }
 
     /// <summary>Further lines, such as the list of what was not checked.</summary>
@@ -66,6 +95,27 @@ internal sealed record Finding(Severity Severity, string Rule, string Summary)
     public IReadOnlyList<ErrorCode> Explains { get; init; } = [];
 
     public static Finding Ok(string rule, string summary) => new(Severity.Ok, rule, summary);
+
+    /// <summary>The details, followed by everything in which the merged findings differ from this one.</summary>
+    public IEnumerable<string> AllDetails =>
+        Details.Concat(
+            Merged.Select(other =>
+                Phrases.Join(
+                    $"Likewise, {other.Summary}.",
+                    other.Effect == Effect ? null : other.Effect,
+                    other.Cause == Cause ? null : other.Cause
+                )!
+            )
+        );
+
+    /// <summary>Returns the details, followed by a line for each of the first merged findings.</summary>
+    public IEnumerable<string> BriefDetails(int mergedMax)
+    {
+        var lines = Details.Concat(Merged.Take(mergedMax).Select(other => $"Likewise, {other.Summary}."));
+        return Merged.Count <= mergedMax
+            ? lines
+            : lines.Append($"The same applies to {Merged.Count - mergedMax:N0} more.");
+    }
 
     public bool Concerns(Subject subject) => Subjects.Any(own => own.Kind == subject.Kind && own.Name == subject.Name);
 

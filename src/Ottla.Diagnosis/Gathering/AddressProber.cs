@@ -11,9 +11,6 @@ namespace Ottla.Diagnosis.Gathering;
 /// <summary>Tries an address as a client would: DNS, TCP, TLS, ApiVersions and the SASL login.</summary>
 internal static class AddressProber
 {
-    /// <summary>Leaves time to examine the other brokers after one has not responded.</summary>
-    private const int TimeoutMs = 4_000;
-
     private static readonly Api<SaslHandshakeRequest, SaslHandshakeResponse> _handshake = new();
 
     /// <param name="expected">
@@ -23,14 +20,15 @@ internal static class AddressProber
         NodeAddress address,
         (string ClusterId, int Broker)? expected,
         NetworkPlatform platform,
+        int timeoutMs,
         CancellationToken cancellation
     )
     {
         var options = new LinkOptions
         {
             ClientId = ActivityRequest.ClientId,
-            ConnectTimeoutMs = TimeoutMs,
-            RequestTimeoutMs = TimeoutMs,
+            ConnectTimeoutMs = timeoutMs,
+            RequestTimeoutMs = timeoutMs,
             ClusterId = expected?.ClusterId,
             NodeId = expected?.Broker ?? -1,
         };

@@ -1,22 +1,16 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 using Ottla.Client;
 using Ottla.Client.Admin;
-using Ottla.Client.Clusters;
-using Ottla.Client.Connections;
 using Ottla.Configuration.Catalogs;
-using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Network.Pages;
-using Ottla.Protocol.Primitives;
 
 namespace Ottla.Diagnosis.Gathering;
 
 /// <summary>
-/// Reads what only one broker can report for a diagnosis (`ottla doctor`): its configs and alerts, its disks, and its
-/// activity report, which lists its clients' recent errors and its groups' history. The results are stored in the
-/// broker's snapshot.
+/// Reads what only one broker can report for a diagnosis (`ottla doctor`): its configs, alerts and disks. The results
+/// are stored in the broker's snapshot.
 /// </summary>
 /// <remarks>
 /// A failed read does not throw. The scope records it as a skipped check, using the description and the ACL that the
@@ -24,14 +18,10 @@ namespace Ottla.Diagnosis.Gathering;
 /// </remarks>
 internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
 {
-    private const string ActivityCheckName = "clients' errors and the history of groups";
     private const string SlowSamplePrefix = "ottla_log_directory_slow{logDirectory=\"";
 
     /// <summary>Every Ottla broker reports this config, so its absence identifies Apache Kafka.</summary>
-    private const string OttlaOnlyConfigName = Configuration.Effective.InternalTopicTarget.ConfigName;
-
-    /// <summary>The most groups whose commit history one activity request asks for.</summary>
-    private const int LaggingGroupsMax = 5_000;
+    public const string OttlaOnlyConfigName = Configuration.Effective.InternalTopicTarget.ConfigName;
 
     private static readonly TimeSpan _metricsTimeout = TimeSpan.FromSeconds(3);
 
@@ -51,6 +41,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         UnappliedConfig.StatusName,
         OwnConfig.HttpListenerName,
         OttlaOnlyConfigName,
+        DoctorSettings.SilenceName,
         .. TopicRules.Names,
         "auto.create.topics.enable",
         "auto.leader.rebalance.enable",
@@ -64,6 +55,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         "log.retention.check.interval.ms",
         "min.insync.replicas",
         "offset.metadata.max.bytes",
+        "offsets.retention.minutes",
         "offsets.topic.replication.factor",
         "transaction.max.timeout.ms",
         "transaction.state.log.replication.factor",
@@ -81,6 +73,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
                 broker.Node.Address,
                 expectedIdentity,
                 scope.Platform,
+                scope.Cluster.Options.ProbeTimeoutMs,
                 scope.Deadline
             );
             if (!broker.IsReachable)
@@ -114,28 +107,6 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
                 .ToDictionary(replica => replica.Partition, replica => replica.Bytes);
             broker.Directories = directories;
         });
-
-    /// <summary>
-    /// Requests the activity report, which is an Ottla extension of the protocol. The configs, the log directories and
-    /// the offsets must have been read.
-    /// </summary>
-    public async Task ReadActivity()
-    {
-        // Do not send the request if earlier reads show that it would fail. Kafka would log an error for the unknown
-        // request, and Ottla would write a denial to its audit log.
-        var isKafka = !broker.Configs.IsEmpty && broker.Configs.Entry(OttlaOnlyConfigName) is null;
-
-        // When a read is denied, the reason of its skipped check ends with the missing permission.
-        var isDenied = scope.Cluster.SkippedChecks.Any(skipped =>
-            skipped.Reason.EndsWith(RequiredPermission.DescribeCluster, StringComparison.Ordinal)
-        );
-        if (isKafka)
-            scope.SkipCheck(ActivityCheckName, "Apache Kafka's brokers do not record them");
-        else if (isDenied)
-            scope.SkipCheckAsDenied(ActivityCheckName, RequiredPermission.DescribeCluster);
-        else
-            await scope.RunOptionalRead(ActivityCheckName, RequiredPermission.DescribeCluster, RequestActivity);
-    }
 
     /// <summary>
     /// Kafka's protocol does not report slow disks, so this reads the broker's metrics. It is normal that they are
@@ -187,46 +158,5 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
     {
         const string suffix = "\"}";
         return Regex.Unescape(sampleName[SlowSamplePrefix.Length..^suffix.Length]);
-    }
-
-    private async Task RequestActivity()
-    {
-        // The request names this coordinator's lagging groups, so that the report includes their commit history. The
-        // limits on their number and on the length of an ID bound the size of the request.
-        var lagging = scope.Cluster.Groups.Values.Where(group =>
-            group.Coordinator == broker.Id && group.Id.Length <= Quote.CharsMax && HasLag(group)
-        );
-        var request = new ActivityRequest([.. lagging.Select(group => group.Id).Take(LaggingGroupsMax)]);
-        var body = JsonSerializer.SerializeToUtf8Bytes(request, ActivityJson.Default.ActivityRequest);
-        try
-        {
-            // A broker that does not know this request closes the connection, which would fail other requests in
-            // flight. Each ConnectionPurpose has its own connection, so the request uses Coordination to stay apart.
-            var connection = await scope.Admin.Calls.Cluster.ConnectToNode(
-                broker.Id,
-                ConnectionPurpose.Coordination,
-                scope.Deadline
-            );
-            var response = await ActivityRequest.Envelope.Send(connection, body, scope.Deadline);
-            broker.Activity = JsonSerializer.Deserialize(response.Span, ActivityJson.Default.ActivityReport);
-        }
-        catch (BrokerException failed) when (ServiceEnvelope.WasClosed(failed) || failed.Code.IsDenial())
-        {
-            // A denial also means that the request is unknown, because an older Ottla requires ClusterAction for those.
-            scope.SkipCheck(
-                ActivityCheckName,
-                "a broker runs Apache Kafka or an older Ottla, which do not record them"
-            );
-        }
-
-        foreach (var activity in broker.Activity?.Groups ?? [])
-            scope.Cluster.Groups.GetValueOrDefault(activity.Group)?.Activity = activity;
-    }
-
-    private bool HasLag(GroupSnapshot group)
-    {
-        var offsets = scope.Cluster.Offsets;
-        return offsets.Groups.TryGetValue(group.Id, out var sample)
-            && sample.Committed.Any(entry => entry.Value < offsets.RangeOf(entry.Key)?.End);
     }
 }

@@ -35,6 +35,10 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
             var known = (await ListGroups()).Where(listing => scope.Cluster.Offsets.Groups.ContainsKey(listing.Id));
             foreach (var chunk in known.Chunk(GroupsPerRequest))
                 await ReadOffsets(chunk, sample);
+            var shareGroups = scope.Cluster.Groups.Values.Where(group =>
+                group.Coordinator == broker && group.ShareLag.Count > 0
+            );
+            await Task.WhenAll(shareGroups.Select(group => ReadShareLag(group, sample)));
         });
 
     private async Task ReadAll()
@@ -57,7 +61,8 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
         var shareGroups = listings
             .Select(listing => scope.Cluster.Groups[listing.Id])
             .Where(group => group.IsShareGroup && !deniedGroups.Contains(group.Id));
-        await Task.WhenAll(shareGroups.Select(ReadShareLag));
+        await Task.WhenAll(shareGroups.Select(group => ReadShareLag(group, scope.Cluster.Offsets)));
+        await ReadShareGroupMembers([.. shareGroups.Where(group => group.HasMembers).Select(group => group.Id)]);
 
         var denied = listings.Select(listing => listing.Id).Where(deniedGroups.Contains).ToList();
         if (denied.Count > 0)
@@ -77,6 +82,7 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
 
         var consumerGroups = active.FindAll(group => group.HasType("consumer"));
         await ReadConsumerGroupMembers(consumerGroups.ConvertAll(group => group.Id));
+        await ReadStreamsGroupMembers([.. active.Where(group => group.HasType("streams")).Select(group => group.Id)]);
     }
 
     private async Task<List<GroupListing>> ListGroups()
@@ -184,11 +190,48 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
         }
     }
 
-    private async Task ReadShareLag(GroupSnapshot group)
+    private async Task ReadShareGroupMembers(List<string> ids)
+    {
+        if (ids.Count == 0)
+            return;
+
+        var response = await scope.Send(
+            broker,
+            Apis.ShareGroupDescribe,
+            new ShareGroupDescribeRequest { GroupIds = ids }
+        );
+        foreach (var described in response.Groups)
+        {
+            deniedGroups.Record(described.GroupId, described.ErrorCode.IsDenial());
+            scope.Cluster.Groups[described.GroupId].Members = described.Members.ConvertAll(
+                DescribedMembers.OfShareGroup
+            );
+        }
+    }
+
+    private async Task ReadStreamsGroupMembers(List<string> ids)
+    {
+        if (ids.Count == 0)
+            return;
+
+        var response = await scope.Send(
+            broker,
+            Apis.StreamsGroupDescribe,
+            new StreamsGroupDescribeRequest { GroupIds = ids }
+        );
+        foreach (var described in response.Groups)
+        {
+            deniedGroups.Record(described.GroupId, described.ErrorCode.IsDenial());
+            scope.Cluster.Groups[described.GroupId].Members = [.. DescribedMembers.OfStreamsGroup(described)];
+        }
+    }
+
+    private async Task ReadShareLag(GroupSnapshot group, OffsetSample sample)
     {
         try
         {
             var offsets = await scope.Admin.ShareGroups.Offsets(group.Id, scope.Deadline);
+            sample.ShareGroups[group.Id] = offsets;
 
             // An unknown lag is -1, which must not reduce the sum.
             var byTopic = offsets.GroupBy(offset => offset.Key.Topic, offset => Math.Max(0, offset.Value.Lag));

@@ -27,10 +27,25 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
 
     private ClusterSnapshot Cluster => scope.Cluster;
 
-    public Task ReadWaitingRecords() =>
+    public Task ReadWaitingRecords() => LookUp(ChoosePositionsToLookUp());
+
+    public Task ReadWaitingTimeTrends()
+    {
+        var positions = Cluster
+            .Groups.Values.Where(HasBacklog)
+            .SelectMany(group => Workload.Of(Cluster, group, PartitionLag.Of(group, Cluster)))
+            .SelectMany(workload => workload.PositionsToTime)
+            .Where(position => position.Offset < Cluster.Offsets.RangeOf(position.Partition)?.LastStable);
+        return LookUp([.. positions.Distinct().Take(LookupsMax)]);
+    }
+
+    /// <summary>Reads the producers of the open transactions again, which shows whether they still write.</summary>
+    public Task ResampleProducers(OffsetSample sample) =>
+        scope.RunOptionalRead("open transactions", RequiredPermission.ReadTopics, () => FindBlockingProducers(sample));
+
+    private Task LookUp(List<Position> positions) =>
         scope.RunOptionalRead($"{WaitingTimesCheckName} of some groups", RequiredPermission.ReadTopics, async () =>
         {
-            var positions = ChoosePositionsToLookUp();
             var readable = await new TopicPermissions(scope).FilterAuthorized(
                 positions.Select(position => position.Partition.Topic),
                 AclOperation.Read,
@@ -47,7 +62,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     public Task ReadOpenTransactions() =>
         scope.RunOptionalRead("open transactions", RequiredPermission.ReadTopics, async () =>
         {
-            var blockers = await FindBlockingProducers();
+            var blockers = await FindBlockingProducers(Cluster.Offsets);
             var producerIds = blockers.Select(entry => entry.Producer.Id).Distinct().Take(TransactionsMax).ToHashSet();
             var transactions = await DescribeTransactions(producerIds);
             foreach (var (partition, producer) in blockers.Where(entry => producerIds.Contains(entry.Producer.Id)))
@@ -57,6 +72,10 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
                 Cluster.OpenTransactions.Enqueue(new OpenTransaction(partition, producer, transaction));
             }
         });
+
+    private bool HasBacklog(GroupSnapshot group) =>
+        Cluster.Offsets.Groups.TryGetValue(group.Id, out var sample)
+        && sample.Committed.Any(entry => Cluster.EarlierOffsets?.RangeOf(entry.Key)?.End > entry.Value);
 
     private List<Position> ChoosePositionsToLookUp()
     {
@@ -80,7 +99,9 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     }
 
     /// <summary>The producers that hold back a last stable offset, with the longest idle first.</summary>
-    private async Task<List<(TopicPartition Partition, ProducerDescription Producer)>> FindBlockingProducers()
+    private async Task<List<(TopicPartition Partition, ProducerDescription Producer)>> FindBlockingProducers(
+        OffsetSample sample
+    )
     {
         var blocked = Cluster
             .Offsets.Partitions.Where(entry => entry.Value.LastStable < entry.Value.End)
@@ -101,6 +122,13 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
                 scope.Admin.Transactions.Producers(partitions.Key, partitions, scope.Deadline)
             )
         );
+
+        foreach (var producer in responses.SelectMany(producers => producers).Select(entry => entry.Producer))
+        {
+            if (producer.TransactionStart >= 0)
+                sample.ProducerSequences[producer.Id] =
+                    sample.ProducerSequences.GetValueOrDefault(producer.Id) + producer.LastSequence;
+        }
 
         var blockers = responses.SelectMany(producers => producers).Where(HoldsBackLastStableOffset);
         return [.. blockers.OrderBy(entry => entry.Producer.LastTimestampMs)];
@@ -126,6 +154,15 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     /// <summary>Returns the positions at which the group has most likely waited longest.</summary>
     private IEnumerable<Position> LongestWaitingPositionsOf(GroupSnapshot group)
     {
+        if (Cluster.Offsets.ShareGroups.TryGetValue(group.Id, out var shareOffsets))
+        {
+            return shareOffsets
+                .Where(entry => entry.Value.Lag > 0 && Cluster.Offsets.Partitions.ContainsKey(entry.Key))
+                .OrderByDescending(entry => entry.Value.Lag)
+                .Take(LookupsPerGroupMax)
+                .Select(entry => new Position(entry.Key, entry.Value.StartOffset));
+        }
+
         var lags = PartitionLag.Of(group, Cluster).FindAll(lag => lag.Lag > 0);
 
         // Half of a group's lookups go to its largest lags.

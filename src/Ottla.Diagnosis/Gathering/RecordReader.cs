@@ -9,18 +9,20 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Diagnosis.Gathering;
 
+internal delegate void RecordVisitor(Record record);
+
 /// <summary>
 /// Fetches a few batches for a diagnosis (`ottla doctor`), to find the age of the next record that a lagging group
 /// would consume, or the duplicate keys of a compacted log.
 /// </summary>
-/// <remarks>Only offsets, timestamps and counts leave this class, never keys or values.</remarks>
+/// <remarks>Only offsets, timestamps and counts reach the snapshot, never keys or values.</remarks>
 internal sealed class RecordReader(ReadScope scope)
 {
     /// <summary>Enough for about 200 transaction markers. A broker returns a larger first batch whole.</summary>
     private const int LookupBytes = 16 << 10;
 
     private const int SampleBytes = 1 << 20;
-    private const int SampledRecordsMax = 20_000;
+    public const int SampledRecordsMax = 20_000;
     private const long BytesPerRunMax = 64 << 20;
 
     /// <summary>A fetch from remote storage needs time. A local one returns at once.</summary>
@@ -32,7 +34,7 @@ internal sealed class RecordReader(ReadScope scope)
 
     /// <summary>Finds the first record that a read_committed consumer would get from this position.</summary>
     /// <returns>
-    /// The record's offset and its batch's timestamp. Both are null if only markers and aborted records remain below
+    /// The record's offset and timestamp. Both are null if only markers and aborted records remain below
     /// the last stable offset. The result itself is null if the fetch failed or ended too early to tell.
     /// </returns>
     public async Task<WaitingRecord?> FindNext(Position position)
@@ -58,7 +60,7 @@ internal sealed class RecordReader(ReadScope scope)
             if (isVisibleToConsumer)
                 return new WaitingRecord(
                     Math.Max(position.Offset, batch.HidesFirstOffset ? nextOffset : batch.BaseOffset.Value),
-                    batch.MaxTimestamp > 0 ? batch.MaxTimestamp : null
+                    TimestampAt(position.Offset, batches.Current, batch.MaxTimestamp)
                 );
             nextOffset = batch.NextOffset.Value;
         }
@@ -69,27 +71,60 @@ internal sealed class RecordReader(ReadScope scope)
     /// <summary>Counts the first records from a position, and their different keys.</summary>
     public async Task<(int Records, int Keys)> CountKeys(Position position)
     {
-        if (await Fetch(position, SampleBytes) is not { } fetched)
-            return default;
-
         HashSet<int> keyHashes = [];
+        var count = 0;
+        await Visit(position, SampleBytes, record =>
+        {
+            var hash = new HashCode();
+            hash.AddBytes(record.Key.Span);
+            keyHashes.Add(hash.ToHashCode());
+            count++;
+        });
+        return (count, keyHashes.Count);
+    }
+
+    /// <summary>Passes the records of one fetch to the visitor, and returns the offset after them.</summary>
+    public async Task<long> Visit(Position position, int bytesMax, RecordVisitor visit)
+    {
+        if (await Fetch(position, bytesMax) is not { } fetched)
+            return position.Offset;
+
+        var nextOffset = position.Offset;
         var count = 0;
         var batches = new BatchReader(fetched.Records.Memory.Span, checkCrc: true);
         while (count < SampledRecordsMax && batches.Next())
         {
+            nextOffset = batches.Header.NextOffset.Value;
             if (batches.Header.IsControl || BatchRecords.IsUndecodable(batches.Current))
                 continue;
             using var records = BatchRecords.Open(batches.Current);
             foreach (var record in records)
             {
-                var hash = new HashCode();
-                hash.AddBytes(record.Key.Span);
-                keyHashes.Add(hash.ToHashCode());
+                visit(record);
                 count++;
             }
         }
 
-        return (count, keyHashes.Count);
+        return nextOffset;
+    }
+
+    /// <summary>A batch of imported records can span hours, so its own timestamp is only the fallback.</summary>
+    private long? TimestampAt(long offset, ReadOnlySpan<byte> batch, long batchTimestampMs)
+    {
+        var timestampMs = batchTimestampMs;
+        if (!BatchRecords.IsUndecodable(batch))
+        {
+            using var records = BatchRecords.Open(batch);
+            Interlocked.Add(ref _bytesRead, Math.Max(0, records.Encoded.Length - batch.Length));
+            foreach (var record in records)
+            {
+                timestampMs = record.Timestamp;
+                if (record.Offset.Value >= offset)
+                    break;
+            }
+        }
+
+        return timestampMs > 0 ? timestampMs : null;
     }
 
     /// <summary>

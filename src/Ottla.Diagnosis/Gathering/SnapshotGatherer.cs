@@ -23,11 +23,11 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     /// Chosen so that the whole command, including process startup and the evaluation of the snapshot, takes less than
     /// 10 s, or 15 s for a large cluster.
     /// </summary>
-    private const int TimeoutMs = 9_000;
+    private const int DefaultTimeoutMs = 9_000;
     private const int LargeClusterTimeoutMs = 13_000;
     private const int LargeClusterPartitions = 20_000;
 
-    /// <summary>The first round leaves this much time for the second.</summary>
+    /// <summary>The first round leaves this much time for the second, or a quarter of the user's limit.</summary>
     private const int SecondRoundMs = 2_000;
 
     /// <summary>How often repeated runs sample logs and metrics, which cost the brokers more than the rest.</summary>
@@ -47,6 +47,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     );
 
     private readonly RecentDenials _deniedGroups = new(platform.Time);
+    private readonly RecentDenials _brokersWithoutActivity = new(platform.Time);
 
     /// <summary>
     /// The result of the previous run, whose expensive reads the next run can reuse. Null during the first run.
@@ -61,7 +62,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     public async Task<ClusterSnapshot> Gather(long startedMs, CancellationToken cancellation)
     {
         var client = _admin.Calls.Cluster;
-        var timeLeftMs = (int)Math.Max(1, startedMs + TimeoutMs - NowMs);
+        var timeLeftMs = (int)Math.Max(1, startedMs + (options.TimeoutMs ?? DefaultTimeoutMs) - NowMs);
 
         // A null topic list requests the metadata of all topics.
         var metadata = await client.Retry(
@@ -75,7 +76,12 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
             cluster.Brokers[node.Id] = new BrokerSnapshot(node);
 
         var deadlineMs = DeadlineOf(cluster, startedMs);
-        await ReadWithDeadline(deadlineMs - SecondRoundMs, cluster, ReadFirstRound, cancellation);
+        await ReadWithDeadline(
+            deadlineMs - (options.TimeoutMs / 4 ?? SecondRoundMs),
+            cluster,
+            ReadFirstRound,
+            cancellation
+        );
         await ReadWithDeadline(deadlineMs, cluster, ReadSecondRound, cancellation);
         _previous = cluster;
         return cluster;
@@ -92,13 +98,27 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         if (dueMs >= deadlineMs)
         {
             cluster.SkippedChecks.Enqueue(
-                new SkippedCheck(SkippedCheck.GroupProgress, "the cluster did not respond in time")
+                new SkippedCheck(SkippedCheck.GroupProgress, "too little of --timeout was left")
             );
             return;
         }
 
         await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, dueMs - NowMs)), platform.Time, cancellation);
         await ReadWithDeadline(deadlineMs, cluster, ReadOffsetsAgain, cancellation);
+    }
+
+    /// <summary>
+    /// Reads the timestamps that show whether the records of seemingly slow consumers wait ever longer.
+    /// </summary>
+    public async Task ReadWaitingTimeTrends(ClusterSnapshot cluster, long startedMs, CancellationToken cancellation)
+    {
+        if (cluster.EarlierOffsets is not null)
+            await ReadWithDeadline(
+                DeadlineOf(cluster, startedMs),
+                cluster,
+                scope => new LagReader(scope, previous: null).ReadWaitingTimeTrends(),
+                cancellation
+            );
     }
 
     public void Dispose()
@@ -110,7 +130,7 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
     private static long DeadlineOf(ClusterSnapshot cluster, long startedMs)
     {
         var isLarge = cluster.Topics.Sum(topic => topic.Partitions.Count) >= LargeClusterPartitions;
-        return startedMs + (isLarge ? LargeClusterTimeoutMs : TimeoutMs);
+        return startedMs + (cluster.Options.TimeoutMs ?? (isLarge ? LargeClusterTimeoutMs : DefaultTimeoutMs));
     }
 
     private static ILookup<int, TopicPartition> PartitionsByLeader(ClusterSnapshot cluster) =>
@@ -177,8 +197,15 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         // and topic configs are read.
         async Task ReadActivityLagAndTopics()
         {
-            await Task.WhenAll(brokers.Select(broker => new BrokerReader(scope, broker).ReadActivity()));
-            await Task.WhenAll(lag.ReadWaitingRecords(), new TopicReader(scope).Read(reusableSnapshot?.LogSamples));
+            await Task.WhenAll(
+                brokers.Select(broker => new ActivityReader(scope, broker, _brokersWithoutActivity).Read())
+            );
+            await Task.WhenAll(
+                lag.ReadWaitingRecords(),
+                new TopicReader(scope).Read(reusableSnapshot?.LogSamples),
+                new DeniedUserReader(scope).Read()
+            );
+            await Task.WhenAll(new CommitLogReader(scope).Read(), new KeySampler(scope).Read());
         }
 
         async Task ReadSlowDirectories(BrokerSnapshot broker)
@@ -197,7 +224,8 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
         var partitions = PartitionsByLeader(cluster);
         var brokers = cluster.Brokers.Values.Where(broker => broker.IsReachable).Select(broker => broker.Id).ToList();
         await Task.WhenAll([
-            .. brokers.Select(broker => new GroupReader(scope, broker, _deniedGroups).Resample(sample)),
+            new LagReader(scope, previous: null).ResampleProducers(sample),
+            .. brokers.Select(ResampleGroups),
             .. brokers.Select(broker => new OffsetReader(scope, broker).ReadRanges(partitions[broker], sample)),
         ]);
         // An incomplete sample must not replace the first one. The readers have listed what they missed.
@@ -206,5 +234,11 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
 
         cluster.EarlierOffsets = cluster.Offsets;
         cluster.Offsets = sample;
+
+        async Task ResampleGroups(int broker)
+        {
+            await new GroupReader(scope, broker, _deniedGroups).Resample(sample);
+            await new ActivityReader(scope, cluster.Brokers[broker], _brokersWithoutActivity).Resample(sample);
+        }
     }
 }

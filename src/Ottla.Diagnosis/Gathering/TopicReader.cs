@@ -100,12 +100,11 @@ internal sealed class TopicReader(ReadScope scope)
         if (hasTopicPolicy || Cluster.Topics.Count <= TopicsPerRequest)
             return Cluster.Topics.Select(topic => topic.Name);
 
-        var clientErrors = Cluster.Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? []);
         HashSet<string?> topicsOfInterest =
         [
             Cluster.Options.Topic,
             .. largest.Select(partition => partition.Topic),
-            .. clientErrors.Select(incident => incident.Cause.Resource),
+            .. Cluster.Incidents.Select(incident => incident.Cause.Resource),
         ];
         return Cluster
             .Topics.Where(topic => topicsOfInterest.Contains(topic.Name) || topic.Partitions.Any(IsUnderReplicated))

@@ -129,7 +129,9 @@ internal sealed class AddressRules(ClusterSnapshot cluster)
             return null;
 
         var defaultRemedy =
-            $"Restart broker {broker.Id} if it is down or frozen. Otherwise set its advertised.listeners to a host and port "
+            $"Broker {broker.Id} may be down, blocked by a firewall, or advertise a wrong address. "
+            + "If it responds on its own machine and no firewall is in between, "
+            + "set its advertised.listeners to a host and port "
             + "that clients can reach, and restart it. "
             + "In containers and clouds, this differs from the listen address.";
         return new Finding(

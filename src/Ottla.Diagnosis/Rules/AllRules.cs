@@ -1,6 +1,7 @@
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Rules.Clients;
 using Ottla.Diagnosis.Rules.Groups;
+using Ottla.Diagnosis.Silencing;
 using Ottla.Diagnosis.Snapshots;
 
 namespace Ottla.Diagnosis.Rules;
@@ -22,7 +23,7 @@ internal static class AllRules
         || new TopicUsageRules(cluster).NeedSecondSample
         || new TransactionRules(cluster).NeedSecondSample;
 
-    /// <summary>Returns the failures, then the warnings, and then the checks that passed.</summary>
+    /// <summary>Returns the findings in the order of their harm. The checks that passed come last.</summary>
     public static IReadOnlyList<Finding> Apply(ClusterSnapshot cluster)
     {
         List<Finding> findings =
@@ -37,6 +38,7 @@ internal static class AllRules
         // cause instead of reporting it separately.
         new ReplicaRules(cluster).AddTo(findings);
         findings.AddRange(new TransactionRules(cluster).Find());
+        findings.AddRange(TransactionTimeoutRules.Find(cluster));
         findings.AddRange(GroupRules.FindAll(cluster));
         findings.AddRange(new TopicUsageRules(cluster).Find());
         new PlacementRules(cluster).AddTo(findings);
@@ -45,10 +47,11 @@ internal static class AllRules
         findings.AddRange(StoredConfigRules.Find(cluster));
         new ClientRules(cluster).AddTo(findings);
 
-        // If the user asked about one topic or group, keep only what concerns it. Within each severity, findings about
+        // If the user asked about one topic or group, keep only what concerns it. For equal harm, findings about
         // internal topics come last.
         var selected = new TopicAndGroupReport(cluster).FilterAndDescribe(findings).OrderBy(IsAboutInternalTopic);
-        return [.. selected.Concat(ReportSkippedChecks(cluster)).OrderByDescending(finding => finding.Severity)];
+        var merged = FindingList.MergeByCause(new Silencer(cluster).Apply(selected));
+        return [.. FindingList.OrderByHarm(merged.Concat(ReportSkippedChecks(cluster)))];
     }
 
     private static bool IsAboutInternalTopic(Finding finding) =>

@@ -25,6 +25,9 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
     private const long DefaultCheckIntervalMs = 5 * 60_000;
     private const long DayMs = 24 * 60 * 60_000;
 
+    /// <summary>A consumer reads a smaller log in a moment, however many duplicates it has.</summary>
+    private const long UncompactedBytesMin = 16 << 20;
+
     /// <summary>Allows for clocks that differ, and for the log cleaner's backoff of 15 s.</summary>
     private const long GraceMs = 30_000;
 
@@ -83,6 +86,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         {
             Subjects = [Subject.Topic(failed.Topic), Subject.Broker(broker)],
             Effect = DiskEffect,
+            CauseKey = failed.Reason,
             Cause = $"The log cleaner failed: {failed.Reason.TrimEnd('.')}.",
             Remedy =
                 "Repair damage with ottla scrub. If it finds none, a producer has stored a batch that cannot be "
@@ -100,7 +104,8 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
         if (_configs.IsEmpty)
             return null;
 
-        return CheckRetention() ?? CheckCompaction();
+        var finding = CheckRetention() ?? CheckCompaction();
+        return finding is null ? null : finding with { CauseKey = finding.Cause };
     }
 
     private Finding? CheckRetention()
@@ -170,10 +175,12 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             Subjects = [Subject.Topic(Topic)],
             Effect =
                 $"Until then, {_configs.NameAndValue("retention.ms")} deletes neither its segment nor any later one.",
-            Cause = "A producer has a wrong clock, or sets timestamps in another unit than milliseconds.",
+            Cause =
+                "A producer may have a wrong clock, use another unit than milliseconds, or set such times on purpose.",
             Remedy =
                 "Correct the producer, or set message.timestamp.type=LogAppendTime. "
-                + "Then delete the records up to the end of that segment with ottla delete-records.",
+                + "Only if no consumer needs them, delete the records up to the end of that segment "
+                + "with ottla delete-records. They cannot be restored.",
         };
     }
 
@@ -216,7 +223,7 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             Cause =
                 "A segment is deleted only when its newest record has expired, "
                 + $"and the active segment takes new records for {_configs.NameAndValue("segment.ms")}.",
-            Remedy = "Close segments sooner.",
+            Remedy = "Close segments sooner. Retention then deletes the expired records.",
             Command = cluster.Commands.SetTopicConfigs(Topic, $"segment.ms={Math.Max(1_000, RetentionMs!.Value / 2)}"),
         };
     }
@@ -343,6 +350,6 @@ internal sealed class CleanupRules(ClusterSnapshot cluster, LogSample log)
             Topic.StartsWith('_')
             || Topic.EndsWith("-changelog", StringComparison.Ordinal)
             || Topic.Contains("connect", StringComparison.Ordinal);
-        return !isFrameworkTopic && PartitionBytes >= SegmentBytesMin && log.SampledRecords >= 20 * log.SampledKeys;
+        return !isFrameworkTopic && PartitionBytes >= UncompactedBytesMin && log.SampledRecords >= 20 * log.SampledKeys;
     }
 }

@@ -12,7 +12,7 @@ internal static class ConnectionAdvice
         {
             LinkFailure.UnknownName =>
                 $"Check the spelling of {probe.Address.Host}, or add the name to DNS or /etc/hosts.",
-            LinkFailure.Refused => $"The host is reachable, but nothing listens on port {probe.Address.Port}. "
+            LinkFailure.Refused => $"Either nothing listens on port {probe.Address.Port}, or a firewall rejects it. "
                 + "Check that the broker is running and that its listeners include this port.",
             LinkFailure.OtherProtocol => "Check the broker's listeners and listener.security.protocol.map, "
                 + "and pass the client's properties with --command-config.",

@@ -172,7 +172,8 @@ internal sealed class DiskRules(ClusterSnapshot cluster)
         return finding with
         {
             Remedy =
-                $"Enlarge the volume, or delete old records of {topic}, but never its files. "
+                $"Enlarge the volume, or, if no consumer needs them, delete old records of {topic} for good. "
+                + "Never delete its files. "
                 + "In the command, replace KEEP_MS with the age of the records to keep. "
                 + "A segment, also the active one, is deleted once its newest record is that old, "
                 + "at the next retention check "

@@ -98,6 +98,7 @@ internal sealed class FeatureRules(ClusterSnapshot cluster)
             )
             {
                 Subjects = [Subject.Topic(topic.Name)],
+                CauseKey = violations,
                 Effect = "The topic works, but it could not be created like this again.",
                 Remedy = $"Change the topic, or add it to {TopicRules.ExemptName}.",
             };

@@ -1,3 +1,4 @@
+using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Findings;
@@ -118,6 +119,14 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             ? Math.Min(configured, StateOf(partition).Replicas.Count)
             : null;
 
+    private Harm HarmTo(List<TopicPartition> partitions)
+    {
+        var refusesWrites = partitions.Exists(partition =>
+            !StateOf(partition).HasLeader || StateOf(partition).InSyncReplicas.Count < MinIsrOf(partition)
+        );
+        return refusesWrites ? Harm.Loss : Harm.Risk;
+    }
+
     private string EffectOn(List<TopicPartition> partitions)
     {
         var leaderless = partitions.FindAll(partition => !StateOf(partition).HasLeader);
@@ -162,6 +171,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             .ToList();
         return new Finding(Severity.Failure, OfflineRule, $"{names} {(brokers.Count == 1 ? "is" : "are")} offline")
         {
+            Harm = HarmTo(partitions),
             Subjects = [.. brokers.Select(Subject.Broker), .. Subject.TopicsOf(partitions)],
             Effect = Join(
                 EffectOn(partitions),
@@ -198,6 +208,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
 
         var finding = new Finding(Severity.Failure, "replicas-out-of-sync", $"broker {broker} is out of sync")
         {
+            Harm = HarmTo(partitions),
             Subjects = [Subject.Broker(broker), .. Subject.TopicsOf(partitions)],
             Effect = EffectOn(partitions),
             Remedy = "Wait if the broker has just started. Otherwise check its disk, its network and its log.",
@@ -223,7 +234,8 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             Cause = "No replica is known to have all committed records.",
             Remedy =
                 $"Read the logs of {Named("broker", brokers)}. "
-                + "An unclean election continues with the best log of the running replicas, and loses what it lacks.",
+                + "Only if no complete replica can be restored, run an unclean election. "
+                + "It continues with the best log of the running replicas, and loses what it lacks.",
             Command = cluster.Commands.Of(
                 "leader-election",
                 "--election-type",
@@ -267,7 +279,8 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
     /// </summary>
     private Finding WithThrottleAsCause(Finding finding, List<TopicPartition> partitions)
     {
-        if (partitions.SelectMany(ThrottlesOf).MinBy(throttle => throttle.BytesPerSecond) is not { } lowest)
+        var throttles = partitions.SelectMany(ThrottlesOf).Distinct().ToList();
+        if (throttles.MinBy(throttle => throttle.BytesPerSecond) is not { } lowest)
             return finding;
 
         return finding with
@@ -277,16 +290,34 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
                 + $"broker {lowest.Broker}.",
             Remedy =
                 "A replica catches up only if the throttle is above the producers' rate. "
-                + "Raise it on each broker, or remove it.",
-            Command = cluster.Commands.Of(
+                + "Raise it on the leaders and the followers, or remove it, "
+                + "which lets replication compete with clients.",
+            Command = Commands.Join(throttles.SelectMany(RemovalCommands)),
+        };
+    }
+
+    /// <summary>A rate can be set for the broker, as the cluster's default, or both.</summary>
+    private IEnumerable<string> RemovalCommands(Throttle throttle)
+    {
+        var entry = cluster.Brokers[throttle.Broker].Configs.Entry(throttle.Config)!;
+        var sources = entry.Synonyms.Select(synonym => synonym.Source).Append(entry.Source).ToList();
+        if (sources.Contains(ConfigSource.DynamicBroker))
+            yield return cluster.Commands.Of(
                 "configs",
                 "--alter",
                 "--broker",
-                $"{lowest.Broker}",
+                $"{throttle.Broker}",
                 "--delete-config",
-                lowest.Config
-            ),
-        };
+                throttle.Config
+            );
+        if (sources.Contains(ConfigSource.DynamicDefaultBroker))
+            yield return cluster.Commands.Of(
+                "configs",
+                "--alter",
+                "--broker-defaults",
+                "--delete-config",
+                throttle.Config
+            );
     }
 
     private IEnumerable<Throttle> ThrottlesOf(TopicPartition partition)

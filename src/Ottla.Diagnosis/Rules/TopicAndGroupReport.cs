@@ -214,9 +214,7 @@ internal sealed class TopicAndGroupReport(ClusterSnapshot cluster)
     /// <summary>Lists even single errors, which are too rare for a finding.</summary>
     private IEnumerable<string> RecentErrors(Subject subject)
     {
-        var incidents = cluster
-            .Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? [])
-            .Where(incident => AffectedClients.SubjectOf(incident.Cause) == subject);
+        var incidents = cluster.Incidents.Where(incident => AffectedClients.SubjectOf(incident.Cause) == subject);
         foreach (var same in incidents.GroupBy(incident => incident.Cause))
         {
             var clients = new AffectedClients([.. same]);

@@ -8,8 +8,8 @@ using static Ottla.Runtime.Text.Amounts;
 namespace Ottla.Diagnosis.Rules;
 
 /// <summary>
-/// The checks of `ottla doctor` for two mistakes of applications: one hot partition gets most of a topic's records, or
-/// a topic name is mistyped, so that producers write to "odrers" while consumers read "orders".
+/// The checks of `ottla doctor` for mistakes of applications: one hot partition gets most of a topic's records, a key
+/// is in several partitions, or producers write to "odrers" while consumers read "orders".
 /// </summary>
 /// <remarks>
 /// If the stored records look suspicious, the end offsets are read again a few seconds later (the second sample).
@@ -39,7 +39,35 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
         || FindSimilarTopics().Any(pair => RecordsIn(pair.Consumed) > 0);
 
     public IEnumerable<Finding> Find() =>
-        cluster.UserTopics.Select(CheckSkew).Concat(FindSimilarTopics().Select(CheckTypo)).OfType<Finding>();
+        cluster
+            .UserTopics.Select(CheckSkew)
+            .Concat(FindSimilarTopics().Select(CheckTypo))
+            .Append(CheckSplitKeys())
+            .OfType<Finding>();
+
+    private Finding? CheckSplitKeys()
+    {
+        if (cluster.KeySample is not { SplitKeys: > 0 } sample)
+            return null;
+
+        return new Finding(
+            Severity.Warning,
+            "keys-in-several-partitions",
+            $"topic {sample.Topic} has the same key in several partitions, "
+                + $"for {sample.SplitKeys:N0} of {Count(sample.Keys, "sampled key")}"
+        )
+        {
+            Subjects = [Subject.Topic(sample.Topic)],
+            Effect = "The records of such a key have no order, and compaction keeps a value in each partition.",
+            Cause =
+                "Partitions may have been added, or the producers may use different partitioners or ignore the key. "
+                + "Java and kafka-python hash with murmur2, librdkafka with CRC32, and Sarama with FNV-1a.",
+            Remedy =
+                "The command shows the producers' libraries. If they differ, "
+                + "set partitioner=murmur2_random in librdkafka.",
+            Command = cluster.Commands.Of("clients", "--topic", sample.Topic),
+        };
+    }
 
     private static bool IsHot(long records, long total, int partitions)
     {
@@ -93,7 +121,7 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
         {
             Subjects = [Subject.Topic(topic.Name)],
             Effect = "One consumer of each group and one broker do most of the work, however many there are.",
-            Cause = "The producers use one key for most records, or choose that partition themselves.",
+            Cause = "The producers may use one key for most records, or choose that partition themselves.",
             Remedy = "Use a key with more distinct values, or no key where the order does not matter.",
         };
     }
@@ -155,8 +183,7 @@ internal sealed class TopicUsageRules(ClusterSnapshot cluster)
             Cause = autoCreates
                 ? "With auto.create.topics.enable=true, a misspelled name creates a topic instead of failing."
                 : null,
-            Remedy =
-                "If both names mean one topic, correct the producer or the consumer, and then delete the other topic.",
+            Remedy = "If both names mean one topic, correct the producer or the consumer.",
         };
     }
 

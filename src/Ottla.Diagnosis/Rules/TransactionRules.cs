@@ -1,3 +1,5 @@
+using Ottla.Client.Admin;
+using Ottla.Configuration.Definitions;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Runtime.Text;
@@ -8,8 +10,8 @@ namespace Ottla.Diagnosis.Rules;
 /// <summary>The check of `ottla doctor` for long-running transactions, which block read_committed consumers.</summary>
 /// <remarks>
 /// An <see cref="OpenTransaction"/> is reported by a partition's leader. Its `AtCoordinator` is the coordinator's
-/// description, or null if no coordinator lists it. In that case, the offsets are read again a few seconds later (the
-/// second sample), to confirm that the last stable offset has not moved.
+/// description, or null if no coordinator lists it. A producer that keeps writing may commit at long intervals on
+/// purpose, as Flink does at its checkpoints. Its transaction is reported only when it is about to time out.
 /// </remarks>
 internal sealed class TransactionRules(ClusterSnapshot cluster)
 {
@@ -18,13 +20,27 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
     /// </summary>
     private const int OpenMsMin = 65_000;
 
-    public bool NeedSecondSample => cluster.OpenTransactions.Any(open => open.AtCoordinator is null && IsOld(open));
+    private const double NearTimeoutFraction = 0.8;
+
+    public bool NeedSecondSample => cluster.OpenTransactions.Any(IsOld);
 
     public IEnumerable<Finding> Find() =>
         cluster
             .OpenTransactions.Where(open => IsOld(open) && IsConfirmed(open))
             .GroupBy(open => open.Producer.Id)
+            .Where(ofProducer => !ofProducer.Any(IsBeingWritten) || ofProducer.Any(IsNearTimeout))
             .Select(ofProducer => OpenTransactionFinding([.. ofProducer]));
+
+    /// <summary>A producer may set old timestamps, so its sequence numbers are compared too.</summary>
+    private bool IsBeingWritten(OpenTransaction open)
+    {
+        var isRecent = Math.Abs(cluster.NowMs - open.Producer.LastTimestampMs) < OpenMsMin;
+        var earlier = (cluster.EarlierOffsets ?? cluster.Offsets).ProducerSequences.GetValueOrDefault(open.Producer.Id);
+        return isRecent || earlier != cluster.Offsets.ProducerSequences.GetValueOrDefault(open.Producer.Id);
+    }
+
+    private bool IsNearTimeout(OpenTransaction open) =>
+        AgeMsOf(open) >= NearTimeoutFraction * open.AtCoordinator?.TimeoutMs;
 
     private long AgeMsOf(OpenTransaction open) =>
         cluster.NowMs - (open.AtCoordinator?.StartMs ?? open.Producer.LastTimestampMs);
@@ -72,7 +88,9 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
                 Cause =
                     "No coordinator lists it. Either it is hanging, "
                     + "or this user may not describe its transactional ID.",
-                Remedy = "As an administrator, confirm that it hangs. Then abort it with ottla transactions abort.",
+                Remedy =
+                    "As an administrator, confirm that it hangs. "
+                    + "Only then use ottla transactions abort, which discards its records.",
                 Command = cluster.Commands.Of(
                     "transactions",
                     "find-hanging",
@@ -84,15 +102,53 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
             };
         }
 
-        return finding with
+        finding = finding with
         {
             Subjects = [new Subject(SubjectKind.Transaction, transaction.Id), .. finding.Subjects],
-            Cause =
-                $"Its state is {transaction.State}, and its producer has set "
-                + $"transaction.timeout.ms={transaction.TimeoutMs}.",
+        };
+        return WithProducerState(finding, transaction, isWriting: openPerPartition.Any(IsBeingWritten));
+    }
+
+    /// <summary>An abort is offered only if every broker reports that the producer is not connected.</summary>
+    private Finding WithProducerState(Finding finding, TransactionDescription transaction, bool isWriting)
+    {
+        if (transaction.State != "Ongoing")
+            return finding with
+            {
+                Cause = $"Its state is {transaction.State}, so its markers are still being written.",
+                Remedy = "Check that its partitions have leaders and enough in-sync replicas.",
+            };
+
+        var timeLeft = Duration(transaction.StartMs + transaction.TimeoutMs - cluster.NowMs);
+        var timeout = $"The coordinator aborts it in {timeLeft} (transaction.timeout.ms={transaction.TimeoutMs}).";
+        if (isWriting)
+            return finding with
+            {
+                Cause = $"Its producer keeps writing without a commit. {timeout}",
+                Remedy = "Let the producer commit before then. In Flink, check whether checkpoints complete.",
+            };
+
+        var isConnected = cluster
+            .FromAllBrokers(report => report.ConnectedTransactionalIds)
+            ?.Contains(Quote.Of(transaction.Id));
+        if (isConnected != false)
+        {
+            var producer = isConnected is null
+                ? "Its producer writes nothing more. It may have died, hang, or commit rarely."
+                : "Its producer is connected, but writes nothing more. It may hang, or commit rarely.";
+            return finding with
+            {
+                Cause = $"{producer} {timeout}",
+                Remedy = "The producer's log shows which. Let it commit, or restart it.",
+            };
+        }
+
+        return finding with
+        {
+            Cause = $"Its producer writes nothing more, and is not connected to any broker. {timeout}",
             Remedy =
-                "Let the producer commit, or restart it. "
-                + "If it is gone, abort the transaction, which discards its records.",
+                "Start the producer, which ends the transaction. "
+                + "Only if it will not return, abort the transaction, which discards its records.",
             Command = cluster.Commands.Of(
                 "transactions",
                 "forceTerminateTransaction",

@@ -40,6 +40,6 @@ internal sealed class BrokerSnapshot(BrokerNode node)
 
     public IReadOnlyList<string> SlowDirectories { get; set; } = [];
 
-    /// <summary>Null for Apache Kafka, and without Describe on the cluster.</summary>
+    /// <summary>Null for Apache Kafka.</summary>
     public ActivityReport? Activity { get; set; }
 }

@@ -58,6 +58,10 @@ internal sealed record LogSample(
     int SampledKeys = 0
 );
 
+/// <summary>The keys in the newest records of a topic's partitions.</summary>
+/// <param name="SplitKeys">How many of them are in more than one partition.</param>
+internal sealed record KeySample(string Topic, int Keys, int SplitKeys);
+
 /// <summary>
 /// Everything that one run of `ottla doctor` has read from a cluster. The rules, which turn it into findings, send no
 /// requests of their own.
@@ -124,6 +128,15 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     /// <summary>The first record at or after each position at which a group lags, as far as it was looked up.</summary>
     public SharedTable<Position, WaitingRecord> WaitingRecords { get; } = [];
 
+    /// <summary>Only for the topic that the user asked about.</summary>
+    public KeySample? KeySample { get; set; }
+
+    /// <summary>For some users that were denied a lookup, the operations that ACLs allow them on any topic.</summary>
+    public SharedTable<string, AclOperation[]> TopicRightsOfDeniedUsers { get; } = [];
+
+    public IReadOnlyList<ClientIncident> Incidents =>
+        [.. Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? [])];
+
     public ConcurrentQueue<SkippedCheck> SkippedChecks { get; } = [];
 
     /// <summary>The user's topics by name, followed by the internal ones.</summary>
@@ -145,6 +158,13 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     public ConfigValues BrokerConfigs =>
         Brokers.Values.Select(broker => broker.Configs).FirstOrDefault(configs => !configs.IsEmpty, ConfigValues.Empty);
 
+    /// <summary>Combines a list of all brokers' reports. Returns null unless every broker has reported it.</summary>
+    public IEnumerable<T>? FromAllBrokers<T>(Func<ActivityReport, T[]?> listOf)
+    {
+        var lists = Brokers.Values.Select(broker => broker.Activity is { } report ? listOf(report) : null).ToList();
+        return lists.Contains(null) ? null : lists.SelectMany(list => list!);
+    }
+
     public static bool IsInternal(string topic) => InternalTopics.Names.Contains(topic);
 
     public ConfigValues ConfigsOf(string topic) => TopicConfigs.GetValueOrDefault(topic, ConfigValues.Empty);
@@ -154,6 +174,13 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
 
     /// <summary>The size of the leader's replica; 0 if it is unknown.</summary>
     public long SizeOf(TopicPartition partition) => LeaderOf(partition)?.ReplicaBytes.GetValueOrDefault(partition) ?? 0;
+
+    /// <summary>The rate between the two samples, or 0 if there is only one.</summary>
+    public double ProducedPerSecond(TopicPartition partition)
+    {
+        var elapsedMs = Offsets.RangeOf(partition)?.AtMs - EarlierOffsets?.RangeOf(partition)?.AtMs;
+        return (1000.0 * GrowthOf(partition) / elapsedMs) ?? 0;
+    }
 
     /// <summary>How many records were appended between the two samples; null without an earlier one.</summary>
     public long? GrowthOf(TopicPartition partition) =>

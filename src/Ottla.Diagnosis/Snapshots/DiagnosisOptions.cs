@@ -12,6 +12,12 @@ internal sealed record DiagnosisOptions(Commands Commands)
     /// </summary>
     public long? LagMax { get; init; }
 
+    /// <summary>The time limit of a run. By default, it depends on the size of the cluster.</summary>
+    public int? TimeoutMs { get; init; }
+
+    /// <summary>Leaves time to examine the other brokers after one has not responded.</summary>
+    public int ProbeTimeoutMs => TimeoutMs / 3 ?? 4_000;
+
     /// <summary>The topic to explain in full.</summary>
     public string? Topic { get; init; }
 

@@ -25,10 +25,13 @@ internal sealed class GroupSnapshot(GroupListing listing, int coordinator)
 
     public bool IsShareGroup => HasType("share");
 
+    /// <summary>Kafka Streams assigns tasks by its own rules, with either protocol.</summary>
+    public bool IsStreamsApplication => HasType("streams") || Assignor == "stream";
+
     /// <summary>The console consumer makes up a group for each run, and does not commit its offsets.</summary>
     public bool IsConsoleConsumerGroup => Id.StartsWith("console-consumer-", StringComparison.Ordinal);
 
-    /// <summary>Only consumer groups are described, so this is empty for share, Streams and Connect groups.</summary>
+    /// <summary>Empty for groups that consume nothing, such as the workers of Connect.</summary>
     public IReadOnlyList<MemberSnapshot> Members { get; set; } = [];
 
     public string Assignor { get; set; } = "";
@@ -36,11 +39,31 @@ internal sealed class GroupSnapshot(GroupListing listing, int coordinator)
     /// <summary>The lag of a share group, by topic.</summary>
     public IReadOnlyDictionary<string, long> ShareLag { get; set; } = new Dictionary<string, long>();
 
-    /// <summary>Null if the coordinator reports nothing, as on Apache Kafka.</summary>
+    /// <summary>Null if nothing is known. On Apache Kafka, it has only the history of the offsets.</summary>
     public GroupActivity? Activity { get; set; }
 
     /// <summary>The latest joins and departures, the oldest first.</summary>
     public IReadOnlyList<MemberEvent> MembershipEvents => Activity?.Events ?? [];
+
+    /// <summary>For how long the members have not changed, at least. Null if that is unknown.</summary>
+    public long? SettledMs { get; set; }
+
+    public SilentMember? SilenceOf(MemberSnapshot? member) =>
+        Activity?.SilentMembers?.FirstOrDefault(silent => silent.Id == member?.Description.Id);
+
+    /// <summary>
+    /// Whether the incident's client has the client ID and the address of a current or recent member.
+    /// </summary>
+    public bool HasClientOf(ClientIncident incident)
+    {
+        var current = Members.Select(member =>
+            (member.Description.ClientId, Host: member.Description.Host.TrimStart('/'))
+        );
+        var recent = MembershipEvents.Select(change => (change.ClientId, change.Host));
+        return current
+            .Concat(recent)
+            .Any(member => member.Host == incident.Host && incident.ClientIds.Contains(member.ClientId));
+    }
 
     public bool HasType(string type) => listing.Type.Equals(type, StringComparison.OrdinalIgnoreCase);
 }

@@ -1,3 +1,4 @@
+using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 
@@ -10,10 +11,18 @@ internal sealed record OffsetRange(long Start, long LastStable, long End, long A
     public long Count => End - Start;
 }
 
+/// <param name="AtMs">The coordinator's time at which the offset was first committed.</param>
+internal sealed record CommitPoint(long Offset, long AtMs);
+
 /// <summary>A group's state and committed offsets.</summary>
 /// <param name="AtMs">The monotonic time at which they were read.</param>
 internal sealed record GroupSample(string State, IReadOnlyDictionary<TopicPartition, long> Committed, long AtMs)
 {
+    /// <summary>
+    /// When each offset got its value. Only Ottla's coordinators report it, and only for groups with lag.
+    /// </summary>
+    public IReadOnlyDictionary<TopicPartition, CommitPoint>? Changes { get; init; }
+
     public bool IsRebalancing => State is "PreparingRebalance" or "CompletingRebalance" or "Reconciling" or "Assigning";
 }
 
@@ -28,6 +37,16 @@ internal sealed class OffsetSample
     public SharedTable<TopicPartition, OffsetRange> Partitions { get; } = [];
 
     public SharedTable<string, GroupSample> Groups { get; } = [];
+
+    public SharedTable<string, IReadOnlyDictionary<TopicPartition, ShareOffset>> ShareGroups { get; } = [];
+
+    /// <summary>
+    /// For each producer with an open transaction, a sum of sequence numbers that changes when it writes.
+    /// </summary>
+    public SharedTable<long, long> ProducerSequences { get; } = [];
+
+    public bool HasNoCommits(GroupSnapshot group) =>
+        !group.IsConsoleConsumerGroup && Groups.GetValueOrDefault(group.Id)?.Committed.Count == 0;
 
     public OffsetRange? RangeOf(TopicPartition partition) => Partitions.GetValueOrDefault(partition);
 

@@ -13,10 +13,16 @@ namespace Ottla.Diagnosis.Snapshots;
 /// </remarks>
 internal sealed record PartitionLag(TopicPartition Partition, long Committed, OffsetRange LogOffsets)
 {
+    /// <summary>A record is late once it has waited this long, plus two of the group's commit intervals.</summary>
+    public const int LateMsMin = 30_000;
+
+    /// <summary>Where the next record is unknown, a smaller lag may consist of transaction markers.</summary>
+    public const int UnverifiedLagMin = 10;
+
     /// <summary>The member to which the partition is assigned, if any.</summary>
     public MemberSnapshot? Owner { get; private init; }
 
-    /// <summary>When the offset last changed. Only Ottla's coordinators report it.</summary>
+    /// <summary>When the offset last changed; null if that is unknown.</summary>
     public OffsetProgress? CommitHistory { get; private init; }
 
     public long? EarlierCommitted { get; private init; }
@@ -41,6 +47,36 @@ internal sealed record PartitionLag(TopicPartition Partition, long Committed, Of
 
     /// <summary>How many records were appended between the two samples.</summary>
     public long? ProducedBetweenSamples => LogOffsets.End - EarlierLogOffsets?.End;
+
+    /// <summary>The part of the lag that no open transaction holds back.</summary>
+    public long ReadableRecords => LogOffsets.LastStable - Position.Offset;
+
+    public long NextOffset => NextRecord?.Offset ?? Position.Offset;
+
+    public bool HasMoved => ConsumedBetweenSamples is not null && ConsumedBetweenSamples != 0;
+
+    public bool IsNextRecordLate => NextRecordAgeMs >= LateMsMin + (2L * (CommitHistory?.IntervalMs ?? 0));
+
+    /// <summary>
+    /// For how long a record has waited without the offset changing; 0 if nothing is known to wait. Without the commit
+    /// history, it is only the age of the record.
+    /// </summary>
+    public long StalledMs
+    {
+        get
+        {
+            // The lookup of the next record yields no offset if it finds only markers and aborted records.
+            var isRecordWaiting = NextRecord is { } next
+                ? next.Offset is not null
+                : ReadableRecords >= UnverifiedLagMin;
+            if (!isRecordWaiting || HasMoved)
+                return 0;
+
+            // The wait began when the record arrived or when the offset last moved. Min ignores a null.
+            long?[] upperBounds = [NextRecordAgeMs, CommitHistory?.UnchangedMs];
+            return upperBounds.Min() ?? 0;
+        }
+    }
 
     /// <summary>Returns an entry for each of the group's committed offsets whose partition could be read.</summary>
     public static List<PartitionLag> Of(GroupSnapshot group, ClusterSnapshot cluster)

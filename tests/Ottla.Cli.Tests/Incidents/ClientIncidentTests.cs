@@ -2,6 +2,8 @@ using Ottla.Client;
 using Ottla.Client.Connections;
 using Ottla.Diagnosis.Findings;
 using Ottla.Protocol.Messages;
+using Ottla.TestSupport.Clients;
+using Ottla.TestSupport.Tools;
 
 namespace Ottla.Cli.Tests.Incidents;
 
@@ -54,9 +56,9 @@ public sealed class ClientIncidentTests
         var ofBob = await incident.DiagnosisAs("bob").Examine(elapsedMs: 0, CancellationToken.None);
         Assert.DoesNotContain(ofBob.Snapshot.Brokers[1].Activity!.Incidents, seen => seen.Cause.Resource == "salaries");
         var ofAlice = await incident.DiagnosisAs("alice").Examine(elapsedMs: 0, CancellationToken.None);
-        var skipped = Assert.Single(ofAlice.Findings, found => found.Severity != Severity.Ok);
-        Assert.Equal(Severity.Warning, skipped.Severity);
-        Assert.Contains("lacks Describe on the cluster: clients' errors", Incident.TextOf(skipped));
+        Assert.Contains(ofAlice.Findings, found =>
+            Incident.TextOf(found).Contains("the errors of other users' clients")
+        );
 
         await incident.Follow(finding);
         await incident.Recovers();
@@ -115,6 +117,93 @@ public sealed class ClientIncidentTests
             await client.Produce("orders");
         }
     }
+
+    [Fact]
+    public async Task A_user_without_rights_on_the_cluster_sees_only_its_own_errors()
+    {
+        await using var incident = await Incident.Start(hasAcls: true);
+        await incident.Create("orders", 1, "max.message.bytes=1000");
+        await incident.Kafka.AllowAsync("alice", topic: "orders", groupId: RawClient.Group);
+        await incident.Create("salaries");
+        var salariesId = (await incident.Admin.DescribeAll()).Topics["salaries"].Id;
+        var shop = incident.Connect("shop", "alice");
+        await shop.Produce("orders", bytes: 2_000);
+        await shop.Send(Apis.Metadata, new MetadataRequest { Topics = [new() { Name = "refunds" }] });
+        await shop.Send(Apis.Metadata, new MetadataRequest { Topics = [new() { Name = null, TopicId = salariesId }] });
+        await incident.Connect("other").Produce("orders", bytes: 2_000);
+
+        var ofAlice = await incident.DiagnosisAs("alice").Examine(elapsedMs: 0, CancellationToken.None);
+        var errors = ofAlice.Snapshot.Incidents.Where(seen => seen.Cause.Resource != "");
+        Assert.Equal(
+            ["shop orders", "shop refunds"],
+            errors.Select(seen => $"{seen.ClientIds[0]} {seen.Cause.Resource}").Order()
+        );
+    }
+
+    [Fact]
+    public async Task A_client_that_uses_a_group_and_may_not_look_up_its_topic_is_granted_Read()
+    {
+        await using var incident = await Incident.Start(hasAcls: true);
+        await incident.Kafka.AllowAsync("alice", topic: "other", groupId: RawClient.Group);
+        var app = incident.Connect("app", "alice");
+        incident.Step = () => app.Send(Apis.Metadata, new MetadataRequest { Topics = [new() { Name = "orders" }] });
+        Assert.Contains("--operation Describe", (await incident.Finds("client-denied")).Command);
+
+        await app.Send(Apis.FindCoordinator, new FindCoordinatorRequest { CoordinatorKeys = [RawClient.Group] });
+        Assert.Contains("--operation Read", (await incident.Finds("client-denied")).Command);
+    }
+
+    [Fact]
+    public async Task A_silenced_warning_is_counted_and_an_unknown_rule_is_named()
+    {
+        await using var incident = await Incident.Start();
+        var shop = incident.Connect("shop");
+        incident.Step = () => shop.Produce("invoices");
+        await incident.Finds("client-error");
+
+        const string set = "--alter --broker-defaults --add-config ottla.doctor.silence=";
+        Assert.Equal(1, (await incident.Run("configs", set + "client-error")).Status);
+        await incident.Run("configs", set + "[client-error:inv*,stuck:billing]");
+        await incident.Finds("config-not-applied");
+        var run = await incident.Run("doctor", "--timeout 60000");
+        Assert.Contains("ok      ottla.doctor.silence silences 1 warning", run.Lines);
+        Assert.Contains("advice  ottla.doctor.silence has no effect for stuck. No warning", run.Out);
+        Assert.DoesNotContain("invoices", run.Out);
+        Assert.Contains("invoices", (await incident.Run("doctor", "--timeout 60000 --verbose")).Out);
+    }
+
+    [Theory]
+    [InlineData(true, @"a\u001b[2J\u202e\u000ab")]
+    [InlineData(false, "a\e[2J\u202e\nb")]
+    public async Task A_group_name_is_escaped_only_on_a_terminal(bool isTerminal, string expected)
+    {
+        const string name = "a\e[2J\u202e\nb";
+        await using var incident = await Incident.Start();
+        await incident.Create("orders");
+        await incident.Run("consumer-groups", $"--group {name} --topic orders --reset-offsets --to-offset 0 --execute");
+
+        var tools = new ToolRunner { IsTerminal = isTerminal };
+        Assert.Equal(
+            expected + "\n",
+            (await tools.Run("consumer-groups", "--bootstrap-server", incident.Servers, "--list")).Out
+        );
+        var deleted = await tools.Run(
+            "consumer-groups",
+            "--bootstrap-server",
+            incident.Servers,
+            "--delete",
+            "--group",
+            name
+        );
+        Assert.Equal(!isTerminal, deleted.Out.Contains('\u202e'));
+    }
+
+    [Fact]
+    public void A_command_spells_out_the_invisible_characters_of_a_name() =>
+        Assert.EndsWith(
+            @"--group $'a\012\342\200\256\047'",
+            new Commands("host:1").Of("doctor", "--group", "a\n\u202e'")
+        );
 
     [Fact]
     public void A_name_that_a_client_has_chosen_stays_one_word_of_a_command() =>

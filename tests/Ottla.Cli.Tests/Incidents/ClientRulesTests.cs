@@ -3,6 +3,7 @@ using Ottla.Client.Clusters;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Rules.Clients;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tests.Incidents;
 
@@ -50,6 +51,73 @@ public sealed class ClientRulesTests
             )
         );
 
+    [Fact]
+    public void Lost_records_come_first_and_many_missing_topics_of_one_client_are_one_finding()
+    {
+        var missing = Enumerable
+            .Range(0, 80)
+            .Select(number => Failing("Metadata", ErrorCode.UnknownTopicOrPartition, $"topic{number}"));
+        var findings = FindingsFor([.. missing, Failing("Produce", ErrorCode.MessageTooLarge, "orders")]);
+        Assert.Equal([Harm.Loss, Harm.Stall], findings.Select(finding => finding.Harm));
+        Assert.Equal(80, findings[1].MainSubjects.Count());
+
+        var series = FindingSeries.Count(findings);
+        Assert.Equal(81, series.Values.Sum());
+        Assert.Equal(FindingSeries.SubjectsPerRuleMax + 1, series.Count);
+    }
+
+    [Fact]
+    public void An_internal_topic_of_Kafka_Streams_is_never_created_by_a_remedy()
+    {
+        var repartition = Failing("Metadata", ErrorCode.UnknownTopicOrPartition, "app-count-repartition");
+        Assert.Null(Assert.Single(FindingsFor(repartition)).Command);
+        var source = Failing("Metadata", ErrorCode.UnknownTopicOrPartition, "orders");
+        Assert.Equal(
+            "ottla topics --bootstrap-server host:1 --create --topic orders",
+            Assert.Single(FindingsFor(repartition, source)).Command
+        );
+    }
+
+    [Theory]
+    [InlineData("consumer-billing-1", "Read")]
+    [InlineData("producer-1", "Write")]
+    [InlineData("consumer-lag-exporter", "Describe")]
+    public void A_denied_lookup_gets_a_further_right_only_with_evidence(string clientId, string operation)
+    {
+        var denial = Steady(IncidentKind.Denial, clientId) with
+        {
+            Cause = new IncidentCause(IncidentKind.Denial, "Describe", ErrorCode.None, AclResourceType.Topic, "orders"),
+            Traits = RequestTraits.IsLookup,
+        };
+        Assert.EndsWith(
+            $"User:ANONYMOUS --operation {operation} --topic orders",
+            Assert.Single(FindingsFor(denial)).Command
+        );
+    }
+
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(3, 1)]
+    public void A_job_that_fails_once_from_each_new_address_is_reported_after_three_runs(int runs, int expected)
+    {
+        var once = Failing("Produce", ErrorCode.MessageTooLarge, "orders") with
+        {
+            Count = 1,
+            ActiveSeconds = 1,
+            DurationMs = 0,
+        };
+        var attempts = Enumerable
+            .Range(1, runs)
+            .Select(run => once with { Host = $"10.0.0.{run}", LastAgoMs = run * 120_000 });
+        Assert.Equal(expected, FindingsFor([.. attempts]).Count);
+    }
+
+    private static ClientIncident Failing(string api, ErrorCode error, string topic) =>
+        Steady(IncidentKind.ErrorResponse, "shop") with
+        {
+            Cause = new IncidentCause(IncidentKind.ErrorResponse, api, error, AclResourceType.Topic, topic),
+        };
+
     /// <summary>An incident that has occurred ten times a second for a minute.</summary>
     private static ClientIncident Steady(IncidentKind kind, string clientId) =>
         new(new IncidentCause(kind, "PLAINTEXT"), "User:ANONYMOUS", "127.0.0.1", [clientId])
@@ -62,7 +130,10 @@ public sealed class ClientRulesTests
         };
 
     /// <summary>Returns the rule of each finding, when each incident comes from another broker.</summary>
-    private static List<string> RulesFor(params ClientIncident[] incidents)
+    private static List<string> RulesFor(params ClientIncident[] incidents) =>
+        FindingsFor(incidents).ConvertAll(finding => finding.Rule);
+
+    private static List<Finding> FindingsFor(params ClientIncident[] incidents)
     {
         var cluster = new ClusterSnapshot(
             new DiagnosisOptions(new Commands("host:1")),
@@ -79,6 +150,9 @@ public sealed class ClientRulesTests
 
         var findings = new List<Finding>();
         new ClientRules(cluster).AddTo(findings);
-        return findings.ConvertAll(finding => finding.Rule);
+        return
+        [
+            .. FindingList.OrderByHarm(FindingList.MergeByCause(findings)).Where(finding => finding.Harm != Harm.None),
+        ];
     }
 }

@@ -24,7 +24,7 @@ public sealed class GroupIncidentTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _incident.DisposeAsync();
 
     [Fact]
-    public async Task A_stuck_group_is_named_with_its_offset_and_can_skip_the_record()
+    public async Task A_stuck_group_is_named_with_its_offset_and_its_command_skips_nothing()
     {
         await _consumer.Join();
         _incident.Step = () => _consumer.Commit(500);
@@ -33,9 +33,8 @@ public sealed class GroupIncidentTests : IAsyncLifetime
 
         _incident.Step = () => Task.CompletedTask;
         await _consumer.Leave();
-        await _incident.Follow(finding, "NEXT_OFFSET", "501");
-        Assert.Equal(0, await _incident.Kafka.GetLagAsync(RawClient.Group));
-        await _incident.Recovers();
+        await _incident.Follow(finding);
+        Assert.Equal(1, await _incident.Kafka.GetLagAsync(RawClient.Group));
     }
 
     [Fact, Long]
@@ -105,13 +104,21 @@ public sealed class GroupIncidentTests : IAsyncLifetime
     }
 
     [Fact, Long]
-    public async Task An_abandoned_group_can_be_deleted()
+    public async Task A_group_is_offered_for_deletion_only_after_days_without_a_sign_of_life()
     {
         await _consumer.Join();
         await _consumer.Commit(501);
         await _consumer.Leave();
         _incident.Step = () => _producer.Produce("orders");
-        await _incident.Follow(await _incident.Finds("group-abandoned", "worker", "the consumer is being closed"));
+        Assert.Null(
+            (await _incident.Finds("group-abandoned", "worker", "still connected", "max.poll.interval.ms")).Command
+        );
+        _consumer.Dispose();
+        Assert.Null((await _incident.Finds("group-abandoned", "may have been stopped")).Command);
+        _incident.Step = () => Task.CompletedTask;
+        await _producer.Produce("orders", count: 1_000);
+        await _incident.Kafka.Clock.AdvanceAsync(TimeSpan.FromDays(5));
+        await _incident.Follow(await _incident.Finds("group-abandoned", "loses its offsets"));
         await _incident.Recovers();
     }
 
@@ -176,7 +183,6 @@ public sealed class GroupIncidentTests : IAsyncLifetime
     }
 
     [Theory, Long]
-    [InlineData("orders", "group-idle-members", "2 members share 1 partition")]
     [InlineData("refunds", "group-mixed-subscriptions", "its own group.id")]
     [InlineData("ordres", "group-topic-missing", "similar name is orders")]
     public async Task A_second_member_that_does_not_share_the_work_is_explained(string topic, string rule, string text)
@@ -228,7 +234,8 @@ public sealed class GroupIncidentTests : IAsyncLifetime
 
         var finding = await _incident.Finds("transaction-open", "transaction transfer", "offset 501", "group billing");
         Assert.Single(await _incident.StepOnce());
-        await _incident.Follow(finding);
+        Assert.Null(finding.Command);
+        await producer.AbortTransaction();
         await _incident.Recovers();
         await _incident.StaysHealthy();
         await producer.Close(new CancellationToken(canceled: true));

@@ -90,12 +90,15 @@ internal sealed class Incident(EmbeddedKafka kafka, Dictionary<string, string> p
             Assert.Empty((await StepOnce()).Where(finding => finding.Rule != "not-checked").Select(TextOf));
     }
 
-    /// <summary>Runs the finding's command, with a value for its placeholder.</summary>
+    /// <summary>Runs the finding's commands, with a value for their placeholder.</summary>
     public async Task Follow(Finding finding, string placeholder = "NONE", string value = "")
     {
-        var words = finding.Command!.Replace(placeholder, value).Replace("'", "").Split(' ');
-        var run = await new ToolRunner().WithFile("/admin.properties", _configFile).Run(words[1], words[2..]);
-        Assert.True(run.Status == 0, run.Out + run.Error);
+        foreach (var command in finding.Command!.Split('\n'))
+        {
+            var words = command.Replace(placeholder, value).Replace("'", "").Split(' ');
+            var run = await new ToolRunner().WithFile("/admin.properties", _configFile).Run(words[1], words[2..]);
+            Assert.True(run.Status == 0, run.Out + run.Error);
+        }
     }
 
     public Task<ToolRun> Run(string verb, string arguments) =>

@@ -116,6 +116,8 @@ public sealed class TopicIncidentTests
         await FillOrders(cluster);
         await cluster.Configure(ConfigResourceType.Topic, "orders", "follower.replication.throttled.replicas", "*");
         await cluster.Configure(ConfigResourceType.Broker, "2", "follower.replication.throttled.rate", "1024");
+        await cluster.Configure(ConfigResourceType.Topic, "orders", "leader.replication.throttled.replicas", "*");
+        await cluster.Configure(ConfigResourceType.Broker, "1", "leader.replication.throttled.rate", "1024");
         await cluster.WaitForMetadata();
         var plan = new ToolRunner().WithFile(
             "/plan",
@@ -140,6 +142,22 @@ public sealed class TopicIncidentTests
         await FollowUntilGone(cluster, text);
     }
 
+    [Fact]
+    public async Task A_key_in_two_partitions_is_reported_for_the_requested_topic()
+    {
+        await using var incident = await Incident.Start();
+        await incident.Create("orders", 2);
+        var shop = incident.Connect("shop");
+        await shop.Produce("orders", key: "one");
+        await shop.Produce("orders", key: "two", partition: 1);
+        Assert.DoesNotContain("same key", (await incident.Run("doctor", "--topic orders")).Out);
+        await shop.Produce("orders", key: "one", partition: 1);
+        Assert.Contains(
+            "for 1 of 2 sampled keys",
+            (await incident.Run("doctor", "--topic orders --timeout 60000")).Out
+        );
+    }
+
     [Theory]
     [InlineData("order-events", "order_events", true)]
     [InlineData("order-events", "order-evnets", true)]
@@ -160,13 +178,18 @@ public sealed class TopicIncidentTests
 
     private static async Task FollowUntilGone(GrowingCluster cluster, string text)
     {
-        var run = await TestWait.Until(() => cluster.Run("doctor"), run => run.Out.Contains(text));
-        var command = run
+        var run = await TestWait.Until(() => cluster.Run("doctor", "--verbose"), run => run.Out.Contains(text));
+        var commands = run
             .Lines.SkipWhile(line => !line.Contains(text))
             .Select(line => line.Trim())
-            .First(line => line.StartsWith("ottla ", StringComparison.Ordinal));
-        var words = command.Replace("KEEP_MS", "1000").Split(' ');
-        Assert.Equal(0, (await new ToolRunner().Run(words[1], words[2..])).Status);
+            .SkipWhile(line => !line.StartsWith("ottla ", StringComparison.Ordinal))
+            .TakeWhile(line => line.StartsWith("ottla ", StringComparison.Ordinal));
+        foreach (var command in commands)
+        {
+            var words = command.Replace("KEEP_MS", "1000").Split(' ');
+            Assert.Equal(0, (await new ToolRunner().Run(words[1], words[2..])).Status);
+        }
+
         await TestWait.Until(() => cluster.Run("doctor"), run => !run.Out.Contains(text));
     }
 }

@@ -110,7 +110,7 @@ internal sealed class RawClient(ClientOptions options, TimeProvider clock) : IDi
         _epoch = response.MemberEpoch;
     }
 
-    public Task Commit(long offset) =>
+    public Task Commit(long offset, int partition = 0) =>
         Send(
             Apis.OffsetCommit,
             new OffsetCommitRequest
@@ -118,7 +118,14 @@ internal sealed class RawClient(ClientOptions options, TimeProvider clock) : IDi
                 GroupId = Group,
                 MemberId = _memberId,
                 GenerationIdOrMemberEpoch = _epoch,
-                Topics = [new() { Name = "orders", Partitions = [new() { CommittedOffset = offset }] }],
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "orders",
+                        Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }],
+                    },
+                ],
             }
         );
 

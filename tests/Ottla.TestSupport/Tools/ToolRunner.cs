@@ -19,6 +19,8 @@ internal sealed record ToolRunner
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
+    public bool IsTerminal { get; init; }
+
     public ITransport? Transport { get; init; }
 
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
@@ -50,6 +52,7 @@ internal sealed record ToolRunner
                 Transport = Transport ?? transport,
                 Files = Files,
                 Time = Time,
+                IsTerminal = IsTerminal,
                 Random = new Random(1),
                 Program = new OsProgram(),
                 Variables = Variables,

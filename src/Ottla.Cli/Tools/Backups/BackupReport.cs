@@ -7,6 +7,7 @@ using Ottla.Cli.Formatters;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Text;
 using static Ottla.Runtime.Text.Amounts;
 
 namespace Ottla.Cli.Tools.Backups;
@@ -20,7 +21,7 @@ internal sealed class BackupReport(CliContext context)
     /// Replaces control characters, so that text from a manifest cannot send escape sequences to the terminal.
     /// </summary>
     public static string Printable(string text) =>
-        string.Concat(text.Select(letter => char.IsControl(letter) && letter != '\n' ? '?' : letter));
+        string.Concat(text.Select(letter => UnsafeText.IsUnsafe(letter) && letter != '\n' ? '?' : letter));
 
     public void WriteBackup(BackupResult result)
     {

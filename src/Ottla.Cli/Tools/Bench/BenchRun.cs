@@ -255,7 +255,7 @@ internal sealed class BenchRun(
     {
         var isLastSecond = second == warmupSeconds + measuredSeconds;
         if (context.IsErrorTerminal)
-            context.Error.Write(isLastSecond ? Progress.ClearLine : Progress.ClearLine + line);
+            context.ReplaceStatusLine(isLastSecond ? "" : line);
         else if (second % 10 == 0)
             context.Error.WriteLine(line);
     }

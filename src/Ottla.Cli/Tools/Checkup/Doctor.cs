@@ -9,11 +9,16 @@ namespace Ottla.Cli.Tools.Checkup;
 /// <remarks>It changes nothing. The exit status is 1 if a finding is a failure.</remarks>
 internal sealed class Doctor : OptionTool
 {
+    /// <summary>A smaller timeout is probably meant as seconds.</summary>
+    private const int TimeoutMsMin = 1_000;
+
     private readonly Option _server;
     private readonly Option _config;
     private readonly Option _lag;
     private readonly Option _topic;
     private readonly Option _group;
+    private readonly Option _timeout;
+    private readonly Option _verbose;
 
     public Doctor()
     {
@@ -40,6 +45,13 @@ internal sealed class Doctor : OptionTool
             "String: group",
             "Explains this group in full, and omits what does not affect it."
         );
+        _timeout = Parser.Value(
+            "timeout",
+            "Long: milliseconds",
+            "The time limit for all checks. The default is 9000, or 13000 for a large cluster. "
+                + "Measuring the progress of groups takes 6000."
+        );
+        _verbose = Parser.Flag("verbose", "Prints advice and long lists in full, with each finding's rule.");
         AddOutputOption();
     }
 
@@ -53,10 +65,17 @@ internal sealed class Doctor : OptionTool
         options.Require(_server);
         var servers = options.Text(_server)!;
         Clients.CheckAddress(servers);
+        var timeoutMs = options.Long(_timeout);
+        if (timeoutMs is < TimeoutMsMin or > int.MaxValue)
+            throw new ToolException(
+                $"--timeout {timeoutMs} is invalid: it must be from {TimeoutMsMin} to {int.MaxValue} milliseconds"
+            );
+
         var connection = Clients.CreateOptions(servers, options.Text(_config), context);
         var request = new DiagnosisOptions(new Commands(servers, options.Text(_config)))
         {
             LagMax = options.Long(_lag),
+            TimeoutMs = (int?)timeoutMs,
             Topic = options.Text(_topic),
             Group = options.Text(_group),
             MetricsToken = context.MetricsToken,
@@ -65,9 +84,15 @@ internal sealed class Doctor : OptionTool
         var findings = await new RemoteDiagnosis(connection, Clients.CreatePlatform(context), request).Run(
             context.Cancelled
         );
-        var printer = new FindingPrinter(context);
+        var printer = new FindingPrinter(context)
+        {
+            IsBrief = !options.Has(_verbose) && request is { Topic: null, Group: null },
+            ShowsRules = options.Has(_verbose),
+        };
         foreach (var finding in findings)
             printer.Print(finding);
+        if (printer.HasShortened && context.IsTerminal)
+            context.Out.WriteLine("Add --verbose to see these findings in full.");
         return findings.Any(finding => finding.Severity == Severity.Failure) ? 1 : 0;
     }
 }

@@ -3,7 +3,9 @@ using Ottla.Cli.Formatters;
 using Ottla.Configuration.Definitions;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Rules;
+using Ottla.Diagnosis.Silencing;
 using Ottla.Protocol.Wire;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.Checkup;
 
@@ -11,6 +13,14 @@ namespace Ottla.Cli.Tools.Checkup;
 internal sealed class FindingPrinter(CliContext context)
 {
     private const int LabelWidth = 8;
+    private const int BriefMergedMax = 4;
+
+    /// <summary>Whether advice takes one line, and lists of merged or silenced findings are shortened.</summary>
+    public bool IsBrief { get; init; }
+
+    public bool ShowsRules { get; init; }
+
+    public bool HasShortened { get; private set; }
 
     /// <param name="kind">A further JSON field, which in text replaces the label of a finding that is not ok.</param>
     public void Print(Finding finding, string? kind = null)
@@ -40,11 +50,13 @@ internal sealed class FindingPrinter(CliContext context)
         json.WriteString("rule", finding.Rule);
         if (kind is not null)
             json.WriteString("kind", kind);
+        else
+            json.WriteString("harm", finding.Harm.ToString().ToLowerInvariant());
         json.WriteString("effect", finding.Effect);
         json.WriteString("cause", finding.Cause);
         json.WriteString("command", finding.Command);
         json.WriteStartArray("details");
-        foreach (var line in finding.Details)
+        foreach (var line in finding.AllDetails)
             json.WriteStringValue(line);
         json.WriteEndArray();
         json.WriteStartArray("subjects");
@@ -78,23 +90,45 @@ internal sealed class FindingPrinter(CliContext context)
         // An outage is printed as every other tool prints it.
         if (finding.Rule == QuorumRules.OutageRule)
         {
-            context.Out.WriteLine($"{context.Colorize(Colours.Bad, finding.Summary)}\n{finding.Details[0]}");
+            context.Out.WriteColored(Colours.Bad, finding.Summary);
+            context.Out.WriteLine($"\n{finding.Details[0]}");
             return;
         }
 
         var (colour, label) = finding.Severity switch
         {
             Severity.Ok => (Colours.Good, "ok"),
+            Severity.Warning when finding.Harm == Harm.Advice => (Colours.Warning, kind ?? "advice"),
             Severity.Warning => (Colours.Warning, kind ?? "warning"),
             _ => (Colours.Bad, kind ?? "failure"),
         };
-        context.Out.WriteLine(context.Colorize(colour, label.PadRight(LabelWidth)) + Clean(finding.Summary));
+        context.Out.WriteColored(colour, label.PadRight(LabelWidth));
+        if (IsBrief && (finding.Harm == Harm.Advice || finding.Rule == Silencer.Rule))
+        {
+            context.Out.WriteLine(Clean(OneLineOf(finding)));
+            HasShortened = true;
+            return;
+        }
+
+        context.Out.WriteLine(Clean(finding.Summary));
+        PrintIndented("Rule:   ", ShowsRules && finding.Severity != Severity.Ok ? finding.Rule : null);
         PrintIndented("Effect: ", finding.Effect);
         PrintIndented("Cause:  ", finding.Cause);
-        foreach (var line in finding.Details)
+        HasShortened |= IsBrief && finding.Merged.Count > BriefMergedMax;
+        foreach (var line in IsBrief ? finding.BriefDetails(BriefMergedMax) : finding.AllDetails)
             PrintIndented("", line);
         PrintIndented("Remedy: ", finding.Remedy);
-        PrintIndented("        ", finding.Command);
+        foreach (var command in finding.Command?.Split('\n') ?? [])
+            PrintIndented("        ", command);
+    }
+
+    private static string OneLineOf(Finding finding)
+    {
+        var others = NameList.Of(
+            finding.Merged.SelectMany(other => other.Subjects.Take(1)).Select(subject => subject.Name)
+        );
+        var rest = Phrases.Join(finding.Cause, others.Length > 0 ? $"The same applies to {others}." : null);
+        return rest is null ? finding.Summary : $"{finding.Summary}. {rest}";
     }
 
     private void PrintIndented(string heading, string? text)

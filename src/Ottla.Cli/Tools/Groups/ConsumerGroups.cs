@@ -115,7 +115,6 @@ internal sealed class ConsumerGroups : OptionTool
     /// </summary>
     private async Task Watch(AdminClient admin, ParsedOptions options, CliContext context)
     {
-        const string ClearScreen = "\e[H\e[J";
         const double DefaultIntervalSeconds = 2;
         var seconds = options.Number(_groupOptions.Watch) ?? DefaultIntervalSeconds;
         if (seconds <= 0)
@@ -123,7 +122,7 @@ internal sealed class ConsumerGroups : OptionTool
         while (true)
         {
             if (context.IsTerminal)
-                context.Out.Write(ClearScreen);
+                context.ClearScreen();
             else if (context.Format != OutputFormat.Json)
                 context.Out.WriteLine($"{context.Time.GetUtcNow():u}");
             await Describe(admin, options, context);

@@ -19,7 +19,7 @@ internal sealed class ProgressReport(CliContext context) : IDisposable
             + $"{Amounts.Size(progress.CopiedBytes)} of {Amounts.Size(progress.TotalBytes)}.";
         var isComplete = progress.Completed == progress.Total;
         if (context.IsErrorTerminal)
-            context.Error.Write(Progress.ClearLine + (isComplete ? "" : line));
+            context.ReplaceStatusLine(isComplete ? "" : line);
         var isLogLineDue =
             isComplete || (!context.IsErrorTerminal && context.Time.GetElapsedTime(_writtenAt) >= _linePause);
         if (!isLogLineDue)
@@ -32,6 +32,6 @@ internal sealed class ProgressReport(CliContext context) : IDisposable
     public void Dispose()
     {
         if (context.IsErrorTerminal)
-            context.Error.Write(Progress.ClearLine);
+            context.ReplaceStatusLine("");
     }
 }

@@ -1,5 +1,6 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
 using static Ottla.Diagnosis.Findings.Phrases;
 
@@ -17,6 +18,14 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
     private const string Anonymous = "User:ANONYMOUS";
 
     public ClientIncident Latest { get; } = incidents.MinBy(incident => incident.LastAgoMs)!;
+
+    public IReadOnlyList<ClientIncident> Incidents => incidents;
+
+    public Harm Harm => incidents.Max(HarmOf);
+
+    /// <summary>Equal for the problems of the same applications.</summary>
+    public string ApplicationsKey =>
+        string.Join(' ', incidents.Select(ApplicationOf).Distinct().Order(StringComparer.Ordinal));
 
     public IncidentCause Cause => Latest.Cause;
 
@@ -37,6 +46,9 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
         get
         {
             var periodMs = incidents.Max(incident => incident.DurationMs + incident.LastAgoMs);
+            if (Latest.RegularSeries >= Recurrence.AttemptsMin && Latest.SeriesPeriodMs > Latest.DurationMs)
+                return $"about every {Duration(Latest.SeriesPeriodMs)}, last {Duration(Latest.LastAgoMs)} ago";
+
             return $"{Amounts.Count(Count, "time")} in {Duration(periodMs)}, last {Duration(Latest.LastAgoMs)} ago";
         }
     }
@@ -63,6 +75,13 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
         }
     }
 
+    /// <summary>
+    /// The user, and the client ID without its instance number. The IDs themselves are only the first few that a broker
+    /// happened to see, so they can differ between two incidents of one application.
+    /// </summary>
+    public static string ApplicationOf(ClientIncident incident) =>
+        $"{incident.Principal} {ClientIdPattern.Of(incident.ClientIds[0])}";
+
     public static Subject? SubjectOf(IncidentCause cause) =>
         cause.ResourceType switch
         {
@@ -70,6 +89,18 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
             AclResourceType.Group => Subject.Group(cause.Resource),
             AclResourceType.TransactionalId => new Subject(SubjectKind.Transaction, cause.Resource),
             _ => null,
+        };
+
+    private static Harm HarmOf(ClientIncident incident) =>
+        incident.Cause switch
+        {
+            { Kind: IncidentKind.ErrorResponse, Action: nameof(ApiKey.Produce) } => Harm.Loss,
+            { Kind: IncidentKind.Denial, Action: nameof(AclOperation.Write) } => Harm.Loss,
+            { Kind: IncidentKind.InvalidRequest }
+                when incident.Detail?.Contains(nameof(ApiKey.Produce), StringComparison.Ordinal) == true => Harm.Loss,
+            { Kind: IncidentKind.NewProducer or IncidentKind.OpenConnection } => Harm.Risk,
+            { Kind: IncidentKind.ShortConnection or IncidentKind.ShortTopicConnection } => Harm.Advice,
+            _ => incident.Traits.HasFlag(RequestTraits.IsFromProducer) ? Harm.Loss : Harm.Stall,
         };
 
     private static string NameOf(ClientIncident incident, string clientId)

@@ -1,5 +1,6 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
+using Ottla.Diagnosis.Silencing;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
 
@@ -16,36 +17,9 @@ namespace Ottla.Diagnosis.Rules.Clients;
 /// </remarks>
 internal sealed class ClientRules(ClusterSnapshot cluster)
 {
-    /// <summary>
-    /// An incident is reported once it has occurred in this many different seconds, so that a single mistyped command
-    /// is not.
-    /// </summary>
-    private const int ActiveSecondsMin = 5;
-
-    /// <summary>
-    /// An incident has ended when it has not recurred for this long, or for three times its recent interval if that is
-    /// longer.
-    /// </summary>
-    private const int QuietMsMin = 15_000;
-
-    /// <summary>Errors that accompany elections and rebalances count only after this long without a pause.</summary>
-    private const int TransientMsMax = 30_000;
-
-    /// <summary>
-    /// Many clients start at once in a deployment, so new producers and connections must keep coming for this long.
-    /// </summary>
-    private const int ChurnMsMin = 30_000;
-
-    // Churn also requires a high rate: either short gaps between the events, or several events in each active second.
-    private const int ChurnGapMsMax = 1_500;
-    private const int ChurnPerSecondMin = 2;
-
-    /// <summary>
-    /// Connections that use no topic need a higher rate, because health checks and monitors also connect regularly.
-    /// </summary>
-    private const int ConnectionsWithoutTopicPerSecondMin = 5;
-
     private const int FindingsMax = 50;
+
+    private readonly Silencer _silencer = new(cluster);
 
     /// <summary>
     /// Adds the findings about clients to those of the other rules. If one of those already explains an error, as a
@@ -53,81 +27,188 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     /// </summary>
     public void AddTo(List<Finding> findings)
     {
-        var incidents = cluster
-            .Brokers.Values.SelectMany(broker => broker.Activity?.Incidents ?? [])
-            .Where(ShouldReport)
-            .ToList();
-        RemoveConnectionsOfNewProducers(incidents);
+        var incidents = new IncidentFilter(cluster).FindPersistent();
+        RemoveConsequences(incidents);
 
         var byCause = incidents
             .GroupBy(GroupingKeyOf)
             .Select(same => new AffectedClients([.. same]))
             .OrderByDescending(ConcernsRequestedTopicOrGroup)
+            .ThenByDescending(clients => clients.Harm)
             .ThenByDescending(clients => clients.ActiveSeconds)
             .ToList();
-        foreach (var clients in byCause.Take(FindingsMax))
-            AddOrExtendFinding(findings, clients);
+        var explained = byCause.ToLookup(clients =>
+            findings.FindIndex(finding => Explains(finding, clients.Cause) && !IsOutsider(clients))
+        );
+        foreach (var same in explained.Where(same => same.Key >= 0))
+            findings[same.Key] = WithErrors(findings[same.Key], same);
 
-        if (byCause.Count > FindingsMax)
+        var created = explained[-1]
+            .Select(clients =>
+                WithStalledGroups(new IncidentFindingBuilder(cluster, clients).Create(), clients, findings)
+            )
+            .ToList();
+        AddWithinLimit(findings, created);
+        if (byCause.Count == 0 && cluster.Brokers.Values.All(broker => broker.Activity is not null))
+        {
+            var isLimited =
+                !cluster.SeesAllTopics || cluster.Brokers.Values.Any(broker => broker.Activity!.IsLimitedToUser);
+            findings.Add(
+                Finding.Ok(
+                    "clients",
+                    $"no client {(isLimited ? "that this user may see " : "")}keeps being refused or throttled"
+                )
+            );
+        }
+    }
+
+    /// <summary>
+    /// Findings that will be merged count as one, so that a widespread cause leaves room for the others.
+    /// </summary>
+    private static void AddWithinLimit(List<Finding> findings, List<Finding> created)
+    {
+        var causes = created.GroupBy(finding => (finding.Rule, finding.CauseKey ?? finding.Summary)).ToList();
+        findings.AddRange(causes.Take(FindingsMax).SelectMany(same => same));
+        if (causes.Count > FindingsMax)
             findings.Add(
                 new Finding(
                     Severity.Warning,
                     "client-more",
-                    $"clients keep running into {byCause.Count - FindingsMax} further problems, which are less frequent"
+                    $"clients keep running into {causes.Count - FindingsMax} further problems, "
+                        + "which are less harmful or frequent"
                 )
             );
-        if (byCause.Count == 0 && cluster.Brokers.Values.All(broker => broker.Activity is not null))
-            findings.Add(Finding.Ok("clients", "no client keeps being refused or throttled"));
     }
 
-    /// <summary>
-    /// Each new producer also opens a connection, so the same client's connections need no finding of their own.
-    /// </summary>
-    private static void RemoveConnectionsOfNewProducers(List<ClientIncident> incidents)
+    /// <summary>Removes the incidents that end once another one of the same application is fixed.</summary>
+    private static void RemoveConsequences(List<ClientIncident> incidents)
     {
-        var newProducers = incidents.FindAll(incident => incident.Cause.Kind == IncidentKind.NewProducer);
-        incidents.RemoveAll(incident =>
-            IsAboutConnections(incident) && newProducers.Exists(producer => IsSameClient(producer, incident))
+        // Kafka Streams creates its internal topics only when its source topics exist.
+        Remove(
+            consequence: cause =>
+                cause.Error == ErrorCode.UnknownTopicOrPartition && StreamsTopics.IsInternal(cause.Resource),
+            origin: cause =>
+                cause.Error == ErrorCode.UnknownTopicOrPartition && !StreamsTopics.IsInternal(cause.Resource)
         );
+
+        // Write on any topic includes IdempotentWrite.
+        Remove(
+            consequence: cause => cause is { Kind: IncidentKind.Denial, Action: nameof(AclOperation.IdempotentWrite) },
+            origin: cause => cause is { Kind: IncidentKind.Denial, ResourceType: AclResourceType.Topic }
+        );
+
+        // A client that is refused reconnects or restarts.
+        Remove(
+            consequence: cause =>
+                cause.Kind
+                    is IncidentKind.NewProducer
+                        or IncidentKind.ShortConnection
+                        or IncidentKind.ShortTopicConnection,
+            origin: cause =>
+                cause.Kind is IncidentKind.ErrorResponse or IncidentKind.Denial or IncidentKind.InvalidRequest
+        );
+
+        // Each new producer also opens a connection.
+        Remove(consequence: IsAboutConnections, origin: cause => cause.Kind == IncidentKind.NewProducer);
+
+        void Remove(Func<IncidentCause, bool> consequence, Func<IncidentCause, bool> origin)
+        {
+            var origins = incidents.Where(incident => origin(incident.Cause)).Select(ClientOf).ToHashSet();
+            incidents.RemoveAll(incident => consequence(incident.Cause) && origins.Contains(ClientOf(incident)));
+        }
     }
 
-    private static bool IsSameClient(ClientIncident first, ClientIncident second) =>
-        first.Host == second.Host && ApplicationOf(first) == ApplicationOf(second);
-
-    /// <summary>
-    /// The client ID without its instance number. The IDs themselves are only the first few that a broker happened to
-    /// see, so they can differ between two incidents of one application.
-    /// </summary>
-    private static string ApplicationOf(ClientIncident incident) => ClientIdPattern.Of(incident.ClientIds[0]);
+    private static (string Host, string Application) ClientOf(ClientIncident incident) =>
+        (incident.Host, AffectedClients.ApplicationOf(incident));
 
     private bool ConcernsRequestedTopicOrGroup(AffectedClients clients) =>
         clients.Cause.Resource == cluster.Options.Topic || clients.Cause.Resource == cluster.Options.Group;
 
-    private void AddOrExtendFinding(List<Finding> findings, AffectedClients clients)
+    private static Finding WithErrors(Finding finding, IEnumerable<AffectedClients> affected)
     {
-        var index = findings.FindIndex(finding => Explains(finding, clients.Cause));
-        if (index < 0)
+        foreach (var same in affected.GroupBy(clients => clients.Cause.Error))
         {
-            findings.Add(new IncidentFindingBuilder(cluster, clients).Create());
-            return;
+            var all = new AffectedClients([.. same.SelectMany(clients => clients.Incidents)]);
+            var effect = $"Brokers returned {same.Key.ProtocolName()} to {all.Names} {all.Frequency}.";
+            finding = finding.WithEffect(effect, same.SelectMany(clients => clients.Subjects)) with
+            {
+                Harm = all.Harm > finding.Harm ? all.Harm : finding.Harm,
+            };
         }
 
-        var effect = $"Brokers returned {clients.Cause.Error.ProtocolName()} to {clients.Names} {clients.Frequency}.";
-        findings[index] = findings[index].WithEffect(effect, clients.Subjects);
+        return finding;
+    }
+
+    /// <summary>
+    /// A consumer that is refused or throttled also makes no progress. Its group's finding would send the user looking
+    /// for another cause, so it becomes an effect of the client's finding.
+    /// </summary>
+    private Finding WithStalledGroups(Finding created, AffectedClients clients, List<Finding> findings)
+    {
+        if (_silencer.IsSilenced(created))
+            return created;
+
+        foreach (var stalled in findings.FindAll(finding => FollowsFrom(finding, clients)))
+        {
+            findings.Remove(stalled);
+            created = created.WithEffect($"Meanwhile, {stalled.Summary}.", stalled.Subjects);
+        }
+
+        return created;
+    }
+
+    /// <summary>The commits of a client that has never joined fail whether or not the group rebalances.</summary>
+    private bool IsOutsider(AffectedClients clients) =>
+        cluster.Groups.TryGetValue(clients.Cause.Resource, out var group)
+        && clients.Latest.Traits.HasFlag(RequestTraits.CommitsWithoutMember)
+        && clients.Cause.Error == ErrorCode.UnknownMemberId
+        && !group.HasClientOf(clients.Latest);
+
+    private bool FollowsFrom(Finding finding, AffectedClients clients)
+    {
+        if (
+            finding.Rule
+            is not (
+                "group-stuck"
+                or "group-slow"
+                or "group-no-commits"
+                or "group-restart-loop"
+                or "group-abandoned"
+                or "group-unassigned"
+                or "group-idle-members"
+            )
+        )
+            return false;
+
+        var group = cluster.Groups[finding.Subjects[0].Name];
+        var cause = clients.Cause;
+        var concernsGroup = cause switch
+        {
+            { Kind: IncidentKind.Throttling } => cause.Action == "consumer_byte_rate",
+            { ResourceType: AclResourceType.Group } => cause.Resource == group.Id,
+            { Action: nameof(AclOperation.Read) or nameof(AclOperation.Describe), ResourceType: AclResourceType.Topic }
+                when cluster.Offsets.HasNoCommits(group) => true,
+            { Action: nameof(ApiKey.Fetch) or nameof(AclOperation.Read) } => finding.Concerns(
+                Subject.Topic(cause.Resource)
+            ),
+            // Kafka Streams shuts down without its source topic. Its client IDs begin with the group's ID.
+            { Error: ErrorCode.UnknownTopicOrPartition } => clients
+                .Latest.ClientIds[0]
+                .StartsWith($"{group.Id}-", StringComparison.Ordinal),
+            _ => false,
+        };
+        return concernsGroup && clients.Incidents.Any(group.HasClientOf);
     }
 
     /// <summary>
     /// Whether the incident counts short-lived connections that used a topic, short-lived connections that used none,
     /// or connections that are held open.
     /// </summary>
-    private static bool IsAboutConnections(ClientIncident incident) =>
-        incident.Cause.Kind
-            is IncidentKind.ShortTopicConnection
-                or IncidentKind.ShortConnection
-                or IncidentKind.OpenConnection;
+    private static bool IsAboutConnections(IncidentCause cause) =>
+        cause.Kind is IncidentKind.ShortTopicConnection or IncidentKind.ShortConnection or IncidentKind.OpenConnection;
 
     /// <summary>
-    /// Incidents with equal keys share one finding. Errors are combined across clients, denials per user, and
+    /// Incidents with equal keys share one finding. Errors are combined across clients, denials and
     /// connections per application.
     /// </summary>
     private static (IncidentCause Cause, string? UserOrClient) GroupingKeyOf(ClientIncident incident)
@@ -139,19 +220,19 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             cause = cause with { Error = ErrorCode.ProducerFenced };
         // The action is the API's name. An error for a resource is the same problem, whichever API returned it.
         if (cause.Kind == IncidentKind.ErrorResponse)
-            return (cause.Resource == "" ? cause : cause with { Action = "" }, null);
+            return (cause.Resource == "" ? cause : cause with { Action = "" }, $"{incident.Traits}");
         if (cause.Kind == IncidentKind.Denial)
-            return (cause, incident.Principal);
+            return (cause, AffectedClients.ApplicationOf(incident));
         // The three kinds of connection incident share a finding, so one kind stands for all of them in the key.
-        if (IsAboutConnections(incident))
-            return (cause with { Kind = IncidentKind.ShortConnection }, ApplicationOf(incident));
+        if (IsAboutConnections(cause))
+            return (cause with { Kind = IncidentKind.ShortConnection }, AffectedClients.ApplicationOf(incident));
         // Anything else, such as a failed login, is grouped by user and by the broker's message or the application.
-        return (cause, $"{incident.Principal} {incident.Detail ?? ApplicationOf(incident)}");
+        return (cause, $"{incident.Principal} {incident.Detail ?? AffectedClients.ApplicationOf(incident)}");
     }
 
-    private static bool Explains(Finding finding, IncidentCause cause)
+    private bool Explains(Finding finding, IncidentCause cause)
     {
-        if (!finding.Explains.Contains(cause.Error))
+        if (!finding.Explains.Contains(cause.Error) || _silencer.IsSilenced(finding))
             return false;
         if (cause.Error == ErrorCode.CoordinatorNotAvailable)
         {
@@ -164,64 +245,4 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
             cause.Error == ErrorCode.KafkaStorageError && finding.Subjects is [{ Kind: SubjectKind.Broker }, ..];
         return isDiskFinding || (AffectedClients.SubjectOf(cause) is { } subject && finding.Concerns(subject));
     }
-
-    private bool ShouldReport(ClientIncident incident)
-    {
-        // Ignore Ottla's web console. A page that is left open on a deleted topic keeps getting an error, which that
-        // page already shows.
-        if (incident.ClientIds is ["ottla-console"] && incident.Cause.Kind != IncidentKind.FailedLogin)
-            return false;
-
-        return incident.Cause.Kind switch
-        {
-            // A broker reports open connections only if a client holds many.
-            IncidentKind.OpenConnection => true,
-            IncidentKind.NewProducer or IncidentKind.ShortTopicConnection => IsChurning(incident),
-            IncidentKind.ShortConnection => IsChurning(incident)
-                && EventsPerActiveSecond(incident) >= ConnectionsWithoutTopicPerSecondMin,
-            _ => IsPersistent(incident),
-        };
-    }
-
-    /// <summary>Whether the client has been creating producers or connections at a high rate, and still is.</summary>
-    private static bool IsChurning(ClientIncident incident)
-    {
-        var isFrequent = incident.RecentGapMs <= ChurnGapMsMax || EventsPerActiveSecond(incident) >= ChurnPerSecondMin;
-        return IsOngoing(incident) && incident.UninterruptedMs >= ChurnMsMin && isFrequent;
-    }
-
-    /// <summary>Whether an error, a denial or a similar event has kept recurring for long enough to report.</summary>
-    private bool IsPersistent(ClientIncident incident)
-    {
-        if (IsTransient(incident.Cause))
-            return incident.LastAgoMs <= QuietMsMin && incident.UninterruptedMs >= TransientMsMax;
-
-        return IsOngoing(incident) && incident.ActiveSeconds >= ActiveSecondsMin;
-    }
-
-    private static bool IsOngoing(ClientIncident incident) =>
-        incident.LastAgoMs <= Math.Max(QuietMsMin, 3 * incident.RecentGapMs);
-
-    private static double EventsPerActiveSecond(ClientIncident incident) =>
-        incident.Count / (double)Math.Max(1, incident.ActiveSeconds);
-
-    /// <summary>
-    /// Whether the error is normal for a short time, during an election, a rebalance or the creation of a topic. This
-    /// differs from retriable: a storage error is retriable but not normal, and UNKNOWN_MEMBER_ID is the reverse.
-    /// </summary>
-    private bool IsTransient(IncidentCause cause) =>
-        cause.Error switch
-        {
-            // If the topic exists now, the client may only have used it before every broker knew it.
-            ErrorCode.UnknownTopicOrPartition => cluster.Metadata.Topic(cause.Resource) is not null,
-            // None marks an incident without an error code, such as throttling.
-            ErrorCode.None or ErrorCode.NotEnoughReplicas or ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage =>
-                false,
-            ErrorCode.UnknownMemberId
-            or ErrorCode.IllegalGeneration
-            or ErrorCode.StaleMemberEpoch
-            or ErrorCode.FencedMemberEpoch
-            or ErrorCode.OutOfOrderSequenceNumber => true,
-            _ => cause.Error.IsRetriable(),
-        };
 }

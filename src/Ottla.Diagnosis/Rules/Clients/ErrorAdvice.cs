@@ -18,7 +18,7 @@ internal sealed record Advice(string? Cause, string Remedy, string? Command = nu
 /// <param name="incident">
 /// The error code, and the topic, group or transactional ID (the resource) for which brokers returned it.
 /// </param>
-internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause incident)
+internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause incident, RequestTraits traits)
 {
     private ConfigValues TopicConfigs => cluster.ConfigsOf(incident.Resource);
 
@@ -39,7 +39,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
             ErrorCode.UnknownTopicOrPartition when incident.ResourceType == AclResourceType.Topic =>
                 AdviceForUnknownTopic(),
             ErrorCode.UnknownTopicId => new Advice(
-                "The topic with this ID was deleted.",
+                "No topic has this ID. It may have been deleted, or belong to another cluster.",
                 "Restart the client, so that it looks the topic up again."
             ),
             ErrorCode.InvalidTopicException => new Advice(
@@ -48,7 +48,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "Correct the name in the client. Look for spaces and quotes."
             ),
             ErrorCode.InvalidReplicationFactor => new Advice(
-                "The topic cannot be created with more replicas than the cluster has brokers "
+                "The replication factor must be between 1 and the number of available brokers "
                     + $"({cluster.Brokers.Count}).",
                 "Lower the client's replication factor or the brokers' default.replication.factor, or add brokers."
             ),
@@ -63,8 +63,8 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "Raise that config."
             ),
             ErrorCode.InvalidRecord when TopicConfigs.HasCleanupPolicy("compact") => new Advice(
-                "The topic is compacted, so every record needs a key.",
-                "Send valid records with keys, or set cleanup.policy=delete on the topic."
+                "In a compacted topic such as this one, every record needs a key.",
+                "Send valid records with keys."
             ),
             ErrorCode.InvalidRecord => new Advice(
                 Cause: null,
@@ -104,13 +104,18 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "Set session.timeout.ms within that range."
             ),
             ErrorCode.FencedInstanceId or ErrorCode.UnreleasedInstanceId => new Advice(
-                "Two consumers use the same group.instance.id.",
+                "Another member has this group.instance.id. It is a second consumer, or one that has not left yet.",
                 "Give each running consumer its own group.instance.id."
             ),
             ErrorCode.GroupMaxSizeReached => new Advice(
                 $"The group has reached its maximum size ({BrokerConfigs.NameAndValue("group.max.size")}), "
                     + "or the broker its limit on members.",
                 "Stop the consumers that are not needed, or raise the limit."
+            ),
+            ErrorCode.UnknownMemberId when traits.HasFlag(RequestTraits.CommitsWithoutMember) => new Advice(
+                "The client commits without being a member, while the group has members. "
+                    + "It may assign its partitions itself, or have left after max.poll.interval.ms.",
+                "Give a consumer that calls assign its own group.id. One that subscribes logs why it left."
             ),
             ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration => new Advice(
                 "The client is not a current member. It was removed, "
@@ -127,6 +132,11 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
     private Advice? AdviceForProducerError() =>
         incident.Error switch
         {
+            ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch when HasNoTimeouts() => new Advice(
+                "No transaction with this ID has timed out, so another client has fenced the producer. "
+                    + "That happens when several producers share a transactional.id.",
+                "Give each running instance its own transactional.id."
+            ),
             ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch => new Advice(
                 "Either the transactions exceed transaction.timeout.ms, "
                     + "or several producers share this transactional.id and fence each other.",
@@ -149,13 +159,26 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
             _ => null,
         };
 
+    private bool HasNoTimeouts() =>
+        incident.ResourceType == AclResourceType.TransactionalId
+        && cluster
+            .FromAllBrokers(report => report.TimedOutTransactions)
+            ?.All(timeout => timeout.Id != incident.Resource) == true;
+
     private Advice AdviceForUnknownTopic()
     {
         if (cluster.Metadata.Topic(incident.Resource) is { } topic)
             return new Advice(
-                "The client uses a partition that does not exist. "
+                "The topic exists now. It may be new, or the client may use a partition that does not exist. "
                     + $"The topic has partitions 0 to {topic.Partitions.Count - 1}.",
                 "Correct the partition in the client, or add partitions."
+            );
+
+        if (StreamsTopics.IsInternal(incident.Resource))
+            return new Advice(
+                "The topic does not exist. It has the name of a topic that Kafka Streams creates itself.",
+                "Do not create it by hand. Check that the application's source topics exist, "
+                    + "and that it may create topics."
             );
 
         var similar = SpellingSuggestion.FindClosest(incident.Resource, cluster.Metadata.Topics.Keys, editsMax: 2);

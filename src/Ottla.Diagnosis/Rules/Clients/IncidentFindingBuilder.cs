@@ -2,6 +2,7 @@ using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Network;
 using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Clients;
@@ -17,18 +18,22 @@ namespace Ottla.Diagnosis.Rules.Clients;
 internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedClients clients)
 {
     private const string ReuseRemedy =
-        "Create the client once, and reuse it for all messages. Producers are thread-safe.";
+        "If one process does this, create the client once and reuse it. Producers are thread-safe.";
 
     private IncidentCause Incident => clients.Cause;
 
     private string? BrokerMessage =>
         clients.Latest.Detail is { } detail ? $"The broker reports: {detail.TrimEnd('.')}." : null;
 
+    private bool IsHttp =>
+        clients.Latest.Detail?.Contains(HttpMethodPrefix.Description, StringComparison.Ordinal) == true;
+
     public Finding Create() =>
         Incident.Kind switch
         {
             IncidentKind.ErrorResponse => ErrorResponseFinding(),
             IncidentKind.Denial => DenialFinding(),
+            IncidentKind.FailedLogin or IncidentKind.InvalidRequest when IsHttp => HttpFinding(),
             IncidentKind.FailedLogin => FailedLoginFinding(),
             IncidentKind.RefusedConnection => RefusedConnectionFinding(),
             IncidentKind.InvalidRequest => InvalidRequestFinding(),
@@ -40,7 +45,24 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
         };
 
     private Finding Warning(string rule, string summary) =>
-        new(Severity.Warning, rule, summary) { Subjects = [.. clients.Subjects], Cause = BrokerMessage };
+        new(Severity.Warning, rule, summary)
+        {
+            Subjects = [.. clients.Subjects],
+            Cause = BrokerMessage,
+            Harm = clients.Harm,
+        };
+
+    private Finding HttpFinding() =>
+        Warning(
+            "client-invalid-request",
+            $"listener {Incident.Action} keeps getting HTTP requests from {clients.Names}"
+        ) with
+        {
+            Harm = Harm.Risk,
+            Effect = $"The broker closes the connection without a response. That has happened {clients.Frequency}.",
+            Cause = "This port serves only the Kafka protocol.",
+            Remedy = "Point metrics scrapers, HTTP health checks and browsers at ottla.http.listener.",
+        };
 
     private Finding FailedLoginFinding() =>
         Warning("client-login", $"authentication on listener {Incident.Action} keeps failing for {clients.Names}") with
@@ -82,9 +104,7 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
     private Finding NewProducersFinding() =>
         Warning("client-new-producers", $"new producers keep being created by {clients.Names}") with
         {
-            Effect =
-                "Each message waits for a new producer, nothing is batched, "
-                + "and the brokers must remember every producer ID.",
+            Effect = "The brokers must remember every producer ID, and a short-lived producer batches little.",
             Cause = $"The client has requested a producer ID {clients.Frequency}.",
             Remedy = ReuseRemedy,
         };
@@ -93,21 +113,23 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
         Warning("client-connection-leak", $"{clients.Count:N0} connections are held open by {clients.Names}") with
         {
             Effect = "Each takes memory and a file descriptor, until the broker refuses new connections.",
-            Cause = "The application creates clients without closing them, or that address is a proxy.",
+            Cause = "One application may leak clients, or many may share that address, as behind a proxy.",
             Remedy = ReuseRemedy,
         };
 
     private Finding ShortConnectionsFinding() =>
         Warning("client-new-connections", $"short-lived connections keep being opened by {clients.Names}") with
         {
-            Effect = "Each message waits for a new connection and its login.",
-            Cause = $"The client has connected for only a few seconds {clients.Frequency}.",
+            Effect = "Each connection costs a handshake and a login.",
+            Cause =
+                $"The client has connected for only a few seconds {clients.Frequency}. "
+                + "It may create a client for each operation, be a script, or keep being disconnected.",
             Remedy = ReuseRemedy,
         };
 
     private Finding ErrorResponseFinding()
     {
-        var advice = new ErrorAdvice(cluster, Incident).Find();
+        var advice = new ErrorAdvice(cluster, Incident, clients.Latest.Traits).Find();
         var resource = clients.Resource is null ? "" : $" for {clients.Resource}";
         return Warning(
             "client-error",
@@ -119,6 +141,7 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
                 Incident.Action == "Produce" && !Incident.Error.IsRetriable() ? "Their records were not written." : null
             ),
             Cause = Join(advice.Cause, BrokerMessage) ?? Incident.Error.UsualMessage(),
+            CauseKey = $"{Incident.Error} {clients.ApplicationsKey} {advice.Cause} {advice.Remedy}",
             Remedy = advice.Remedy,
             Command = advice.Command,
         };
@@ -126,32 +149,17 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
 
     private Finding DenialFinding()
     {
-        var principal = clients.Latest.Principal;
-        string[]? resource = Incident.ResourceType switch
-        {
-            AclResourceType.Topic => ["--topic", Incident.Resource],
-            AclResourceType.Group => ["--group", Incident.Resource],
-            AclResourceType.TransactionalId => ["--transactional-id", Incident.Resource],
-            AclResourceType.Cluster => ["--cluster"],
-            _ => null,
-        };
-
-        // The client chooses the name, and in an ACL the name * would grant the right on all resources.
-        var canSuggestAcl = resource is not null && Incident.Resource.Trim() != "*";
+        var advice = new DenialAdvice(cluster, clients.Latest).Find();
         return Warning(
             "client-denied",
             $"{Incident.Action} on {clients.Resource} keeps being denied to {clients.Names}"
         ) with
         {
             Effect = $"The client has got an authorization error {clients.Frequency}.",
-            Remedy =
-                $"If {principal} should have this right, add an ACL that allows it, and remove any that denies it.",
-            Command = canSuggestAcl
-                ? cluster.Commands.Of(
-                    "acls",
-                    ["--add", "--allow-principal", principal, "--operation", Incident.Action, .. resource!]
-                )
-                : null,
+            CauseKey = $"{clients.ApplicationsKey} {advice.Remedy}",
+            Cause = Join(BrokerMessage, advice.Cause),
+            Remedy = advice.Remedy,
+            Command = advice.Command,
         };
     }
 }

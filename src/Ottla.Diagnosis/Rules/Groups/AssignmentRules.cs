@@ -9,9 +9,9 @@ namespace Ottla.Diagnosis.Rules.Groups;
 
 /// <summary>
 /// The checks of `ottla doctor` for a stable consumer group: missing topics, unassigned partitions, mixed
-/// subscriptions, idle members and missing commits. Each check returns a finding or null.
+/// subscriptions and idle members. Each check returns a finding or null.
 /// </summary>
-internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot group)
+internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot group, GroupProgress progress)
 {
     /// <summary>
     /// How long a group must have been stable before it is checked. During a deployment, it briefly has surplus members
@@ -19,32 +19,23 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
     /// </summary>
     private const int SettledMs = 30_000;
 
-    /// <summary>
-    /// Whether the end offsets must be read again a few seconds later. Missing commits are reported only if records
-    /// keep arriving.
-    /// </summary>
-    public bool NeedSecondSample => UncommittedPartitions().Any();
-
     private List<string> SubscribedTopics =>
         field ??= [.. group.Members.SelectMany(member => member.Topics).Distinct().Order(StringComparer.Ordinal)];
 
-    public IEnumerable<Finding> Find()
+    /// <summary>One assignment problem tends to cause the others, so only the first is reported.</summary>
+    public Finding? Find()
     {
-        var isRequestedByUser = group.Id == cluster.Options.Group;
-        if (!HasBeenStableFor(isRequestedByUser ? 0 : SettledMs))
-            return [];
+        // A streams group is not ready while its source topics are missing.
+        var isChanging = group.SettledMs < SettledMs && !progress.IsRequestedByUser;
+        if (group.State is not ("Stable" or "NotReady") || isChanging)
+            return null;
+        if (CheckMissingTopics() is { } missing)
+            return missing.SharedByTopics();
+        if (group.IsShareGroup || group.IsStreamsApplication)
+            return null;
 
-        // One assignment problem tends to cause the others, so only the first is reported.
-        Finding?[] findings =
-        [
-            CheckMissingTopics() ?? CheckUnassignedPartitions() ?? CheckMixedSubscriptions() ?? CheckIdleMembers(),
-            CheckMissingCommits(),
-        ];
-        return findings.OfType<Finding>();
+        return CheckUnassignedPartitions() ?? CheckMixedSubscriptions() ?? CheckIdleMembers();
     }
-
-    private bool HasBeenStableFor(int ms) =>
-        group.State == "Stable" && group.Members.Count > 0 && group.MembershipEvents.All(change => change.AgoMs >= ms);
 
     private IEnumerable<TopicPartition> PartitionsOf(string topic) =>
         (cluster.Metadata.Topic(topic)?.Partitions ?? []).Select(partition => new TopicPartition(
@@ -52,22 +43,18 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             partition.Index
         ));
 
-    private Finding Warning(string rule, string problem, IEnumerable<string> topics) =>
-        new(Severity.Warning, rule, $"group {group.Id} {problem}")
-        {
-            Subjects = [Subject.Group(group.Id), .. topics.Distinct().Select(Subject.Topic)],
-        };
-
     private Finding? CheckMissingTopics()
     {
-        var missing = SubscribedTopics.FindAll(topic => cluster.Metadata.Topic(topic) is null);
+        var missing = SubscribedTopics.FindAll(topic =>
+            cluster.Metadata.Topic(topic) is null && !StreamsTopics.IsInternal(topic)
+        );
 
         // If ACLs hide some topics from this user, a topic that is not listed may still exist.
         if (missing.Count == 0 || !cluster.SeesAllTopics)
             return null;
 
         var similar = SpellingSuggestion.FindClosest(missing[0], cluster.Metadata.Topics.Keys, editsMax: 2);
-        return Warning(
+        return group.Warning(
             "group-topic-missing",
             $"subscribes to a topic that does not exist: {NameList.Of(missing)}",
             missing
@@ -90,7 +77,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
         if (unassigned.Count == 0 || group.HasType("consumer"))
             return null;
 
-        return Warning(
+        return group.Warning(
             "group-unassigned",
             $"leaves {Count(unassigned.Count, "partition")} unassigned: {NameList.Of(unassigned)}",
             unassigned.Select(partition => partition.Topic)
@@ -99,7 +86,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             Effect = "No member reads their records.",
             Cause = Join(
                 $"The group's leader left them out when it last ran the assignor {group.Assignor}. "
-                    + "It notices new partitions only after metadata.max.age.ms.",
+                    + "If they are new, it notices them only after metadata.max.age.ms.",
                 DescribeMixedSubscriptions()
             ),
             Remedy = "Give all members the same subscription, and restart one of them to start a rebalance.",
@@ -122,11 +109,15 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
         if (DescribeMixedSubscriptions() is not { } difference)
             return null;
 
-        return Warning("group-mixed-subscriptions", "has members with different subscriptions", SubscribedTopics) with
+        return group.Warning(
+            "group-mixed-subscriptions",
+            "has members with different subscriptions",
+            SubscribedTopics
+        ) with
         {
             Effect = "A restart of either rebalances both, and each gets only a part of any topic that they share.",
             Cause = difference,
-            Remedy = "Give each application its own group.id.",
+            Remedy = "If they are different applications, give each its own group.id.",
         };
     }
 
@@ -137,7 +128,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             return null;
 
         var partitions = group.Members.Sum(member => member.Assignment.Count);
-        var finding = Warning(
+        var finding = group.Warning(
             "group-idle-members",
             $"has {Count(idle.Count, "idle member")} without partitions: "
                 + $"{NameList.Of(idle.Select(member => member.Name))}",
@@ -149,7 +140,9 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
         if (partitions == 0)
             return finding with
             {
-                Cause = "The subscription matches no topic that the consumers may describe.",
+                Harm = Harm.Stall,
+                Cause =
+                    "No member has a partition. The subscription may match no topic that the consumers may describe.",
                 Remedy = "Check the topic names, the pattern and the consumers' ACLs.",
             };
         if (partitions >= group.Members.Count)
@@ -163,6 +156,10 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             };
         }
 
+        var isStandby = idle.Count == 1 && !progress.Lags.Exists(lag => lag.IsNextRecordLate);
+        if (isStandby && !progress.IsRequestedByUser)
+            return null;
+
         return finding with
         {
             Cause =
@@ -172,45 +169,6 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
                 "Unless they are standbys, stop the idle consumers, or add partitions, "
                 + "which moves keys to other partitions. "
                 + "Applications that each need all records need different group IDs.",
-        };
-    }
-
-    /// <summary>
-    /// Returns the assigned partitions with records, if the group has run for a while without any commit.
-    /// </summary>
-    private IEnumerable<TopicPartition> UncommittedPartitions()
-    {
-        var hasNoOffsets = cluster.Offsets.Groups.GetValueOrDefault(group.Id)?.Committed.Count == 0;
-        if (!hasNoOffsets || group.IsConsoleConsumerGroup || !HasBeenStableFor(ProgressRules.StuckMsMin))
-            return [];
-        return group
-            .Members.SelectMany(member => member.Assignment)
-            .Where(partition => cluster.Offsets.RangeOf(partition)?.Count > 0);
-    }
-
-    private Finding? CheckMissingCommits()
-    {
-        var topics = UncommittedPartitions()
-            .Where(partition => cluster.GrowthOf(partition) > 0)
-            .Select(partition => partition.Topic)
-            .Distinct()
-            .ToList();
-        if (topics.Count == 0)
-            return null;
-
-        return Warning(
-            "group-no-commits",
-            $"has never committed an offset, although {NameList.Of(topics)} gets records",
-            topics
-        ) with
-        {
-            Effect = "After a restart or a rebalance, it repeats or skips records, as auto.offset.reset says.",
-            Cause =
-                $"Its consumers ({NameList.Of(group.Members.Select(member => member.Name))}) do not commit, "
-                + "or are stuck at their first record.",
-            Remedy =
-                "Commit after processing, or set enable.auto.commit=true, "
-                + "unless the application stores its offsets itself.",
         };
     }
 }

@@ -9,16 +9,19 @@ namespace Ottla.Diagnosis.Rules.Groups;
 /// </summary>
 internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
 {
-    private readonly ProgressRules _progress = new(cluster, group, PartitionLag.Of(group, cluster));
-    private readonly RebalanceRules _rebalances = new(cluster, group);
-    private readonly AssignmentRules _assignment = new(cluster, group);
+    private readonly GroupProgress _progress = new(cluster, group);
 
     /// <summary>
     /// Whether a check needs the offsets and the group's state to be read again a few seconds later, to see whether
     /// they change.
     /// </summary>
     public bool NeedSecondSample =>
-        _progress.NeedSecondSample || _rebalances.NeedSecondSample || _assignment.NeedSecondSample;
+        new OutOfRangeRules(cluster, group, _progress).NeedSecondSample
+        || new StallRules(cluster, group, _progress).NeedSecondSample
+        || new LagRules(cluster, group, _progress).NeedSecondSample
+        || new RebalanceRules(cluster, group).NeedSecondSample
+        || new CommitRules(cluster, group).NeedSecondSample
+        || new ShareGroupRules(cluster, group, _progress).NeedSecondSample;
 
     public static List<Finding> FindAll(ClusterSnapshot cluster)
     {
@@ -42,38 +45,28 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         return findings;
     }
 
+    private static HashSet<string> TopicsOf(IEnumerable<Finding?> findings) =>
+        [
+            .. findings
+                .SelectMany(finding => finding?.Subjects ?? [])
+                .Where(subject => subject.Kind == SubjectKind.Topic)
+                .Select(subject => subject.Name),
+        ];
+
     private IEnumerable<Finding> Find()
     {
-        if (group.IsShareGroup)
-            return _rebalances.Find() is { } rebalanceLoop ? [rebalanceLoop] : CheckShareGroupLag();
+        List<Finding?> findings = [.. new OutOfRangeRules(cluster, group, _progress).Find()];
 
-        var outOfRange = _progress.FindOutOfRange().ToList();
+        // A group that keeps rebalancing also lags, and gets only the finding about the rebalances.
+        var rebalancing = new LoopRules(cluster, group, _progress).Find() ?? new RebalanceRules(cluster, group).Find();
+        if (findings.Count == 0 && rebalancing is not null)
+            return [rebalancing];
 
-        // A group that keeps rebalancing also lags. It gets one finding about the rebalances, which mentions the offset
-        // at which it is stuck.
-        if (outOfRange.Count == 0 && _rebalances.Find() is { } rebalancing)
-            return [_progress.AddStuckOffset(rebalancing)];
-
-        // An out-of-range offset already explains the lag in its topic.
-        var explainedTopics = outOfRange
-            .SelectMany(finding => finding.Subjects)
-            .Where(subject => subject.Kind == SubjectKind.Topic)
-            .Select(subject => subject.Name);
-        return [.. outOfRange, .. _progress.FindLag([.. explainedTopics]), .. _assignment.Find()];
-    }
-
-    private IEnumerable<Finding> CheckShareGroupLag()
-    {
-        var lag = group.ShareLag.Values.Sum();
-        if (lag <= (cluster.Options.LagMax ?? DiagnosisOptions.DefaultLagMax))
-            yield break;
-
-        yield return new Finding(Severity.Warning, "group-lag", $"share group {group.Id} has a lag of {lag:N0} records")
-        {
-            Subjects = [Subject.Group(group.Id), .. group.ShareLag.Keys.Select(Subject.Topic)],
-            Effect = "Its records are processed late.",
-            Cause = group.HasMembers ? null : "It has no members.",
-            Remedy = "Start more consumers, or make them faster.",
-        };
+        findings.Add(new StallRules(cluster, group, _progress).Find(TopicsOf(findings)));
+        findings.AddRange(new LagRules(cluster, group, _progress).Find(TopicsOf(findings)));
+        findings.Add(new AssignmentRules(cluster, group, _progress).Find());
+        findings.Add(new CommitRules(cluster, group).Find());
+        findings.Add(new ShareGroupRules(cluster, group, _progress).Find());
+        return findings.OfType<Finding>();
     }
 }

@@ -1,0 +1,89 @@
+using Ottla.Client.Admin;
+using Ottla.Client.Clusters;
+using Ottla.Diagnosis.Findings;
+using Ottla.Diagnosis.Rules.Groups;
+using Ottla.Diagnosis.Snapshots;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Cli.Tests.Incidents;
+
+/// <summary>The rules for share groups and for brokers without a history, with a record that is an hour old.</summary>
+public sealed class SnapshotRulesTests
+{
+    private static readonly TopicPartition Jobs = new("jobs", 0);
+
+    private readonly ClusterSnapshot _cluster = new(
+        new DiagnosisOptions(new Commands("host:1")),
+        ClusterMetadata.Empty,
+        nowMs: 3_600_000
+    )
+    {
+        EarlierOffsets = new OffsetSample(),
+    };
+
+    public SnapshotRulesTests()
+    {
+        _cluster.Brokers[1] = new BrokerSnapshot(new BrokerNode(1, "host", Port: 1, Rack: null));
+        _cluster.EarlierOffsets!.Partitions[Jobs] = new OffsetRange(Start: 0, LastStable: 900, End: 900, AtMs: 0);
+        _cluster.Offsets.Partitions[Jobs] = new OffsetRange(Start: 0, LastStable: 1_000, End: 1_000, AtMs: 6_000);
+        _cluster.WaitingRecords[new Position(Jobs, 0)] = new WaitingRecord(Offset: 0, TimestampMs: 1);
+    }
+
+    [Fact]
+    public void The_age_of_a_record_is_not_taken_for_the_duration_of_a_stall()
+    {
+        AddGroup("classic", "Stable");
+        var sample = new GroupSample("Stable", new Dictionary<TopicPartition, long> { [Jobs] = 0 }, AtMs: 0);
+        _cluster.EarlierOffsets!.Groups["workers"] = sample;
+        _cluster.Offsets.Groups["workers"] = sample with { AtMs = 6_000 };
+
+        var finding = Assert.Single(GroupRules.FindAll(_cluster));
+        Assert.Equal(Harm.Advice, finding.Harm);
+        Assert.Equal("group workers committed nothing in jobs-0 during the 6 s that were watched", finding.Summary);
+    }
+
+    [Theory]
+    [InlineData("Empty", 0, 0, "group-abandoned")]
+    [InlineData("Stable", 0, 0, "group-stuck")]
+    [InlineData("Stable", 30, 0, "group-slow")]
+    [InlineData("Stable", 200, 0, null)]
+    [InlineData("Stable", 200, 200, "share-deliveries-failing")]
+    public void A_share_group_is_judged_by_what_it_completes(string state, int completed, int failed, string? rule)
+    {
+        // The lag is read a moment before the end offset.
+        var lag = 995 - completed;
+        AddGroup("share", state).ShareLag = new Dictionary<string, long> { ["jobs"] = lag };
+        _cluster.EarlierOffsets!.ShareGroups["workers"] = new Dictionary<TopicPartition, ShareOffset>
+        {
+            [Jobs] = new(0, 0, 900),
+        };
+        _cluster.Offsets.ShareGroups["workers"] = new Dictionary<TopicPartition, ShareOffset>
+        {
+            [Jobs] = new(completed, 0, lag),
+        };
+        var deliveries = new ShareDeliveries(
+            "workers",
+            "jobs",
+            Exhausted: 0,
+            ExhaustedAgoMs: null,
+            failed,
+            WorkedAgoMs: completed > 0 ? 0 : null
+        );
+        _cluster.Brokers[1].Activity = new ActivityReport([], [], [], []) { ShareDeliveries = [deliveries] };
+
+        Assert.Equal(rule, GroupRules.FindAll(_cluster).SingleOrDefault()?.Rule);
+    }
+
+    private GroupSnapshot AddGroup(string type, string state)
+    {
+        var member = new MemberSnapshot(new GroupMemberDescription("id", null, "worker", "/host", [Jobs]), ["jobs"]);
+        return _cluster.Groups["workers"] = new GroupSnapshot(
+            new GroupListing("workers", "consumer", state, type),
+            coordinator: 1
+        )
+        {
+            Members = state == "Empty" ? [] : [member],
+            SettledMs = long.MaxValue,
+        };
+    }
+}
