@@ -225,6 +225,10 @@ internal static class ConsoleApi
         var subscriptions = new SubscriptionsApi(cluster);
         routes
             .Get("/api/clients", Api.QueryHandler(ResponseJson.Default.ClientReport, new ClientsApi(cluster).List))
+            .Get(
+                "/api/clients/errors",
+                Api.QueryHandler(ResponseJson.Default.ClientErrors, new ClientErrorsApi(cluster).List)
+            )
             .Get("/api/rights", Api.QueryHandler(ResponseJson.Default.RightsResponse, new RightsApi(cluster).Describe))
             .Get("/api/quotas", Api.QueryHandler(ResponseJson.Default.Quotas, quotas.List))
             .Post("/api/quotas", api.ChangeHandler(ResponseJson.Default.QuotaRequest, quotas.Alter))

@@ -61,6 +61,7 @@ namespace Ottla.Console;
 [JsonSerializable(typeof(HangingResponse))]
 [JsonSerializable(typeof(AbortHangingRequest))]
 [JsonSerializable(typeof(ClientReport))]
+[JsonSerializable(typeof(ClientErrors))]
 [JsonSerializable(typeof(PlaceResponse))]
 [JsonSerializable(typeof(ProduceRequest))]
 [JsonSerializable(typeof(ResendRequest))]

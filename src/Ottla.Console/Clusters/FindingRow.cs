@@ -32,6 +32,11 @@ internal sealed record FindingRow(
     /// </summary>
     private const int SubjectsMax = 2_000;
 
+    private const int MergedMax = 10;
+
+    /// <summary>One of "loss", "stall", "risk" and "advice".</summary>
+    public string? Harm { get; init; }
+
     public static FindingRow Of(Finding finding)
     {
         var subjects = finding
@@ -50,9 +55,12 @@ internal sealed record FindingRow(
             finding.Cause,
             finding.Remedy,
             finding.Command,
-            [.. finding.Details],
+            [.. finding.BriefDetails(MergedMax)],
             [.. subjects]
-        );
+        )
+        {
+            Harm = finding.Harm.ToString().ToLowerInvariant(),
+        };
     }
 
     /// <summary>

@@ -4,6 +4,7 @@ using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Rules;
+using Ottla.Diagnosis.Silencing;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Clusters;
@@ -61,13 +62,19 @@ internal sealed record OverviewResponse(
     public string[] DamageHistory { get; init; } = [];
 
     /// <summary>
-    /// The warnings and failures of the `ottla doctor` checks, failures first. `Problems` has the same entries in a
-    /// short form.
+    /// The warnings and failures of the `ottla doctor` checks, the most harmful first. `Problems` has the same
+    /// entries in a short form.
     /// </summary>
     public FindingRow[] Findings { get; init; } = [];
 
     /// <summary>The checks that were skipped, for example because the user lacks the rights.</summary>
     public string[] NotChecked { get; init; } = [];
+
+    /// <summary>Whether every check has run, and ACLs are known to hide no topic from the user.</summary>
+    public bool IsComplete { get; init; }
+
+    /// <summary>The number of warnings that `ottla.doctor.silence` hides.</summary>
+    public int Silenced { get; init; }
 }
 
 /// <summary>Builds the overview page from Metadata, DescribeCluster (for fenced brokers) and DescribeQuorum.</summary>
@@ -137,6 +144,8 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         )
         {
             Findings = problems,
+            IsComplete = diagnosis is { IsComplete: true },
+            Silenced = Silencer.CountSilenced(findings),
             DamageHistory = [.. informationalFindingsByRule[BrokerRules.DamageHistoryRule].Select(FindingRow.Headline)],
             NotChecked =
             [

@@ -56,7 +56,15 @@ public sealed class FindingPageTests(ConsoleInBrowser console) : IClassFixture<C
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Cleanup policy" }))
             .ToBeInViewportAsync(new() { Ratio = 1 });
         await Open(page, "Overview");
+        await Open(page, "Client <b>worker</b>");
+        await Expect(page.GetByText("Produce: MESSAGE_TOO_LARGE")).ToBeVisibleAsync();
+        await AccessibilityChecker.AssertNoViolations(page);
+        await Open(page, "Clients");
+        await page.GetByLabel("Search clients").FillAsync("nobody");
+        await Expect(page.GetByText("No errors were found.")).ToBeVisibleAsync();
         Assert.Empty(browserErrors);
+        await page.GotoAsync("/topic/a%E2%80%AEb");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToContainTextAsync(@"a\u202eb");
 
         await using var ofAlice = console.Serve(_ => OptionsOf(alice.Options, kafka));
         (page, _) = await console.Visit("/", of: ofAlice);

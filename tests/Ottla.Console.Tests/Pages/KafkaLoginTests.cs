@@ -111,7 +111,13 @@ public sealed class KafkaLoginTests(ConsoleInBrowser console) : IClassFixture<Co
 
     private static async Task CannotListClientsOrResend(IPage page)
     {
+        await page.SetViewportSizeAsync(1366, 768);
+        await page.GotoAsync("/");
+        await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToContainTextAsync("problem");
+        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Live", Exact = true }))
+            .ToBeInViewportAsync(new() { Ratio = 1 });
         await page.GotoAsync("/clients");
+        await Expect(page.GetByText("only the errors of your own user")).ToBeVisibleAsync();
         await Expect(page.GetByRole(AriaRole.Alert))
             .ToContainTextAsync("You need the Describe permission on the cluster");
         await page.GotoAsync("/topic/orders/records");

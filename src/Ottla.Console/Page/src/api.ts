@@ -11,7 +11,7 @@ export interface Problem { text: string; advice: string; topic?: string }
 export interface Overview {
   clusterId?: string; controller: number; readOnly: boolean; user?: string; brokers: Broker[]; quorum?: Voter[]; quorumProblem?: string;
   topics: number; partitions: number; internalPartitions?: number; offline: number; underReplicated: number; problems: Problem[];
-  damageHistory?: string[]; findings?: Finding[]; notChecked?: string[];
+  damageHistory?: string[]; findings?: Finding[]; notChecked?: string[]; isComplete?: boolean; silenced?: number;
   underMinIsr?: number; traffic?: Traffic; growth?: number; trafficProblem?: string;
 }
 export interface QuorumOutage { summary: string; details: string; downNodes: number[] }

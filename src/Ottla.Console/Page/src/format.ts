@@ -28,7 +28,7 @@ export const perSecond = (value?: number) => value === undefined ? '–' : `${by
 export const when = (ms?: number) => ms === undefined || ms < 0 ? '–' : (time ??= new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' })).format(ms);
 
 /** Text of anybody, with what can't be seen, or turns the order of letters, written as JSON does. */
-export const printable = (text: string, hasLines = false) => text.replace(/[\0-\x1f\x7f\u202a-\u202e\u2066-\u2069]/g, letter => {
+export const printable = (text: string, hasLines = false) => text.replace(/(?![\u200c\u200d\u{10000}-\u{10ffff}])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, letter => {
   if (hasLines && (letter === '\n' || letter === '\t')) return letter;
   const short = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }[letter];
   return short ?? `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`;

@@ -21,6 +21,8 @@ import { TransactionsPage } from './pages/transactions';
 import { MirrorsPage } from './mirrors/mirrors';
 import { QuorumBanner } from './quorum-banner';
 import { Link, useAddress } from './router';
+import { escapeRenderedText } from './safe-text';
+import { printable } from './format';
 import { restoreAddress } from './single-sign-on';
 import { type Desk, DeskContext } from './desk';
 import { UserMenu } from './user-menu';
@@ -45,7 +47,8 @@ function page(path: string) {
     }
     case 'clients': {
       const topic = new URLSearchParams(location.search).get('topic') ?? '';
-      return { at: '/clients', title: 'Clients', body: <ClientsPage topic={topic} /> };
+      const search = new URLSearchParams(location.search).get('search') ?? '';
+      return { at: '/clients', title: 'Clients', body: <ClientsPage key={search} topic={topic} firstSearch={search} /> };
     }
     case 'schemas': return { at: '/schemas', title: 'Schemas', body: <SubjectsPage /> };
     case 'subject': {
@@ -84,7 +87,7 @@ function App() {
   const outage = quorum.data?.outage;
   useEffect(() => { if (quorum.data && overview.data) overview.reload(); }, [outage?.summary]);
   const shown = page(path);
-  useEffect(() => { document.title = `${shown.title} · Ottla`; }, [shown.title]);
+  useEffect(() => { document.title = `${printable(shown.title)} · Ottla`; }, [shown.title]);
   // the tabs of a topic are one page
   const place = path.split('/').slice(0, 3).join('/');
   const last = useRef(place);
@@ -108,5 +111,6 @@ function App() {
   );
 }
 
+escapeRenderedText();
 restoreAddress();
 render(<Door />, document.getElementById('app')!);

@@ -8,7 +8,7 @@ export function MemberEvents({ events = [] }: { events?: MemberEvent[] }): JSX.E
   return <>
     <h2>Joins and departures</h2>
     <Table<MemberEvent> label="Joins and departures" rows={events} keyOf={event => events.indexOf(event)}
-      empty="None is known. Ottla's coordinators keep those of the last hour, for users who may describe the cluster."
+      empty="None is known. Ottla's coordinators keep those of the last hour."
       columns={[
         { title: 'Time', cell: event => when(event.at) },
         { title: 'Client', cell: event => `${printable(event.client)} at ${event.host}` },

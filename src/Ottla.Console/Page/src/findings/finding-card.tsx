@@ -18,7 +18,7 @@ function linkOf({ kind, name, partition, offset }: Subject): { to: string; text:
     case 'broker': return { to: `/broker/${name}`, text: `Broker ${name}` };
     case 'topic': return { to: topicPath(name, 'partitions'), text: `Topic ${name}` };
     case 'group': return { to: groupPath(name), text: `Group ${name}` };
-    case 'client': return { to: '/clients', text: `Client ${name}` };
+    case 'client': return { to: `/clients?${new URLSearchParams({ search: name })}`, text: `Client ${name}` };
     case 'transaction': return { to: '/transactions', text: `Transaction ${name}` };
     case 'mirror': return { to: '/mirrors', text: `Mirror ${name}` };
   }
@@ -28,18 +28,32 @@ function Part({ name, text }: { name: string; text?: string }): JSX.Element | nu
   return text ? <p><span class="part">{name}</span> {printable(text)}</p> : null;
 }
 
-export function FindingCard({ finding }: { finding: Finding }): JSX.Element {
+function Explanation({ finding }: { finding: Finding }): JSX.Element {
   const linked = finding.subjects.filter((subject, index) => index < LinksMax || subject.offset !== undefined);
+  return <>
+    <Part name="Effect" text={finding.effect} />
+    <Part name="Cause" text={finding.cause} />
+    {finding.details.map(line => <p key={line}>{printable(line)}</p>)}
+    <Part name="Remedy" text={finding.remedy} />
+    {finding.command && <pre>{printable(finding.command, true)}</pre>}
+    <p>{linked.map(linkOf).map(link => <Link key={link.text} class="several" to={link.to}>{printable(link.text)}</Link>)}</p>
+  </>;
+}
+
+export function FindingCard({ finding }: { finding: Finding }): JSX.Element {
+  if (finding.harm === 'advice') {
+    return (
+      <details class="finding advice wrapping">
+        <summary><Badge tone="quiet">advice</Badge> {printable(`${finding.summary} ${finding.cause ?? ''}`)}</summary>
+        <Explanation finding={{ ...finding, cause: undefined }} />
+      </details>
+    );
+  }
   return (
     <section class={finding.isFailure ? 'problem finding bad' : 'problem finding'}>
       <Badge tone={finding.isFailure ? 'bad' : 'warn'}>{finding.isFailure ? 'failure' : 'warning'}</Badge>
       <strong>{printable(finding.summary)}</strong>
-      <Part name="Effect" text={finding.effect} />
-      <Part name="Cause" text={finding.cause} />
-      {finding.details.map(line => <p key={line}>{printable(line)}</p>)}
-      <Part name="Remedy" text={finding.remedy} />
-      {finding.command && <pre>{printable(finding.command)}</pre>}
-      <p>{linked.map(linkOf).map(link => <Link key={link.text} class="several" to={link.to}>{printable(link.text)}</Link>)}</p>
+      <Explanation finding={finding} />
     </section>
   );
 }

@@ -25,13 +25,18 @@ export function useFindings(): (kind: SubjectKind, name: string) => Finding[] {
   return (kind, name) => all.filter(finding => finding.subjects.some(subject => subject.kind === kind && subject.name === name));
 }
 
+function isIncident(finding: Finding): boolean {
+  return finding.isFailure || finding.harm === 'loss' || finding.harm === 'stall';
+}
+
+/** Incidents are always shown. A long list hides only risks and advice. */
 export function FindingList({ findings }: { findings: Finding[] }): JSX.Element {
   const [showsAll, setShowsAll] = useState(false);
-  const shown = showsAll ? findings : findings.slice(0, ShownAtFirst);
+  const shown = showsAll ? findings : findings.filter((finding, index) => index < ShownAtFirst || isIncident(finding));
   return <>
     {shown.map((finding, index) => <FindingCard key={index} finding={finding} />)}
     {shown.length < findings.length && <p>
-      <button onClick={() => setShowsAll(true)}>Show all {count(findings.length, 'problem')}</button>
+      <button onClick={() => setShowsAll(true)}>Show all {count(findings.length, 'finding')}</button>
     </p>}
   </>;
 }
@@ -46,6 +51,7 @@ export function FindingMark({ kind, name, children }: { kind: SubjectKind; name:
   const findings = useFindings()(kind, name);
   const [first] = findings;
   if (!first) return children ?? null;
+  if (first.harm === 'advice') return <Badge tone="quiet">advice</Badge>;
   const label = kind === 'group' ? labels[first.rule] : undefined;
   return <Badge tone={first.isFailure ? 'bad' : 'warn'}>{label ?? count(findings.length, 'problem')}</Badge>;
 }

@@ -6,6 +6,7 @@ export interface Subject { kind: SubjectKind; name: string; partition?: number; 
 export interface Finding {
   rule: string;
   isFailure: boolean;
+  harm?: 'loss' | 'stall' | 'risk' | 'advice';
   summary: string;
   effect?: string;
   cause?: string;

@@ -1,3 +1,4 @@
+import type { Overview } from '../api';
 import { useDesk } from '../desk';
 import { FindingList, NotChecked } from '../findings/findings';
 import { count, number, perSecond } from '../format';
@@ -9,14 +10,22 @@ import { History } from './history';
 import { Quorum } from './quorum';
 import { DamageHistory } from './damage-history';
 
+function headline(data: Overview, isStale: boolean): string {
+  const problems = (data.findings ?? []).filter(finding => finding.harm !== 'advice');
+  if (problems.length > 0) return count(problems.length, 'problem');
+  if (isStale) return 'Cluster state unknown';
+  return data.isComplete ? 'Cluster healthy' : 'No problems found in what could be checked';
+}
+
 export function OverviewPage() {
   const { overview, outage } = useDesk();
   const { may } = useRights();
   const hasThroughput = may('Describe') || may('DescribeConfigs');
   return <>{!overview.data && <h1>Overview</h1>}<Shown from={overview}>{data => <>
-    <h1>{outage ? 'No controller quorum' : data.problems.length > 0 ? count(data.problems.length, 'problem') : overview.error ? 'Cluster state unknown' : 'Cluster healthy'}</h1>
+    <h1>{outage ? 'No controller quorum' : headline(data, Boolean(overview.error))}</h1>
     {data.user && <p class="lead">The console shows only the topics, groups and transactions that you may describe.</p>}
     {!outage && <FindingList findings={data.findings ?? []} />}
+    {Boolean(data.silenced) && <p class="lead">ottla.doctor.silence hides {count(data.silenced ?? 0, 'warning')}.</p>}
     <NotChecked lines={data.notChecked} />
     <DamageHistory lines={data.damageHistory} />
     <dl class="figures">

@@ -23,7 +23,7 @@ function state(topic: TopicRow, hasQuorum: boolean) {
   if (!hasQuorum) return <Badge tone="quiet">unknown</Badge>;
   if (topic.offline > 0) return <Badge tone="bad">{topic.offline} offline</Badge>;
   if (topic.outOfSync > 0) return <Badge tone="warn">{topic.outOfSync} under-replicated</Badge>;
-  return <FindingMark kind="topic" name={topic.name}><Badge tone="good">healthy</Badge></FindingMark>;
+  return <FindingMark kind="topic" name={topic.name}><Badge tone="good">in sync</Badge></FindingMark>;
 }
 
 export function TopicTable({ topics, search }: { topics: TopicRow[]; search: string }) {
