@@ -197,12 +197,14 @@ internal static class Start
             startupMemory.Schedule,
             out var console
         );
+        var diagnosis = PeriodicDiagnosis.Create(settings, host, console);
 
         // A node without a properties file formats its own storage. A container's volume is already
         // formatted.
         var formatIfNeeded = arguments.HasNoPropertiesFile && arguments.Container is null;
         await using var broker = await BrokerServer.Start(settings, host, formatIfNeeded, stop);
         runningBroker = broker;
+        _ = diagnosis?.Run(stop);
 
         Banner.Print(log, settings, broker, web, hasConsole: console is not null);
 

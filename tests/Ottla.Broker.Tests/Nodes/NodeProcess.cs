@@ -39,6 +39,8 @@ internal sealed class NodeProcess : IDisposable
     public bool IsKilled { get; private set; }
 
     /// <summary>The standard output and error of all runs.</summary>
+    public int Port => _port;
+
     public string Output => string.Join('\n', _lines);
 
     /// <returns>The path of the file, which is deleted with the node.</returns>

@@ -204,3 +204,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The source of the promoted mirror {{ $labels.mirror }} has {{ $value }} records that were not copied."
+      # These two need ottla.doctor.interval.ms on at least one node.
+      - alert: OttlaDoctorIncident
+        expr: max by (job, rule, kind, subject) (max_over_time(ottla_doctor_finding{harm=~"loss|stall"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Finding {{ $labels.rule }} for {{ $labels.kind }} {{ $labels.subject }}. Run ottla doctor."
+      - alert: OttlaDoctorStopped
+        expr: time() - max by (job) (ottla_doctor_last_run_timestamp_seconds) > 1800
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No node has completed the checks of ottla doctor for 30 minutes. Read the nodes' logs."
