@@ -22,7 +22,7 @@ public sealed partial class DashboardTests
         // The metrics of mirrors, queues and TLS have no series on this node, so add the registered names.
         var served = (await node.Metrics())
             .Keys.Select(series => series.Split('{')[0])
-            .Union(node.MetricSource.All.Select(one => one.Name));
+            .Union(node.MetricSource.All.Concat(new FindingMetrics().Metrics).Select(one => one.Name));
 
         var used = MetricNames().Matches(Read(file)).Select(match => match.Value).ToHashSet();
 
