@@ -282,6 +282,7 @@ internal sealed class Connection
                 frames.LoginBytesMax = login.LoginBytesMax;
             }
 
+            _context.CoordinatorUse.Observe(_context.Request);
             frames.Release();
             _context.EndRequest();
             if (_context.ThrottleMs > 0)
