@@ -26,9 +26,10 @@ internal sealed class AlterPartitionManager(
 ) : IAlterPartitionManager
 {
     /// <summary>
-    /// About 100 KiB per request. A node with 10,000 partitions whose followers return needs ten requests.
+    /// About 300 KiB per request. Each request waits for a commit, which takes seconds on a controller with a slow
+    /// disk, and partitions below their minimum ISR take no writes meanwhile.
     /// </summary>
-    public const int PartitionsPerRequestMax = 1_000;
+    public const int PartitionsPerRequestMax = 5_000;
 
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(50);
 
