@@ -17,7 +17,8 @@ internal static class ConnectionAdvice
             LinkFailure.OtherProtocol => "Check the broker's listeners and listener.security.protocol.map, "
                 + "and pass the client's properties with --command-config.",
             LinkFailure.TimedOut => "Look for a firewall that drops packets, a wrong address, or a frozen broker. "
-                + "A starting broker also does not respond until a majority of the controllers is up; see its log.",
+                + "A starting broker also does not respond until a majority of the controllers is up; see its log. "
+                + "If this machine or the network is slow, run ottla doctor with a higher --timeout.",
             LinkFailure.Unreachable => "Check the routes, the VPN and the firewalls between this machine and the host.",
             _ => "Look for a proxy without a backend, a listener that requires TLS, or a limit on connections.",
         };

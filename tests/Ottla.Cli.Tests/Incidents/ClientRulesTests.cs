@@ -112,6 +112,13 @@ public sealed class ClientRulesTests
         Assert.Equal(expected, FindingsFor([.. attempts]).Count);
     }
 
+    [Fact]
+    public void Deleting_a_missing_topic_is_harmless_but_a_refused_deletion_is_reported()
+    {
+        Assert.Empty(FindingsFor(Failing("DeleteTopics", ErrorCode.UnknownTopicOrPartition, "scratch")));
+        Assert.Single(FindingsFor(Failing("DeleteTopics", ErrorCode.TopicDeletionDisabled, "scratch")));
+    }
+
     private static ClientIncident Failing(string api, ErrorCode error, string topic) =>
         Steady(IncidentKind.ErrorResponse, "shop") with
         {

@@ -7,10 +7,11 @@ using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tests.Incidents;
 
-/// <summary>The rules for share groups and for brokers without a history, with a record that is an hour old.</summary>
+/// <summary>The rules for groups, applied to a prepared snapshot with a record that is an hour old.</summary>
 public sealed class SnapshotRulesTests
 {
     private static readonly TopicPartition Jobs = new("jobs", 0);
+    private static readonly TopicPartition OtherJobs = new("jobs", 1);
 
     private readonly ClusterSnapshot _cluster = new(
         new DiagnosisOptions(new Commands("host:1")),
@@ -72,6 +73,65 @@ public sealed class SnapshotRulesTests
         _cluster.Brokers[1].Activity = new ActivityReport([], [], [], []) { ShareDeliveries = [deliveries] };
 
         Assert.Equal(rule, GroupRules.FindAll(_cluster).SingleOrDefault()?.Rule);
+    }
+
+    [Fact]
+    public void A_group_that_commits_other_partitions_without_joining_is_not_abandoned()
+    {
+        AddGroup("classic", "Empty");
+        SetCommits((Jobs, 0, 100_000), (OtherJobs, 1_000, 1_000));
+
+        var finding = Assert.Single(GroupRules.FindAll(_cluster));
+        Assert.Equal("group workers is stuck for 100 s at offset 0 of jobs-0", finding.Summary);
+        Assert.Contains("may have ended", finding.Cause, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_partition_that_a_manual_assignment_omits_gets_advice_unless_it_is_left_to_another_group()
+    {
+        AddGroup("classic", "Empty");
+        SetCommits((OtherJobs, 1_000, 1_000));
+
+        var finding = Assert.Single(GroupRules.FindAll(_cluster));
+        Assert.Equal("group workers has no committed offset in jobs-0", finding.Summary);
+        Assert.Equal(Harm.Advice, finding.Harm);
+
+        _cluster.Offsets.Groups["others"] = new GroupSample(
+            "Empty",
+            new Dictionary<TopicPartition, long> { [Jobs] = 1_000 },
+            AtMs: 0
+        );
+        Assert.DoesNotContain(GroupRules.FindAll(_cluster), other => other.Harm != Harm.None);
+    }
+
+    [Fact]
+    public void The_candidates_for_a_stall_include_those_in_which_the_consumer_works()
+    {
+        AddGroup("classic", "Stable");
+        SetCommits((Jobs, 0, 100_000));
+        _cluster.Offsets.Partitions[Jobs] = new OffsetRange(Start: 0, LastStable: 900, End: 900, AtMs: 6_000);
+
+        var cause = Assert.Single(GroupRules.FindAll(_cluster)).Cause;
+        Assert.Contains("stopped committing", cause, StringComparison.Ordinal);
+        Assert.Contains("old timestamps", cause, StringComparison.Ordinal);
+    }
+
+    private void SetCommits(params (TopicPartition Partition, long Offset, long AgoMs)[] commits)
+    {
+        var group = _cluster.Groups["workers"];
+        var offsets = commits.ToDictionary(commit => commit.Partition, commit => commit.Offset);
+        _cluster.EarlierOffsets!.Groups[group.Id] = new GroupSample(group.State, offsets, AtMs: 0);
+        _cluster.Offsets.Groups[group.Id] = new GroupSample(group.State, offsets, AtMs: 6_000);
+        _cluster.Offsets.Partitions[OtherJobs] = new OffsetRange(Start: 0, LastStable: 1_000, End: 1_000, AtMs: 6_000);
+        var history = commits.Select(commit => new OffsetProgress(
+            "jobs",
+            commit.Partition.Partition,
+            commit.AgoMs,
+            IntervalMs: 5_000,
+            Step: 0,
+            commit.AgoMs
+        ));
+        group.Activity = new GroupActivity(group.Id, [], [.. history], null, []) { SilentMembers = [] };
     }
 
     private GroupSnapshot AddGroup(string type, string state)

@@ -47,6 +47,7 @@ internal sealed class IncidentFilter(ClusterSnapshot cluster)
             .Incidents.Where(incident =>
                 incident.ClientIds is not ["ottla-console"] || incident.Cause.Kind == IncidentKind.FailedLogin
             )
+            .Where(incident => !IsAlreadyDeleted(incident.Cause))
             .ToList();
 
         // Each attempt of a job may come from a new address, reach another broker, or use a new group or transactional
@@ -66,6 +67,14 @@ internal sealed class IncidentFilter(ClusterSnapshot cluster)
             .SelectMany(same => same);
         return [.. incidents.Where(ShouldReport).Union(scattered)];
     }
+
+    /// <summary>A cleanup job that deletes something without checking for it first has the result it wants.</summary>
+    private static bool IsAlreadyDeleted(IncidentCause cause) =>
+        (cause.Action, cause.Error)
+            is
+                ("DeleteTopics", ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId)
+                or
+                ("DeleteGroups", ErrorCode.GroupIdNotFound);
 
     /// <summary>Whether an identified client was refused in a way that a retry does not fix.</summary>
     private bool IsRefusal(ClientIncident incident) =>

@@ -7,9 +7,9 @@ using static Ottla.Diagnosis.Findings.Phrases;
 namespace Ottla.Diagnosis.Rules.Groups;
 
 /// <summary>
-/// The checks of `ottla doctor` for a group whose offsets have expired, or that has never committed any.
+/// The checks of `ottla doctor` for a group whose offsets have expired, or are missing in some or all partitions.
 /// </summary>
-internal sealed class CommitRules(ClusterSnapshot cluster, GroupSnapshot group)
+internal sealed class CommitRules(ClusterSnapshot cluster, GroupSnapshot group, GroupProgress progress)
 {
     /// <summary>
     /// An expiry does its harm once, when the group returns, and is reported for this long afterwards.
@@ -18,7 +18,53 @@ internal sealed class CommitRules(ClusterSnapshot cluster, GroupSnapshot group)
 
     public bool NeedSecondSample => group.Members.Any(member => UncommittedPartitionsOf(member).Any());
 
-    public Finding? Find() => CheckExpiredOffsets() ?? CheckMissingCommits();
+    public Finding? Find() => CheckExpiredOffsets() ?? CheckMissingCommits() ?? CheckOmittedPartitions();
+
+    /// <summary>An application may read only some partitions on purpose, so this is advice.</summary>
+    private Finding? CheckOmittedPartitions()
+    {
+        // A consumer with a backlog may not have reached the other partitions yet.
+        if (group.HasMembers || progress.Lags.Exists(lag => lag.IsNextRecordLate))
+            return null;
+
+        var committed = progress.Lags.ConvertAll(lag => lag.Partition);
+        var topics = committed
+            .Select(partition => partition.Topic)
+            .Distinct()
+            .Where(progress.CommitsWithoutJoining)
+            .ToHashSet();
+        if (topics.Count == 0)
+            return null;
+
+        var omitted = cluster
+            .Offsets.Partitions.Where(entry =>
+                topics.Contains(entry.Key.Topic) && entry.Value.LastStable > entry.Value.Start
+            )
+            .Select(entry => entry.Key)
+            .Except(committed)
+            .Where(partition => !IsLeftToAnotherGroup(partition, committed))
+            .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
+            .ThenBy(partition => partition.Partition)
+            .ToList();
+        var records = omitted.Sum(partition => cluster.Offsets.RangeOf(partition)!.Count);
+        if (records < (progress.IsRequestedByUser ? 1 : StallRules.BacklogMin))
+            return null;
+
+        var problem = $"has no committed offset in {NameList.Of(omitted)}";
+        return group.Warning("group-unassigned", problem, omitted.Select(partition => partition.Topic)) with
+        {
+            Harm = Harm.Advice,
+            Effect = "The records there may be unread, and do not count toward its lag.",
+            Cause = "Its consumers assign their partitions themselves, and may have left these out.",
+            Remedy = "If it should read the whole topic, assign all partitions, including those that were added later.",
+        };
+    }
+
+    /// <summary>Some applications divide a topic's partitions among several groups.</summary>
+    private bool IsLeftToAnotherGroup(TopicPartition partition, List<TopicPartition> own) =>
+        cluster.Offsets.Groups.Any(other =>
+            other.Value.Committed.ContainsKey(partition) && !own.Exists(other.Value.Committed.ContainsKey)
+        );
 
     private Finding? CheckExpiredOffsets()
     {

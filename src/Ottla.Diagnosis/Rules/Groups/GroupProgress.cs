@@ -59,6 +59,18 @@ internal sealed class GroupProgress(ClusterSnapshot cluster, GroupSnapshot group
         return lag.StalledMs >= ToleratedMs(lag);
     }
 
+    /// <summary>Whether a consumer that assigns its partitions itself keeps committing in the topic.</summary>
+    public bool CommitsWithoutJoining(string topic)
+    {
+        // Neither the last commit of a member that has just left nor a single reset of the offsets counts.
+        return !group.HasMembers
+            && group.SettledMs >= OverdueMsMin
+            && Lags.Exists(lag =>
+                lag.Partition.Topic == topic
+                && lag.CommitHistory is { CommittedAgoMs: < PartitionLag.LateMsMin, IntervalMs: > 0 and < OverdueMsMin }
+            );
+    }
+
     private long ToleratedMs(PartitionLag lag)
     {
         if (!group.HasMembers)

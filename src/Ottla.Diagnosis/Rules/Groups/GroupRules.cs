@@ -20,7 +20,7 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         || new StallRules(cluster, group, _progress).NeedSecondSample
         || new LagRules(cluster, group, _progress).NeedSecondSample
         || new RebalanceRules(cluster, group).NeedSecondSample
-        || new CommitRules(cluster, group).NeedSecondSample
+        || new CommitRules(cluster, group, _progress).NeedSecondSample
         || new ShareGroupRules(cluster, group, _progress).NeedSecondSample;
 
     public static List<Finding> FindAll(ClusterSnapshot cluster)
@@ -65,7 +65,7 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         findings.Add(new StallRules(cluster, group, _progress).Find(TopicsOf(findings)));
         findings.AddRange(new LagRules(cluster, group, _progress).Find(TopicsOf(findings)));
         findings.Add(new AssignmentRules(cluster, group, _progress).Find());
-        findings.Add(new CommitRules(cluster, group).Find());
+        findings.Add(new CommitRules(cluster, group, _progress).Find());
         findings.Add(new ShareGroupRules(cluster, group, _progress).Find());
         return findings.OfType<Finding>();
     }

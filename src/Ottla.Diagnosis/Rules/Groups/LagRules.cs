@@ -61,7 +61,7 @@ internal sealed class LagRules(ClusterSnapshot cluster, GroupSnapshot group, Gro
             Cause = Join(
                 $"In {NameList.Of(slow.SelectMany(workload => workload.Partitions))}, "
                     + $"producers write {slow.Sum(workload => workload.ProducedPerSecond):#,0.#} records/s, "
-                    + $"and it consumes {slow.Sum(workload => workload.ConsumedPerSecond):#,0.#}.",
+                    + $"and it commits {slow.Sum(workload => workload.ConsumedPerSecond):#,0.#}.",
                 owners.Count == 0 ? null : $"They are read by {NameList.Of(owners.Select(owner => owner.Name))}."
             ),
             Remedy = wouldMoreConsumersHelp

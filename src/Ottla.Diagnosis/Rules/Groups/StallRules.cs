@@ -31,7 +31,9 @@ internal sealed class StallRules(ClusterSnapshot cluster, GroupSnapshot group, G
             return null;
 
         // A consumer that assigns its partitions itself is not a member, but it still commits.
-        var commitsWithoutJoining = stuck.Exists(lag => lag.CommitHistory?.CommittedAgoMs < PartitionLag.LateMsMin);
+        var commitsWithoutJoining =
+            stuck.Exists(lag => lag.CommitHistory?.CommittedAgoMs < PartitionLag.LateMsMin)
+            || stuck.Select(lag => lag.Partition.Topic).Distinct().Any(progress.CommitsWithoutJoining);
         if (!group.HasMembers && !commitsWithoutJoining)
             return CheckAbandoned(stuck);
 
@@ -81,10 +83,17 @@ internal sealed class StallRules(ClusterSnapshot cluster, GroupSnapshot group, G
         var offByOne = stuck.TrueForAll(lag => lag.Lag == 1)
             ? "A lag of 1 also remains if it commits the last processed offset instead of the next one."
             : null;
+
+        // A timestamp from before the last commit does not show when the record arrived.
+        var oldTimestamps = stuck.TrueForAll(lag =>
+            lag.NextRecordAgeMs > lag.StalledMs && lag.ProducedBetweenSamples == 0
+        )
+            ? "If the producer sets old timestamps, the records may only just have arrived."
+            : null;
         finding = finding with
         {
             CauseKey = $"{first.Position}",
-            Cause = Join(DescribeConsumer(first), offByOne),
+            Cause = Join(DescribeConsumer(first), offByOne, oldTimestamps),
             Remedy = "The consumer's log and a thread dump show which.",
         };
         return finding.WithRecord(first, cluster.Commands);
@@ -92,16 +101,22 @@ internal sealed class StallRules(ClusterSnapshot cluster, GroupSnapshot group, G
 
     private string DescribeConsumer(PartitionLag lag)
     {
+        if (!group.HasMembers && lag.CommitHistory?.CommittedAgoMs >= PartitionLag.LateMsMin)
+            return "Its consumers assign their partitions themselves, and commit only in other partitions. "
+                + "The consumer of this one may have ended, be blocked or retrying a record, or have paused it.";
+
         var consumer = lag.Owner is { } owner ? $"Its consumer {owner.Name}" : "Its consumer";
-        if (progress.Lags.Exists(other => other.Owner == lag.Owner && other.HasMoved))
+        if (lag.Owner is not null && progress.Lags.Exists(other => other.Owner == lag.Owner && other.HasMoved))
             return $"{consumer} advances in other partitions. It may be retrying a record, or have paused this one.";
         if (lag.CommitHistory?.CommittedAgoMs < PartitionLag.LateMsMin)
-            return $"{consumer} keeps committing the same offset. It may be blocked, retrying a record, or paused.";
+            return $"{consumer} keeps committing the same offset. "
+                + "It may be blocked, retrying a record or paused, or it may commit an outdated position.";
         if (lag.Owner is null || group.Activity?.SilentMembers is null)
             return $"{consumer} commits nothing. It may have died, be blocked or retrying a record, or commit rarely.";
 
         return $"{consumer} sends heartbeats, but commits nothing. "
-            + "It may be blocked, retrying a record or paused, or it may commit rarely.";
+            + "It may be blocked, retrying a record or paused. "
+            + "If it is processing records, it seeks back, commits rarely or has stopped committing.";
     }
 
     private Finding? CheckAbandoned(List<PartitionLag> stuck)
