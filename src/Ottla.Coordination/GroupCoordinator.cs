@@ -47,7 +47,7 @@ public sealed partial class GroupCoordinator(
     private readonly ShardOptions _options = new(
         OffsetsTopic,
         "groups",
-        new LoadQueue(time),
+        LoadQueue.For(loops, time),
         settings.OffsetsCommitTimeoutMs,
         settings.AppendLingerMs,
         ShardOptions.CreateGcTrigger(time)

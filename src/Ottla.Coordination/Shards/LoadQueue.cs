@@ -1,5 +1,6 @@
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform;
 
 namespace Ottla.Broker.Coordination.Shards;
 
@@ -17,9 +18,12 @@ internal sealed class LoadQueue(TimeProvider time, int readsMax)
     private readonly Queue<QueuedRead> _waiting = [];
     private readonly Dictionary<QueuedRead, ITimer> _running = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Leaves at least half of the cores to other work.</summary>
-    public LoadQueue(TimeProvider time)
-        : this(time, Math.Max(1, Environment.ProcessorCount / 2)) { }
+    /// <summary>Leaves half of the cores to other work. A simulation must not depend on their number.</summary>
+    public static LoadQueue For(ILoopScheduler loops, TimeProvider time)
+    {
+        var cores = loops is PoolScheduler ? Environment.ProcessorCount : 1;
+        return new LoadQueue(time, Math.Max(1, cores / 2));
+    }
 
     /// <summary>Runs the read on the loop when it has its turn.</summary>
     public void Enqueue(EventLoop loop, Action read)

@@ -44,7 +44,7 @@ internal sealed class ShareCoordinator(
 
     /// <summary>Triggers a garbage collection after large loads. All shards share it.</summary>
     private LoadingGarbage? _gcTrigger;
-    private readonly LoadQueue _loads = new(time);
+    private readonly LoadQueue _loads = LoadQueue.For(loops, time);
     private volatile bool _isStopped;
     private long _writes;
 

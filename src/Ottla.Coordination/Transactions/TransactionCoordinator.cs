@@ -61,7 +61,7 @@ internal sealed class TransactionCoordinator(
     private readonly ShardOptions _options = new(
         StateTopic,
         "transactional ids",
-        new LoadQueue(time),
+        LoadQueue.For(loops, time),
         settings.CommitTimeoutMs,
         GcTrigger: ShardOptions.CreateGcTrigger(time)
     );
