@@ -25,7 +25,7 @@ public sealed class ReplicationBudgetTests
         await AssertWithin(new(Leader: 10.9, Follower: 3.9), cluster, node =>
             node.SystemCalls(CountedNode.InputAndOutput)
         );
-        await AssertWithin(new(Leader: 5_700, Follower: 2_400), cluster, node => node.AllocatedBytes());
+        await AssertWithin(new(Leader: 3_200, Follower: 2_400), cluster, node => node.AllocatedBytes());
     }
 
     private static async Task AssertWithin(
