@@ -104,7 +104,7 @@ public sealed class ConsoleInBrowser : IAsyncLifetime
         page.Console += (_, message) =>
         {
             if (message.Type is "error" or "warning")
-                browserErrors.Add(message.Text);
+                browserErrors.Add($"{message.Location.Replace($"http://127.0.0.1:{port}", "")}: {message.Text}");
         };
         page.PageError += (_, fault) => browserErrors.Add(fault);
         page.Request += (_, request) =>

@@ -59,13 +59,22 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
         await page.GetByLabel("Filter").PressAsync("Enter");
         await Expect(page.Locator(".message")).ToHaveCountAsync(1);
         await Expect(page).ToHaveURLAsync(Filtered());
+        Assert.Empty(browserErrors);
 
+        // The page polls the topic until the response to the deletion arrives. Delay that until a poll has failed.
+        await page.RouteAsync("**/api/topic/delete", async route =>
+        {
+            var failedPoll = page.WaitForResponseAsync(response => !response.Ok);
+            var deleted = await route.FetchAsync();
+            await failedPoll;
+            await route.FulfillAsync(new() { Response = deleted });
+        });
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
         await page.GetByLabel("Type mytopic to confirm").FillAsync("mytopic");
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Level = 1 })).ToHaveTextAsync("Topics");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "mytopic" })).ToHaveCountAsync(0);
-        Assert.Empty(browserErrors);
+        Assert.All([.. browserErrors], (string error) => Assert.Matches("=mytopic.*: Failed to load resource", error));
     }
 
     [Fact]
