@@ -161,6 +161,7 @@ internal static class LogReader
             return LogSlice.Failed(ErrorCode.OffsetOutOfRange);
         for (var i = LogState.FloorSegmentIndex(segments, request.From); i < segments.Length; i++)
         {
+            var truncationCount = segments[i].TruncationCount;
             try
             {
                 var isClosed = i + 1 < segments.Length;
@@ -177,6 +178,8 @@ internal static class LogReader
                 // index.
                 if (segments[i].IsDeleted)
                     return LogSlice.Failed(ErrorCode.OffsetOutOfRange);
+                if (segments[i].TruncationCount != truncationCount)
+                    return ReadOnce(log, from, maxBytes, upTo, atLeastOneBatch, listing);
                 segments[i].ReportCorruption(corrupt);
                 return LogSlice.Failed(log.Integrity.ReadError);
             }

@@ -156,6 +156,7 @@ internal static class TimeLookup
     private static T? SearchUnlessDeleted<T>(Segment segment, Func<Segment, T?> search)
         where T : struct
     {
+        var truncationCount = segment.TruncationCount;
         try
         {
             return segment.IsDeleted ? null : search(segment);
@@ -167,6 +168,10 @@ internal static class TimeLookup
         catch (CorruptBatchException) when (segment.IsDeleted)
         {
             return null;
+        }
+        catch (CorruptBatchException) when (segment.TruncationCount != truncationCount)
+        {
+            return SearchUnlessDeleted(segment, search);
         }
         catch (CorruptBatchException corrupt)
         {

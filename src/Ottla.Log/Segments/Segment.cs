@@ -63,6 +63,7 @@ internal sealed class Segment
 
     /// <summary>The seqlock counter for <see cref="_end"/>: odd while the writer changes it.</summary>
     private int _endVersion;
+    private int _truncationCount;
     private SegmentEnd _end;
     private long _firstTimestamp = NotLoaded;
     private long _lastWriteMs = NotLoaded;
@@ -233,6 +234,12 @@ internal sealed class Segment
     }
 
     public int Bytes => End.Bytes;
+
+    /// <summary>
+    /// Grows after a truncation has lowered <see cref="End"/>, and before it shortens the file. If it changes during a
+    /// read, invalid bytes are no sign of damage.
+    /// </summary>
+    public int TruncationCount => Volatile.Read(ref _truncationCount);
 
     public TransactionIndex AbortedTransactionIndex
     {
@@ -475,7 +482,9 @@ internal sealed class Segment
         if (!usesIndexEntry || isEntryPlausible)
             return scanner;
 
-        ReportBadIndexEntry(offset, indexedPosition);
+        var wasTruncatedMeanwhile = Bytes < bytes;
+        if (!wasTruncatedMeanwhile)
+            ReportBadIndexEntry(offset, indexedPosition);
         scanner = new HeaderScanner(file, firstIntactPosition, bytes, buffer);
         hasBatch = scanner.Next();
         return scanner;
@@ -566,6 +575,7 @@ internal sealed class Segment
         using var lease = LeaseLogFile();
         var kept = FindTruncationPoint(lease.File, offset);
         PublishEnd(kept);
+        Interlocked.Increment(ref _truncationCount);
         DamagedRanges = [];
         Digest = default;
         TransactionIndexBytes = null;
