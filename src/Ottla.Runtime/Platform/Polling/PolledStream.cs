@@ -188,7 +188,9 @@ internal sealed class PolledStream : IByteStream, IPolled, IValueTaskSource<int>
     private void OnEndOfInput(bool isDisconnected)
     {
         _hasPeerFinishedSending = true;
-        _isFullyDisconnected |= isDisconnected;
+        // Two threads can deliver events at once, so neither may write back a value that it has read.
+        if (isDisconnected)
+            _isFullyDisconnected = true;
 
         // Write the flags before reading the sources. The token getters do the reverse, so one side always cancels.
         Interlocked.MemoryBarrier();
