@@ -191,7 +191,7 @@ internal sealed class Authentication(
     /// Takes a frame of the login and queues its response. False if the connection must be closed once that is sent.
     /// </summary>
     /// <exception cref="MalformedMessageException">The frame is not a request.</exception>
-    public async ValueTask<bool> HandleLoginFrame(ReadOnlyMemory<byte> frame, ResponseBuffer responses)
+    public async ValueTask<bool> HandleLoginFrame(ReadOnlyMemory<byte> frame, ResponseSender responses)
     {
         if (_stage == Stage.HeaderlessExchange)
         {
@@ -223,7 +223,7 @@ internal sealed class Authentication(
     /// Handles a request outside a SASL exchange, where only a SaslHandshake is valid. False if the connection must be
     /// closed.
     /// </summary>
-    private bool HandleRequestBeforeExchange(RequestHeader header, ResponseBuffer responses)
+    private bool HandleRequestBeforeExchange(RequestHeader header, ResponseSender responses)
     {
         if (context.Request is SaslHandshakeRequest handshake)
             return Handshake(handshake, header, responses);
@@ -273,7 +273,7 @@ internal sealed class Authentication(
     /// Responds to a SaslHandshake, and begins the exchange of the chosen mechanism. False if the connection must be
     /// closed.
     /// </summary>
-    private bool Handshake(SaslHandshakeRequest request, RequestHeader header, ResponseBuffer responses)
+    private bool Handshake(SaslHandshakeRequest request, RequestHeader header, ResponseSender responses)
     {
         if (_hasLoggedIn && request.Mechanism != _mechanism!.Name)
             return Fail(MechanismName, "the client changed the mechanism to re-authenticate", context.Principal.Name);
@@ -307,7 +307,7 @@ internal sealed class Authentication(
     /// Passes one client message to the SASL mechanism, and completes the login if it was the last one. The response to
     /// a failure is delayed.
     /// </summary>
-    private async ValueTask<SaslAuthenticateResponse> AdvanceExchange(byte[] message, ResponseBuffer responses)
+    private async ValueTask<SaslAuthenticateResponse> AdvanceExchange(byte[] message, ResponseSender responses)
     {
         try
         {
@@ -417,10 +417,10 @@ internal sealed class Authentication(
         return false;
     }
 
-    private static void Respond(ResponseBuffer responses, RequestHeader header, IMessage response)
+    private static void Respond(ResponseSender responses, RequestHeader header, IMessage response)
     {
         var hasFlexibleHeader = HeaderVersions.OfResponse(header.ApiKey, header.ApiVersion) > 0;
-        responses.Add(header.CorrelationId, hasFlexibleHeader, header.ApiVersion, response);
+        responses.AddForLogin(header.CorrelationId, hasFlexibleHeader, header.ApiVersion, response);
     }
 
     private static string? SubjectOf(X509Certificate2 certificate)

@@ -15,9 +15,8 @@ namespace Ottla.Broker.Net;
 /// <remarks>
 /// <para>
 /// One handler runs at a time, on the thread that polls the socket. A Produce request has a second stage: once its
-/// batches are in their logs, it can wait for their commit in the <see cref="ResponsePipeline"/> while the next Produce
-/// request is appended. Any other API, a reauthentication and a quota's mute wait until that pipeline is idle, which
-/// means that it has sent all its responses.
+/// batches are in their logs, it can wait for their commit in the <see cref="ResponseSender"/> while the next Produce
+/// request is appended. Any other API, a reauthentication and a quota's mute wait until the sender is idle.
 /// </para>
 /// <para>
 /// A handler borrows its frame (the buffer with the request's bytes), so this object lives until the handler has ended,
@@ -35,8 +34,7 @@ internal sealed class Connection
     private readonly ConnectionLimits _limits;
     private readonly TimeProvider _time;
     private readonly MalformedRequestLog _malformedRequests;
-    private readonly ResponseBuffer _responseBuffer;
-    private readonly ResponsePipeline _pipeline;
+    private readonly ResponseSender _responses;
     private readonly RequestDispatcher _dispatcher;
     private volatile State _state;
 
@@ -62,13 +60,13 @@ internal sealed class Connection
         _limits = limits;
         _time = time;
         _malformedRequests = malformedRequests;
-        _responseBuffer = new ResponseBuffer(
+        var buffer = new ResponseBuffer(
             stream,
             limits.Memory,
             context.Timer is { } requestTimer ? requestTimer.RecordError : null
         );
-        _pipeline = new ResponsePipeline(_responseBuffer, stream, CloseIfStoppingAndIdle);
-        _dispatcher = new RequestDispatcher(endpoints, context, _responseBuffer, _pipeline, time, log);
+        _responses = new ResponseSender(buffer, stream, CloseIfStoppingAndIdle);
+        _dispatcher = new RequestDispatcher(endpoints, context, _responses, time, log);
         context.MayPipeline = stream is not IUnpipelinedStream;
     }
 
@@ -95,8 +93,7 @@ internal sealed class Connection
     public (string Name, string Version) Software => _context.Software;
 
     /// <summary>The totals so far. Any thread.</summary>
-    public WireTraffic Traffic =>
-        new(_requestCount, _receivedBytes, _responseBuffer.Total.Count, _responseBuffer.Total.Bytes);
+    public WireTraffic Traffic => new(_requestCount, _receivedBytes, _responses.Total.Count, _responses.Total.Bytes);
 
     /// <summary>The quota for which the connection is muted; null if it is not.</summary>
     public QuotaKind? MutedBy => _state == State.Muted ? _context.ThrottledBy : null;
@@ -109,10 +106,10 @@ internal sealed class Connection
     {
         get
         {
-            var awaitsCommit = _pipeline.Pending is [{ CommitCompleted.IsCompleted: false }, ..];
+            var awaitsCommit = _responses.Pending is [{ Ready.IsCompleted: false }, ..];
             if (awaitsCommit)
                 return ApiKey.Produce;
-            return _state == State.Handling && _pipeline.IsIdle ? _context.ApiKey : null;
+            return _state == State.Handling && _responses.IsIdle ? _context.ApiKey : null;
         }
     }
 
@@ -121,7 +118,7 @@ internal sealed class Connection
         _context.Arenas.Retain(() =>
         {
             var current = _context.Request;
-            var pipelined = Array.ConvertAll(_pipeline.Pending, response => response.Request);
+            var pipelined = Array.ConvertAll(_responses.Pending, response => response.Request);
             return current is null ? pipelined : [current, .. pipelined];
         });
 
@@ -147,9 +144,9 @@ internal sealed class Connection
     /// </summary>
     public void Interrupt(IMessage request, ErrorCode error)
     {
-        // The request is either still in its handler or already in the pipeline, so try both.
+        // The request is either still in its handler or already pipelined, so try both.
         _dispatcher.Interrupt(request, error, Close);
-        Array.Find(_pipeline.Pending, response => response.Request == request)?.Commit.Fail(error);
+        Array.Find(_responses.Pending, response => response.Request == request)?.Commit.Fail(error);
     }
 
     /// <summary>
@@ -158,7 +155,7 @@ internal sealed class Connection
     /// </summary>
     public void CloseIfNoRequestInProgress()
     {
-        if (_state == State.Reading && _pipeline.IsIdle)
+        if (_state == State.Reading && _responses.IsIdle)
             Close();
     }
 
@@ -169,20 +166,20 @@ internal sealed class Connection
         {
             LoginMemory = Security?.LoginMemory,
         };
-        using var responses = _responseBuffer;
         using var login = Security is null
             ? null
             : new Authentication(Security, _stream, _context, _endpoints) { Slot = Slot };
         _context.FrameReader = frames;
         try
         {
-            await AwaitAndHandleErrors(ReadAndRespond(frames, login)).ConfigureAwait(false);
-            // If the connection failed while Produce responses were still pending, abort them before the buffers are
-            // disposed.
-            if (_pipeline.IsIdle)
-                return;
-            await _pipeline.Abort().ConfigureAwait(false);
-            await AwaitAndHandleErrors(_pipeline.Drained).ConfigureAwait(false);
+            var hasLoggedError = await AwaitAndHandleErrors(ReadAndRespond(frames, login)).ConfigureAwait(false);
+            if (!_responses.IsIdle)
+                await _responses.Abort().ConfigureAwait(false);
+            _responses.Dispose();
+
+            // A failure of the sender closes the stream, so the reader may have ended without seeing its cause.
+            if (!hasLoggedError)
+                await AwaitAndHandleErrors(_responses.WhenIdle()).ConfigureAwait(false);
         }
         finally
         {
@@ -191,7 +188,8 @@ internal sealed class Connection
         }
     }
 
-    private async Task AwaitAndHandleErrors(Task serving)
+    /// <summary>Returns true if it has logged an internal error.</summary>
+    private async Task<bool> AwaitAndHandleErrors(Task serving)
     {
         try
         {
@@ -204,7 +202,10 @@ internal sealed class Connection
         catch (Exception fault) when (RequestDispatcher.IsInternalError(fault))
         {
             _dispatcher.LogInternalError(fault);
+            return true;
         }
+
+        return false;
     }
 
     /// <summary>
@@ -241,13 +242,15 @@ internal sealed class Connection
         while (true)
         {
             // Requests that arrived together get their responses in one write.
-            var canDeferFlush = frames.HasBufferedFrame && _pipeline.IsIdle && !_responseBuffer.ShouldFlush;
+            var canDeferFlush = frames.HasBufferedFrame && _responses.CanDeferFlush;
             if (!canDeferFlush)
             {
-                // A pipeline that is not idle owns the response buffer and flushes it itself.
-                if (_pipeline.IsIdle)
+                // A sender that is not idle flushes by itself, and the reader must not wait for its commits.
+                if (_responses.IsIdle)
                     await Flush().ConfigureAwait(false);
-                _state = State.Reading;
+
+                // A stop cancels the token and then reads the state. With a full fence here, one side sees the other.
+                Interlocked.Exchange(ref _state, State.Reading);
                 if (_context.Stopping.IsCancellationRequested)
                     return;
             }
@@ -262,7 +265,7 @@ internal sealed class Connection
                     return;
             }
 
-            if (!_pipeline.IsIdle)
+            if (!_responses.IsIdle)
                 await WaitForPipeline(frames).ConfigureAwait(false);
             if (!await frames.ReadNextFrame().ConfigureAwait(false))
                 return;
@@ -276,8 +279,8 @@ internal sealed class Connection
             }
             else
             {
-                await _pipeline.Drained.ConfigureAwait(false);
-                if (!await login.HandleLoginFrame(frames.Frame, _responseBuffer).ConfigureAwait(false))
+                await _responses.WhenIdle().ConfigureAwait(false);
+                if (!await login.HandleLoginFrame(frames.Frame, _responses).ConfigureAwait(false))
                     return;
                 frames.LoginBytesMax = login.LoginBytesMax;
             }
@@ -297,7 +300,7 @@ internal sealed class Connection
     private async ValueTask WaitForPipeline(FrameReader frames)
     {
         var isProduce = await frames.PeekApiKey().ConfigureAwait(false) == ApiKey.Produce;
-        var turn = isProduce ? _pipeline.WaitForCapacity() : _pipeline.Drained;
+        var turn = isProduce ? _responses.WaitForCapacity() : _responses.WhenIdle();
         await _context.WaitInQueue(ConnectionQueue.Requests, turn).ConfigureAwait(false);
     }
 
@@ -319,14 +322,14 @@ internal sealed class Connection
     private async ValueTask DrainPipelineAndFlush()
     {
         _state = State.Sending;
-        await _pipeline.Drained.ConfigureAwait(false);
+        await _responses.WhenIdle().ConfigureAwait(false);
         await Flush().ConfigureAwait(false);
     }
 
     private ValueTask Flush()
     {
         _state = State.Sending;
-        var sending = _responseBuffer.Flush();
+        var sending = new ValueTask(_responses.Flush());
         if (sending.IsCompleted || _context.Timer is not { } timer)
             return sending;
         return timer.TimeSend(sending);
@@ -334,6 +337,8 @@ internal sealed class Connection
 
     private void CloseIfStoppingAndIdle()
     {
+        // The sender has just become idle, which a concurrent stop must see unless this thread sees the stop.
+        Interlocked.MemoryBarrier();
         if (_context.Stopping.IsCancellationRequested)
             CloseIfNoRequestInProgress();
     }

@@ -6,7 +6,7 @@ namespace Ottla.Broker.Net;
 /// <summary>The arenas of one connection's requests that have no response yet. Thread-safe.</summary>
 /// <remarks>
 /// An arena is reused only if its request has ended normally. The read loop holds it until the handler has ended, and
-/// the pipeline holds it until a pipelined response is encoded. If the connection fails, or another thread looks at its
+/// the sender holds it until a pipelined response is encoded. If the connection fails, or another thread looks at its
 /// requests, the arenas are abandoned instead, so that their objects stay valid.
 /// </remarks>
 internal sealed class ConnectionArenas

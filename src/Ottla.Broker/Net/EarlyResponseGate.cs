@@ -8,8 +8,7 @@ namespace Ottla.Broker.Net;
 /// </summary>
 /// <remarks>
 /// An early response can begin only in the window between <see cref="Allow"/> and
-/// <see cref="ForbidAndGetStartedResponse"/>. The connection opens that window only while it does not use its response
-/// buffer, so the other thread then has the buffer to itself.
+/// <see cref="ForbidAndGetStartedResponse"/>, which is open while the handler runs.
 /// </remarks>
 internal sealed class EarlyResponseGate
 {

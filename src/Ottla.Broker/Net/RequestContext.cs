@@ -235,7 +235,7 @@ internal sealed class RequestContext : IDisposable
         IsInterBroker = false;
     }
 
-    /// <summary>Called when the handler has ended normally, and the response is encoded or in the pipeline.</summary>
+    /// <summary>Called when the handler has ended normally, and the response is encoded or queued.</summary>
     public void EndRequest()
     {
         Request = null;

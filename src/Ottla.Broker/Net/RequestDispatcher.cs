@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Configuration.Definitions;
@@ -12,39 +11,18 @@ using Ottla.Runtime.Loops;
 namespace Ottla.Broker.Net;
 
 /// <summary>
-/// Parses one connection's requests, runs their handlers one at a time, and queues their responses in order. A finished
-/// response goes to the response buffer. The response of a Produce request that still waits for replication goes to the
-/// pipeline, which sends it later.
+/// Parses one connection's requests, runs their handlers one at a time, and passes their responses to the
+/// <see cref="ResponseSender"/>.
 /// </summary>
 /// <remarks>
-/// <para>
 /// An <see cref="Endpoint"/> is the parser and handler of one API. If a handler throws or its response cannot be
 /// encoded, the client gets UNKNOWN_SERVER_ERROR, or is disconnected if the API has no field for that. Only a broken
 /// invariant affects other connections.
-/// </para>
-/// <para>The response buffer has no lock. These four writers take turns:</para>
-/// <list type="bullet">
-/// <item>The pipeline, while it has responses to send. All other writers then wait for it or do nothing.</item>
-/// <item>
-/// This class. It flushes the earlier responses when a handler begins to wait (<see cref="PrepareToWait"/>), and adds
-/// the response after the handler has ended (<see cref="ReclaimResponseBuffer"/>).
-/// </item>
-/// <item>
-/// A probe, while the handler waits. It sends the first byte of the response in advance, to find out whether a peer
-/// that has closed its sending side still reads. That byte is known, because it is the top byte of the length.
-/// </item>
-/// <item>
-/// An early response, at any time during the handler except for that flush. It is the error that
-/// <see cref="Interrupt"/> sends from another thread if the handler is stuck, for example on a hung disk. It cancels
-/// the probe, and ends the connection.
-/// </item>
-/// </list>
 /// </remarks>
 internal sealed partial class RequestDispatcher(
     Endpoints endpoints,
     RequestContext context,
-    ResponseBuffer responses,
-    ResponsePipeline pipeline,
+    ResponseSender responses,
     TimeProvider time,
     ILogger log
 )
@@ -56,29 +34,12 @@ internal sealed partial class RequestDispatcher(
     private readonly EarlyResponseGate _earlyResponseGate = new();
     private RequestHeader _currentHeader;
 
-    /// <summary>
-    /// The callback that sends a probe if the peer closes its side while the handler waits. Disposing of the
-    /// registration waits for a callback that is already running.
-    /// </summary>
-    private CancellationTokenRegistration _probeRegistration;
-
-    /// <summary>
-    /// The early response that another thread has begun in <see cref="Interrupt"/>, or null. It ends the connection.
-    /// </summary>
-    private Task? _startedEarlyResponse;
-
-    /// <summary>
-    /// The failure of a flush during the handler's wait. It is thrown only after the handler has stopped using the
-    /// frame, and ends the connection.
-    /// </summary>
-    private ExceptionDispatchInfo? _sendFailure;
-
     /// <summary>Whether the exception is a bug that concerns only this request.</summary>
     public static bool IsInternalError(Exception fault) =>
         fault is not (InvariantException or MalformedMessageException or IOException or OperationCanceledException);
 
     /// <summary>
-    /// Completes when the frame is no longer in use, and the response is in the buffer or the pipeline.
+    /// Completes when the frame is no longer in use, and the sender has the response.
     /// </summary>
     public ValueTask Dispatch(ReadOnlyMemory<byte> frame)
     {
@@ -104,6 +65,8 @@ internal sealed partial class RequestDispatcher(
         context.Timer?.Begin(context.ApiKey, context.Request);
         HandlerResult result;
         var busyTime = TimeSpan.Zero;
+        var hasWaited = false;
+        Task? earlyResponse;
         try
         {
             _earlyResponseGate.Allow(context.Request!);
@@ -111,8 +74,9 @@ internal sealed partial class RequestDispatcher(
             // Only the handler's synchronous part counts toward the request quota, not its waits.
             if (startTimestamp != NotTimed)
                 busyTime = time.GetElapsedTime(startTimestamp);
-            if (!handling.IsCompleted)
-                await PrepareToWait().ConfigureAwait(false);
+            hasWaited = !handling.IsCompleted;
+            if (hasWaited)
+                responses.BeginHandlerWait(willRespond: context.Request is not ProduceRequest { Acks: 0 });
             result = await handling.ConfigureAwait(false);
         }
         catch (Exception fault) when (IsInternalError(fault))
@@ -121,68 +85,46 @@ internal sealed partial class RequestDispatcher(
         }
         finally
         {
-            await ReclaimResponseBuffer().ConfigureAwait(false);
+            if (hasWaited)
+                responses.EndHandlerWait();
+            earlyResponse = _earlyResponseGate.ForbidAndGetStartedResponse();
+            if (earlyResponse is not null)
+                await earlyResponse.ConfigureAwait(false);
         }
 
-        if (_startedEarlyResponse is not null)
+        if (earlyResponse is not null)
             throw new IOException("The request got an early response");
         ApplyQuotas(result.Response, startTimestamp == NotTimed ? null : busyTime);
         await QueueResponse(endpoint, result).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Called when the handler has to wait. Sends the responses of previous requests, so that they do not wait too, and
-    /// watches for the peer closing its side.
-    /// </summary>
-    private async ValueTask PrepareToWait()
-    {
-        // No early response may write to the buffer during the flush. If one has already begun, it owns the buffer.
-        _startedEarlyResponse = _earlyResponseGate.ForbidAndGetStartedResponse();
-        if (_startedEarlyResponse is not null)
-            return;
-
-        // A busy pipeline owns the buffer, and flushes it itself.
-        if (pipeline.IsIdle)
-            _sendFailure = await FlushEarlierResponses().ConfigureAwait(false);
-        if (_sendFailure is null)
-            ProbeWhenPeerCloses();
-        _earlyResponseGate.Allow(context.Request!);
-    }
-
-    /// <summary>Completes when neither a probe nor an early response can write to the response buffer.</summary>
-    private Task ReclaimResponseBuffer()
-    {
-        _probeRegistration.Dispose();
-        _startedEarlyResponse ??= _earlyResponseGate.ForbidAndGetStartedResponse();
-        return _startedEarlyResponse ?? Task.CompletedTask;
-    }
-
-    /// <summary>
-    /// Puts the response behind all earlier ones: into the pipeline if it awaits a commit, or else into the buffer.
-    /// </summary>
+    /// <summary>Puts the response behind all earlier ones.</summary>
     private async ValueTask QueueResponse(Endpoint endpoint, HandlerResult result)
     {
         if (result.Commit is not null)
         {
             Invariant.That(context.MayPipeline && result.Response is not null);
-            _sendFailure?.Throw();
             context.Arenas.AddHolder(context.Arena);
-            pipeline.Add(new PendingResponse(_currentHeader, result.Response, result.Commit, context));
+            responses.AddPending(new PendingResponse(_currentHeader, result.Response, result.Commit, context));
             return;
         }
 
-        if (!pipeline.IsIdle)
+        var earlier = responses.WhenIdle();
+        if (!earlier.IsCompleted)
         {
-            // This is a Produce request with nothing to commit, behind others that still await their commit. Its
-            // response does not refer to the frame, so the frame is freed before the wait.
-            context.ReleaseFrame();
-            await context.WaitInQueue(ConnectionQueue.Responses, pipeline.Drained).ConfigureAwait(false);
+            // A Produce response does not refer to the frame, so the frame is freed before a wait for earlier commits.
+            if (endpoint.Key == ApiKey.Produce)
+                context.ReleaseFrame();
+            var waiting = context.WaitInQueue(ConnectionQueue.Responses, earlier).AsTask();
+            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         if (result.Response is not null)
             Encode(endpoint, result.Response);
         context.Timer?.End(context.ApiVersion, context.FrameBytes, context.ThrottleMs);
-        _sendFailure?.Throw();
+
+        // A failure to send is thrown only now that the sender owns the files of this response.
+        await earlier.ConfigureAwait(false);
     }
 
     /// <summary>Responds in place of a handler that is stuck, after the earlier responses. Any thread.</summary>
@@ -194,12 +136,10 @@ internal sealed partial class RequestDispatcher(
         _earlyResponseGate.Begin(request, async () =>
         {
             context.IsInterrupted = true;
-            _probeRegistration.Dispose();
             try
             {
-                await pipeline.Drained.ConfigureAwait(false);
                 if (endpoints.Find(_currentHeader.ApiKey)!.Refuse(context, error) is { } refusal)
-                    responses.Add(_currentHeader, refusal);
+                    responses.AddEarly(_currentHeader, refusal);
                 await responses.Flush().ConfigureAwait(false);
             }
             finally
@@ -217,26 +157,6 @@ internal sealed partial class RequestDispatcher(
             context.ClientHost,
             FaultText.Of(fault)
         );
-
-    private void ProbeWhenPeerCloses()
-    {
-        // A probe needs a response to follow, and acks=0 has none.
-        if (context.Stream is not { } stream || context.Request is ProduceRequest { Acks: 0 })
-            return;
-        _probeRegistration = stream.PeerClosed.UnsafeRegister(
-            static dispatcher => ((RequestDispatcher)dispatcher!).ProbeHalfClosedPeer(),
-            this
-        );
-    }
-
-    /// <summary>
-    /// Sends a probe, unless the pipeline is busy. The pipeline then owns the buffer, and sends its own probe.
-    /// </summary>
-    private void ProbeHalfClosedPeer()
-    {
-        if (pipeline.IsIdle)
-            responses.ProbeHalfClosedPeer();
-    }
 
     /// <summary>
     /// Parses the request into <see cref="_currentHeader"/> and the context, and returns its endpoint. Returns null for
@@ -323,22 +243,6 @@ internal sealed partial class RequestDispatcher(
         var error = endpoint.Refuse(context, ErrorCode.UnknownServerError);
         LogInternalError(fault);
         return error ?? throw new IOException("The response has no field for this error", fault);
-    }
-
-    /// <summary>Returns a failure instead of throwing it, because the handler still uses the frame.</summary>
-    private async ValueTask<ExceptionDispatchInfo?> FlushEarlierResponses()
-    {
-        try
-        {
-            await responses.Flush().ConfigureAwait(false);
-            return null;
-        }
-#pragma warning disable CA1031 // The caller throws it.
-        catch (Exception fault)
-#pragma warning restore CA1031
-        {
-            return ExceptionDispatchInfo.Capture(fault);
-        }
     }
 
     [LoggerMessage(

@@ -10,7 +10,8 @@ namespace Ottla.Broker.Net;
 /// The encoded responses of one connection that are not sent yet. Several small ones leave with one system call.
 /// </summary>
 /// <remarks>
-/// One thread at a time. Responses are encoded into one pooled buffer, but large record sets are not copied into it.
+/// Its <see cref="ResponseSender"/> uses it on one thread at a time.
+/// Responses are encoded into one pooled buffer, but large record sets are not copied into it.
 /// The writer notes a splice instead: a position in the buffer at which a range of a segment file must be sent.
 /// If such a file cannot be read, the error is reported to its partition and the connection is closed, because a part
 /// of the response may already have been sent.
@@ -34,11 +35,8 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// <summary>The first noteworthy error in the response that is being encoded.</summary>
     private ErrorCode _firstError;
 
-    /// <summary>
-    /// The send of the next response's first byte that ProbeHalfClosedPeer has started, or null. Flush must then skip
-    /// that byte.
-    /// </summary>
-    private Task? _probeSend;
+    /// <summary>Whether a probe has sent the next response's first byte, which Flush must then skip.</summary>
+    private bool _hasSentFirstByte;
 
     public bool ShouldFlush => Writer.TotalLength >= FlushThresholdBytes;
 
@@ -96,10 +94,13 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
     /// first byte of the next response in advance. That byte is known: it is the top byte of the length, which is 0
     /// below 16 MiB.
     /// </remarks>
-    public void ProbeHalfClosedPeer()
+    public ValueTask ProbeHalfClosedPeer()
     {
-        if (!stream.PeerGone.IsCancellationRequested)
-            _probeSend ??= SendProbeByte();
+        Invariant.That(IsEmpty && !_hasSentFirstByte);
+        if (stream.PeerGone.IsCancellationRequested)
+            return default;
+        _hasSentFirstByte = true;
+        return stream.Send(_probeByte);
     }
 
     public async ValueTask Flush()
@@ -109,10 +110,9 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         try
         {
             var sent = 0;
-            if (_probeSend is { } probe)
+            if (_hasSentFirstByte)
             {
-                _probeSend = null;
-                await probe.ConfigureAwait(false);
+                _hasSentFirstByte = false;
                 // The probe has already sent a 0 as the first byte, which is wrong for a response of 16 MiB or more.
                 if (!Writer.WrittenSpan.StartsWith(_probeByte))
                     throw new IOException("The response is too large for a half-closed socket");
@@ -149,18 +149,6 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         onError?.Invoke(error);
         if (_firstError == ErrorCode.None && ResponseErrorFinder.IsNoteworthy(error))
             _firstError = error;
-    }
-
-    private async Task SendProbeByte()
-    {
-        try
-        {
-            await stream.Send(_probeByte).ConfigureAwait(false);
-        }
-        catch (IOException)
-        {
-            stream.Close();
-        }
     }
 
     private async ValueTask SendFileRange(FileRange range, bool more)

@@ -304,8 +304,8 @@ internal static class CodeFaults
                 nameof(ReplicationFaults.No)
             ),
         },
-        [Plant.PipelineReorders] = Patch.Before<ResponsePipeline>(
-            "Add",
+        [Plant.PipelineReorders] = Patch.Before<ResponseSender>(
+            "AddPending",
             typeof(ReplicationFaults),
             nameof(ReplicationFaults.SwapResults)
         ),

@@ -53,7 +53,7 @@ internal static class ReplicationFaults
         return false;
     }
 
-    public static void SwapResults(ResponsePipeline __instance, PendingResponse response)
+    public static void SwapResults(ResponseSender __instance, PendingResponse response)
     {
         if (
             __instance.Pending is [.., { Response: ProduceResponse earlier }]
