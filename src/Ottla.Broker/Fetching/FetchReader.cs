@@ -272,9 +272,9 @@ internal sealed class FetchReader(
 
     /// <summary>
     /// Whether the entry holds a partition state at which the client had nothing left to fetch. An unset state is the
-    /// default value, which has no registration.
+    /// default value, which has no version.
     /// </summary>
-    private static bool WasUpToDate(FetchEntry entry) => entry.StateWhenUpToDate.Registration is not null;
+    private static bool WasUpToDate(FetchEntry entry) => entry.StateWhenUpToDate.LeadershipVersion != 0;
 
     private void AppendEmptyResult()
     {
@@ -515,6 +515,9 @@ internal sealed class FetchReader(
                 entry.FollowerLogStartOffset,
                 plan.SessionFetchTime
             )
+            {
+                LeaderEpoch = entry.CurrentLeaderEpoch,
+            }
         );
 
     /// <summary>

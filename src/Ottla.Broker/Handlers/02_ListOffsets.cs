@@ -141,10 +141,11 @@ internal sealed class ListOffsets(PartitionFinder finder, LogSummaryReader summa
         if (!IsSupportedTimestamp(requested.Timestamp, context.ApiVersion))
             return (ErrorCode.UnsupportedVersion, null);
 
-        var readableEnd = ReadableEndOf(partition, log, request);
+        var knownHighWatermark = partition.Leader.KnownHighWatermark;
+        var readableEnd = ReadableEndOf(log, knownHighWatermark ?? partition.HighWatermark, request);
 
-        var isConsumer = request.ReplicaId == ConsumerReplicaId;
-        var staleHighWatermarkError = isConsumer ? CheckHighWatermarkIsKnown(partition, context) : ErrorCode.None;
+        var mayBeStale = request.ReplicaId == ConsumerReplicaId && knownHighWatermark is null;
+        var staleHighWatermarkError = mayBeStale ? StaleHighWatermarkError(context) : ErrorCode.None;
 
         if (requested.Timestamp == Latest)
         {
@@ -190,26 +191,22 @@ internal sealed class ListOffsets(PartitionFinder finder, LogSummaryReader summa
         return partition.Topic.Policy.Import.IsRestoring ? ErrorCode.LeaderNotAvailable : ErrorCode.None;
     }
 
-    private static Offset ReadableEndOf(Partition partition, PartitionLog log, ListOffsetsRequest request)
+    private static Offset ReadableEndOf(PartitionLog log, HighWatermark highWatermark, ListOffsetsRequest request)
     {
         // Followers and the debugging replica ID see the whole log.
         if (request.ReplicaId != ConsumerReplicaId)
             return log.LogEndOffset;
         return request.IsolationLevel == ReadCommitted
-            ? partition.LastStableOffset(log).Value
-            : partition.HighWatermark.Value;
+            ? log.LastStableOffset(highWatermark).Value
+            : highWatermark.Value;
     }
 
     /// <summary>
     /// KIP-207: a new leader's high watermark can be below the previous leader's. Until it has caught up, a consumer
     /// gets this retriable error for any result that depends on it, so that offsets never go backwards.
     /// </summary>
-    private static ErrorCode CheckHighWatermarkIsKnown(Partition partition, RequestContext context)
-    {
-        if (partition.Leader.KnowsHighWatermark)
-            return ErrorCode.None;
-        return context.ApiVersion >= 5 ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable;
-    }
+    private static ErrorCode StaleHighWatermarkError(RequestContext context) =>
+        context.ApiVersion >= 5 ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable;
 
     /// <summary>Finds where the log or one of its tiers begins or ends. The result has no timestamp (-1).</summary>
     private static (ErrorCode Error, TimestampedOffset? Found) FindBoundaryOffset(

@@ -16,7 +16,11 @@ internal readonly record struct FollowerFetch(
     Offset LogEnd,
     Offset LogStart,
     SessionFetchTime? SessionFetchTime = null
-);
+)
+{
+    /// <summary>The leader epoch in which the follower has sent the fetch, or None if it names none.</summary>
+    public LeaderEpoch LeaderEpoch { get; init; } = LeaderEpoch.None;
+}
 
 /// <summary>What the leader knows of one follower, from its fetches alone.</summary>
 /// <remarks>

@@ -20,6 +20,11 @@ namespace Ottla.Broker.Replication;
 /// </remarks>
 internal sealed class LogStanding(BrokerId self)
 {
+    private readonly Lock _gate = new();
+
+    /// <summary>By the latest registration, which a follower's append may not have seen yet.</summary>
+    private bool _isInIsr;
+
     /// <summary>A new partition starts in sync, because none of its replicas has records.</summary>
     private volatile bool _isInSync = true;
     private volatile bool _isUnverifiedAfterCrash;
@@ -49,8 +54,13 @@ internal sealed class LogStanding(BrokerId self)
         // Every append of a follower gets here, so the fields are written only if they change.
         if (_isInSync)
             return;
-        _isUnverifiedAfterCrash = false;
-        _isInSync = true;
+        lock (_gate)
+        {
+            if (!_isInIsr)
+                return;
+            _isUnverifiedAfterCrash = false;
+            _isInSync = true;
+        }
     }
 
     /// <summary>Records that this replica has its leader's committed records, but is not in the ISR yet.</summary>
@@ -62,10 +72,14 @@ internal sealed class LogStanding(BrokerId self)
     /// <summary>Follows this replica's membership in the ISR.</summary>
     public void Apply(PartitionRegistration? before, PartitionRegistration registration, HostedLog hosted)
     {
-        if (!registration.Isr.Contains(self.Value))
+        lock (_gate)
         {
-            _isInSync = false;
-            return;
+            _isInIsr = registration.Isr.Contains(self.Value);
+            if (!_isInIsr)
+            {
+                _isInSync = false;
+                return;
+            }
         }
 
         if (before is null || before.Isr.Contains(self.Value))

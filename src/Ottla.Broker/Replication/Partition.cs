@@ -17,30 +17,10 @@ namespace Ottla.Broker.Replication;
 /// checks it again afterwards.
 /// </para>
 /// <para>
-/// The registration is the partition's metadata: its leader, epochs, replicas and ISR. The loop that applies metadata
-/// replaces it as a whole. The logic of the two roles is in <see cref="Leader"/> and <see cref="Follower"/>. Produce
-/// requests arrive through the <see cref="AppendQueue"/>.
+/// <see cref="Leadership"/> says whether this broker may serve the partition, and <see cref="LeadershipTransitions"/>
+/// changes it. Code that needs several of its facts to agree reads it once. The logic of the two roles is in
+/// <see cref="Leader"/> and <see cref="Follower"/>. Produce requests arrive through the <see cref="AppendQueue"/>.
 /// </para>
-/// <para>
-/// Unlike in Kafka, being elected is not always enough to lead or to serve clients. There are three exceptions:
-/// </para>
-/// <list type="bullet">
-/// <item>
-/// The replica may lack records, because it has just started or was outside the ISR. It first compares its log with
-/// those of the other replicas, because they would truncate what it lacks (<see cref="AwaitsLogComparison"/>).
-/// </item>
-/// <item>A newer leader epoch is known, but could not be applied yet (<see cref="EndLeadershipBefore"/>).</item>
-/// <item>The broker reaches no other node, and so refuses clients (<see cref="SetLeadershipSuspended"/>).</item>
-/// </list>
-/// <para>
-/// One loop applies the metadata of all partitions, so it must not wait long for any of them. A change that cannot be
-/// completed now is deferred: the partition keeps it and calls <c>OnChangeDeferred</c>, and the loop later retries it
-/// with <see cref="ApplyDeferred"/>. That happens in two cases:
-/// </para>
-/// <list type="bullet">
-/// <item>A registration or a config change needs the writer lock, and a hung write holds it.</item>
-/// <item>A registration elects this broker, and must be applied again when the logs have been compared.</item>
-/// </list>
 /// <para>
 /// A disk error takes the log directory offline (<see cref="LogDirectory.Report"/>), unless the disk is only full. The
 /// client gets KAFKA_STORAGE_ERROR in both cases.
@@ -55,8 +35,7 @@ internal sealed class Partition : IRangeOwner
     private const int SmallAppendBytesMax = 128 << 10;
 
     private readonly ReplicaContext _context;
-    private volatile PartitionRegistration? _registration;
-    private volatile HostedLog? _hostedLog;
+    private readonly LeadershipTransitions _transitions;
     private AppendQueue? _appendQueue;
 
     /// <summary>
@@ -65,30 +44,18 @@ internal sealed class Partition : IRangeOwner
     /// Null until there is a rejection to remember.
     /// </summary>
     private RefusedBatches? _refusedBatches;
-    private volatile bool _lastAppendWasSmall;
     private RemoteReplica? _remote;
 
-    /// <summary>
-    /// The error for requests while there is no registration: before the first one, and after <see cref="Close"/>.
-    /// </summary>
-    private ErrorCode _closedError = ErrorCode.UnknownTopicOrPartition;
-    private volatile bool _isClosed;
-    private volatile bool _isLeadershipSuspended;
-    private volatile bool _awaitsLogComparison;
+    /// <summary>It only selects the thread that responds to fetches, so a stale value does no harm.</summary>
+    private bool _lastAppendWasSmall;
 
-    // The deferred changes. Only the loop that applies metadata uses these two fields.
-    private PartitionRegistration? _deferredRegistration;
+    /// <summary>Whether a hung write has held up a config change. Only the loop that applies metadata uses it.</summary>
     private bool _isConfigDeferred;
-
-    /// <summary>
-    /// This broker must not lead in any epoch below this one. It is set when a newer leader epoch is known but cannot
-    /// be applied yet, for example because a disk hangs.
-    /// </summary>
-    private volatile int _minEpochToLead = LeaderEpoch.None.Value;
 
     public Partition(HostedTopic topic, TopicPartition name, ReplicaContext context)
     {
         (Topic, Name, _context) = (topic, name, context);
+        _transitions = new LeadershipTransitions(this, context);
         Leader = new PartitionLeader(this, context);
         WriteMonitor = new PartitionWriteMonitor(this, context);
         PageCache = new PartitionCache(this, context);
@@ -106,6 +73,8 @@ internal sealed class Partition : IRangeOwner
     public TopicPartition Name { get; }
 
     public HostedTopic Topic { get; }
+
+    public Leadership Leadership => _transitions.Current;
 
     public PartitionLeader Leader { get; }
 
@@ -127,26 +96,21 @@ internal sealed class Partition : IRangeOwner
 
     public PartitionFetchSubscriptions WaitingFetches { get; } = new();
 
-    /// <summary>
-    /// The log with its writer lock. Null before it is opened, and after the partition has left this broker.
-    /// </summary>
-    public HostedLog? Hosted => _hostedLog;
+    /// <inheritdoc cref="Leadership.Hosted"/>
+    public HostedLog? Hosted => Leadership.Hosted;
 
     /// <summary>Created on first use. If two threads race, both get the same instance.</summary>
     public AppendQueue AppendQueue =>
         _appendQueue ?? Interlocked.CompareExchange(ref _appendQueue, new(this), null) ?? _appendQueue;
 
     /// <summary>Null before the log is opened, and after the partition has left this broker.</summary>
-    public LogDirectory? Directory => _hostedLog?.Directory;
+    public LogDirectory? Directory => Hosted?.Directory;
 
-    /// <summary>Null once the partition has left this broker.</summary>
-    public PartitionRegistration? Registration => _registration;
+    /// <inheritdoc cref="Leadership.Registration"/>
+    public PartitionRegistration? Registration => Leadership.Registration;
 
-    /// <summary>
-    /// The log inside <see cref="Hosted"/>. Null while its directory is offline, or before it was opened.
-    /// </summary>
-    /// <remarks>`Place` pairs the log with its directory, because a move between directories replaces both.</remarks>
-    public PartitionLog? Log => _hostedLog?.Place is { Directory.IsOnline: true, Log: var log } ? log : null;
+    /// <inheritdoc cref="Leadership.Log"/>
+    public PartitionLog? Log => Leadership.Log;
 
     /// <summary>
     /// The partition's tiered storage, created on first use. Null on a broker without tiered storage.
@@ -164,27 +128,28 @@ internal sealed class Partition : IRangeOwner
     /// <inheritdoc cref="RemoteReplica.Arrivals"/>
     public long CompletedRemoteReads => _remote?.Arrivals ?? 0;
 
-    public LeaderEpoch LeaderEpoch => _registration?.LeaderEpoch ?? LeaderEpoch.None;
+    public LeaderEpoch LeaderEpoch => Leadership.Epoch;
 
-    public bool IsLeader => _registration is { } registration && LeadsIn(registration);
-
-    /// <summary>
-    /// Whether the controller has begun a newer leader epoch than that of <see cref="Registration"/>.
-    /// </summary>
-    public bool HasStaleLeaderEpoch => LeaderEpoch.Value < _minEpochToLead;
+    public bool IsLeader => Leadership.IsLeader;
 
     /// <summary>
     /// Whether this replica gets no new records, so that its consumers should look for the leader. That is so on an
     /// isolated broker, on an elected replica that does not lead yet, and on a follower that cannot replicate.
     /// </summary>
-    public bool IsCutOffFromNewRecords => _isLeadershipSuspended || _awaitsLogComparison || IsStalledFollower;
-
-    private bool IsStalledFollower => !IsLeader && (HasStaleLeaderEpoch || WriteMonitor.IsHung);
+    public bool IsCutOffFromNewRecords
+    {
+        get
+        {
+            var leadership = Leadership;
+            var isStalledFollower = !leadership.IsLeader && (leadership.HasStaleEpoch || WriteMonitor.IsHung);
+            return leadership.IsSuspended || leadership.AwaitsLogComparison || isStalledFollower;
+        }
+    }
 
     /// <summary>
     /// This broker was elected, but does not lead until it has compared its log with the other replicas.
     /// </summary>
-    public bool AwaitsLogComparison => _awaitsLogComparison;
+    public bool AwaitsLogComparison => Leadership.AwaitsLogComparison;
 
     /// <summary>
     /// The offsets that this follower would have to skip to append its leader's next batch; null if there are none.
@@ -192,10 +157,10 @@ internal sealed class Partition : IRangeOwner
     public RefusedGap? RefusedGap { get; set; }
 
     /// <summary>Its topic was deleted.</summary>
-    public bool IsDeleted => _isClosed && _closedError == ErrorCode.UnknownTopicOrPartition;
+    public bool IsDeleted => Leadership.ClosedError == ErrorCode.UnknownTopicOrPartition;
 
     /// <summary>First offset that is not yet on every in-sync replica; consumers read below it.</summary>
-    public HighWatermark HighWatermark => new(_hostedLog?.HighWatermark ?? Offset.Zero);
+    public HighWatermark HighWatermark => new(Hosted?.HighWatermark ?? Offset.Zero);
 
     /// <summary>
     /// The replica and ISR counts from the last committed metadata, or the default value if this broker is not the
@@ -205,7 +170,7 @@ internal sealed class Partition : IRangeOwner
     {
         get
         {
-            if (_registration is not { } registration || !LeadsIn(registration))
+            if (Leadership is not { IsLeader: true, Registration: { } registration })
                 return default;
             var replicasWithoutAdding = registration.Replicas.Length - registration.AddingReplicas.Length;
             return new(replicasWithoutAdding, registration.Isr.Length, Topic.Policy.MinInsyncReplicas);
@@ -214,236 +179,38 @@ internal sealed class Partition : IRangeOwner
 
     /// <summary>Whether a reassignment is adding the broker as a replica.</summary>
     public bool IsAddingReplica(int broker) =>
-        _registration is { AddingReplicas: { Length: > 0 } adding } && Array.IndexOf(adding, broker) >= 0;
+        Registration is { AddingReplicas: { Length: > 0 } adding } && Array.IndexOf(adding, broker) >= 0;
 
     /// <summary>
     /// First offset of the oldest open transaction, or the high watermark; readers of committed records read below it.
     /// </summary>
     public LastStableOffset LastStableOffset(PartitionLog log) => log.LastStableOffset(HighWatermark);
 
-    /// <summary>
-    /// Applies a committed registration, and attaches the log, which is null if it is unavailable. A new leader epoch
-    /// begins at the log end offset.
-    /// </summary>
-    public void Apply(PartitionRegistration registration, HostedLog? hosted)
-    {
-        _deferredRegistration = null;
-        if (hosted is null)
-        {
-            Leader.ClearLeaderState();
-            _registration = registration;
-            Leader.FailWaits(ErrorCode.KafkaStorageError);
-            return;
-        }
+    /// <inheritdoc cref="LeadershipTransitions.Apply"/>
+    public void Apply(PartitionRegistration registration, HostedLog? hosted) =>
+        _transitions.Apply(registration, hosted);
 
-        Standing.Apply(_registration, registration, hosted);
-        var awaitsLogComparison = Standing.NeedsComparison(registration, hosted);
-        // Set before the registration is visible, so that no thread sees this broker as the leader too early.
-        if (awaitsLogComparison)
-            _awaitsLogComparison = true;
-        var leads = IsElectedIn(registration) && !awaitsLogComparison;
-        var losesLeadership = IsLeader && !leads;
-        if (!TrySetRegistration(registration, hosted, awaitsLogComparison, out var proposal))
-        {
-            DeferRegistration(registration);
-            return;
-        }
+    /// <inheritdoc cref="LeadershipTransitions.EndBefore"/>
+    public void EndLeadershipBefore(LeaderEpoch epoch) => _transitions.EndBefore(epoch);
 
-        if (proposal is not null)
-            _context.AlterPartitions.Propose(this, proposal);
-        UpdateWaitingRequests(hosted, leads, losesLeadership);
-        if (_awaitsLogComparison)
-            RequestLogComparison(registration, hosted);
-    }
+    /// <inheritdoc cref="LeadershipTransitions.SetSuspended"/>
+    public void SetLeadershipSuspended(bool isSuspended) => _transitions.SetSuspended(isSuspended);
 
-    /// <summary>Completes, fails or wakes the requests that wait on this partition, after a new registration.</summary>
-    private void UpdateWaitingRequests(HostedLog hosted, bool leads, bool losesLeadership)
-    {
-        if (leads)
-            Leader.CompleteCommittedWaits();
-        else
-            FailWaitingRequests();
-        WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
-
-        // Requests that hang in a write or flush cannot notice the loss of leadership themselves. The callback fails
-        // them.
-        if (losesLeadership && (hosted.Directory.Writes.IsBlocked || hosted.Directory.Flushes.IsBlocked))
-            _context.OnLeadershipAbandoned(this);
-    }
-
-    /// <summary>
-    /// Requests the comparison of the logs, and defers the registration, so that this broker leads after it.
-    /// </summary>
-    private void RequestLogComparison(PartitionRegistration registration, HostedLog hosted)
-    {
-        _deferredRegistration = registration;
-        _context.OnChangeDeferred(this);
-        hosted.Directory.Context.DamageMonitor?.RequestRepair();
-    }
-
-    /// <summary>
-    /// Makes the registration the current one, normally under the writer lock. If the lock is not free after a brief
-    /// wait, it applies the change without the lock where that is possible, and otherwise waits longer.
-    /// </summary>
-    /// <returns>False if the change needs the writer lock, and a hung write still holds it.</returns>
-    private bool TrySetRegistration(
-        PartitionRegistration registration,
-        HostedLog hosted,
-        bool awaitsLogComparison,
-        out IsrProposal? proposal
-    )
-    {
-        proposal = null;
-        var hasWriterLock = WriteMonitor.TryEnterWriterLockQuickly(hosted);
-        if (!hasWriterLock)
-        {
-            if (!_awaitsLogComparison && TryApplyWithoutWriterLock(registration, hosted, out proposal))
-                return true;
-
-            if (!TryWaitLongerForWriterLock(hosted))
-                return false;
-        }
-
-        try
-        {
-            proposal = ApplyUnderLock(registration, hosted, awaitsLogComparison);
-            return true;
-        }
-        finally
-        {
-            hosted.Writer.Exit();
-        }
-    }
-
-    /// <summary>
-    /// Waits for the writer lock until its holder counts as hung. For a log that is not attached yet, it waits without
-    /// a timeout: that change cannot be deferred, because <see cref="ApplyDeferred"/> uses the attached log.
-    /// </summary>
-    private bool TryWaitLongerForWriterLock(HostedLog hosted)
-    {
-        var isAttached = hosted == _hostedLog;
-        if (isAttached)
-            return hosted.TryEnterWriterLock();
-
-        hosted.Writer.Enter();
-        return true;
-    }
-
-    /// <summary>
-    /// Ends any leadership before this epoch, because the controller has reported a change that this broker has not
-    /// applied yet. It does not take the writer lock.
-    /// </summary>
-    public void EndLeadershipBefore(LeaderEpoch epoch)
-    {
-        _minEpochToLead = Math.Max(_minEpochToLead, epoch.Value);
-        if (!Leader.TryResignBefore(epoch))
-            return;
-        FailWaitingRequests();
-        WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
-        _context.OnLeadershipAbandoned(this);
-    }
-
-    /// <summary>
-    /// Starts or stops refusing clients. Leadership is suspended while this broker is isolated (it reaches no other
-    /// node), because it cannot know whether it still leads.
-    /// </summary>
-    public void SetLeadershipSuspended(bool isSuspended)
-    {
-        if (_isLeadershipSuspended == isSuspended)
-            return;
-        _isLeadershipSuspended = isSuspended;
-        if (isSuspended)
-            WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
-        _context.OnSuspensionChanged(this);
-    }
+    /// <inheritdoc cref="LeadershipTransitions.Close"/>
+    public void Close(ErrorCode error) => _transitions.Close(error);
 
     /// <summary>
     /// Retries the deferred changes. Returns true if the registration or this broker's role has changed.
     /// </summary>
     public bool ApplyDeferred()
     {
-        if (_hostedLog is not { } hosted)
-            return false;
-        var (before, wasLeader) = (_registration, IsLeader);
         if (_isConfigDeferred)
             Configure(Topic.Policy);
-
-        var isComparing = _awaitsLogComparison && before is not null && Standing.NeedsComparison(before, hosted);
-        var isOnlyWaitingForComparison = isComparing && ReferenceEquals(before, _deferredRegistration);
-        if (isOnlyWaitingForComparison)
-            _context.OnChangeDeferred(this); // There is no newer registration, so only schedule another retry.
-        else if (_deferredRegistration is { } registration)
-            Apply(registration, hosted);
-
-        return !ReferenceEquals(before, _registration) || IsLeader != wasLeader;
+        return _transitions.RetryDeferred();
     }
 
-    /// <summary>
-    /// Keeps a registration for a later retry, and meanwhile ends any leadership in an earlier leader epoch.
-    /// </summary>
-    private void DeferRegistration(PartitionRegistration registration)
-    {
-        _deferredRegistration = registration;
-        EndLeadershipBefore(registration.LeaderEpoch);
-        _context.OnChangeDeferred(this);
-    }
-
-    private bool LeadsIn(PartitionRegistration registration) => IsElectedIn(registration) && !_awaitsLogComparison;
-
-    private bool IsElectedIn(PartitionRegistration registration) =>
-        registration.Leader == _context.Self.Value && registration.LeaderEpoch.Value >= _minEpochToLead;
-
-    /// <summary>
-    /// Attaches the log, sets the registration, and begins or ends the leadership. Returns the ISR change to propose,
-    /// if any.
-    /// </summary>
-    private IsrProposal? ApplyUnderLock(PartitionRegistration registration, HostedLog hosted, bool awaitsLogComparison)
-    {
-        var leads = IsElectedIn(registration) && !awaitsLogComparison;
-        _hostedLog = hosted;
-        if (!leads)
-            Leader.ClearLeaderState();
-        _registration = registration;
-        _awaitsLogComparison = awaitsLogComparison;
-        if (!leads || Log is not { } log)
-            return null;
-        Standing.MarkInSync();
-        var proposal = Leader.BecomeLeader(log, registration);
-        Leader.AdvanceHighWatermarkUnderWriterLock(hosted, log);
-        return proposal;
-    }
-
-    /// <summary>
-    /// Applies a registration without the writer lock, so that a stalled write does not hold up all metadata. Returns
-    /// false if the change needs the lock: it attaches a log, concerns a sole replica, or begins a leader epoch on this
-    /// broker.
-    /// </summary>
-    private bool TryApplyWithoutWriterLock(
-        PartitionRegistration registration,
-        HostedLog hosted,
-        out IsrProposal? proposal
-    )
-    {
-        proposal = null;
-        var leads = LeadsIn(registration);
-        var needsWriterLock = hosted != _hostedLog || Leader.IsSoleReplica;
-        if (needsWriterLock)
-            return false;
-        if (leads && !Leader.TryUpdateWithinEpoch(registration, out proposal))
-            return false;
-        _registration = registration;
-        if (leads)
-            Leader.CheckIsr();
-        else
-            Leader.ClearLeaderState();
-        return true;
-    }
-
-    private void FailWaitingRequests()
-    {
-        Leader.FailWaits(ErrorCode.NotLeaderOrFollower);
-        _appendQueue?.RefuseWaiting();
-    }
+    /// <inheritdoc cref="AppendQueue.RefuseWaiting"/>
+    public void RefuseQueuedAppends() => _appendQueue?.RefuseWaiting();
 
     /// <summary>
     /// Applies the topic's log settings. It takes the writer lock, so that retention or a move between directories
@@ -451,7 +218,7 @@ internal sealed class Partition : IRangeOwner
     /// </summary>
     public void Configure(TopicPolicy policy)
     {
-        if (_hostedLog is not { } hosted)
+        if (Hosted is not { } hosted)
             return;
 
         // Skip unchanged settings. A tiered log needs the new object even if it is equal, because tiering may have been
@@ -471,67 +238,15 @@ internal sealed class Partition : IRangeOwner
     }
 
     /// <summary>
-    /// Removes the partition from this broker: stops appends, fails waiting requests and wakes waiting fetches.
-    /// </summary>
-    /// <param name="error">
-    /// UNKNOWN_TOPIC_OR_PARTITION if it was deleted, or NOT_LEADER_OR_FOLLOWER if it was reassigned.
-    /// </param>
-    public void Close(ErrorCode error)
-    {
-        _closedError = error;
-        _isClosed = true;
-
-        // If a hung write holds the lock, detach without it. That write checks the leadership again when it returns,
-        // and the log is deleted only after it.
-        var isDetached = _hostedLog?.TryRunUnderWriterLock(Detach) == true;
-        if (!isDetached)
-            Detach();
-        Leader.FailWaits(error);
-        WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
-
-        void Detach()
-        {
-            _registration = null;
-            Leader.ClearLeaderState();
-            _hostedLog = null;
-        }
-    }
-
-    /// <summary>
     /// The error for a request that failed after its checks: if the partition was closed meanwhile, that is the cause.
     /// </summary>
-    public ErrorCode ClosedErrorOr(ErrorCode error) => _isClosed ? _closedError : error;
+    public ErrorCode ClosedErrorOr(ErrorCode error) => Leadership.ClosedError ?? error;
 
-    /// <summary>
-    /// Checks that this broker is the leader in the client's leader epoch (KIP-320). An epoch of -1 matches any.
-    /// </summary>
-    public ErrorCode CheckLeader(LeaderEpoch expectedEpoch)
-    {
-        // Read the field once, because the partition can be closed concurrently.
-        if (_registration is not { } registration)
-            return _closedError;
-        var error = CheckLogAndEpoch(registration, expectedEpoch);
-        return error == ErrorCode.None && !LeadsIn(registration) ? ErrorCode.NotLeaderOrFollower : error;
-    }
+    /// <inheritdoc cref="Leadership.CheckLeader"/>
+    public ErrorCode CheckLeader(LeaderEpoch expectedEpoch) => Leadership.CheckLeader(expectedEpoch);
 
-    /// <summary>Checks that this broker has the log, as leader or follower, in the client's leader epoch.</summary>
-    /// <remarks>
-    /// A log in an offline directory returns KAFKA_STORAGE_ERROR regardless of the leader, so the client gets the same
-    /// error before and after the controller moves the leadership.
-    /// </remarks>
-    public ErrorCode CheckReplica(LeaderEpoch expectedEpoch) =>
-        _registration is { } registration ? CheckLogAndEpoch(registration, expectedEpoch) : _closedError;
-
-    private ErrorCode CheckLogAndEpoch(PartitionRegistration registration, LeaderEpoch expectedEpoch)
-    {
-        if (Log is null)
-            return ClosedErrorOr(ErrorCode.KafkaStorageError);
-        if (expectedEpoch == LeaderEpoch.None)
-            return ErrorCode.None;
-        if (expectedEpoch < registration.LeaderEpoch)
-            return ErrorCode.FencedLeaderEpoch;
-        return expectedEpoch > registration.LeaderEpoch ? ErrorCode.UnknownLeaderEpoch : ErrorCode.None;
-    }
+    /// <inheritdoc cref="Leadership.CheckReplica"/>
+    public ErrorCode CheckReplica(LeaderEpoch expectedEpoch) => Leadership.CheckReplica(expectedEpoch);
 
     /// <summary>Appends validated batches as the leader, and wakes the waiting fetches.</summary>
     /// <param name="batches">Complete batches. Each receives its own result, unless one error applies to all.</param>
@@ -552,7 +267,7 @@ internal sealed class Partition : IRangeOwner
         Offset? expectedLogEnd = null
     )
     {
-        if (_hostedLog is not { } hosted)
+        if (Hosted is not { } hosted)
         {
             var leaderError = CheckLeader(LeaderEpoch.None);
             return PartitionAppend.Refused(leaderError != ErrorCode.None ? leaderError : ErrorCode.KafkaStorageError);
@@ -560,7 +275,7 @@ internal sealed class Partition : IRangeOwner
 
         if (RefuseIfNotLeader(batches) is { } notLeader)
             return notLeader;
-        if (_isLeadershipSuspended && origin == AppendOrigin.Client)
+        if (Leadership.IsSuspended && origin == AppendOrigin.Client)
             return RefuseAndRemember(batches, ErrorCode.NotLeaderOrFollower);
 
         Task<ErrorCode> committed;
@@ -569,12 +284,11 @@ internal sealed class Partition : IRangeOwner
         var bytes = BytesOf(batches);
         using (WriteMonitor.EnterWriterLockAndTimeWrite(hosted, bytes))
         {
-            // Read before the check, so that the records never get the epoch of the next leader.
-            var epoch = LeaderEpoch;
-            var refusal = CheckLeader(expectedEpoch ?? LeaderEpoch.None);
+            var leadership = Leadership;
+            var refusal = leadership.CheckLeader(expectedEpoch ?? LeaderEpoch.None);
             if (refusal != ErrorCode.None)
                 return RefuseAndRemember(batches, refusal);
-            if (Log is not { } log)
+            if (leadership.Log is not { } log)
                 return PartitionAppend.Refused(ErrorCode.KafkaStorageError);
             if (!Topic.Policy.Accepts(origin))
                 return PartitionAppend.Refused(ErrorCode.PolicyViolation);
@@ -586,17 +300,22 @@ internal sealed class Partition : IRangeOwner
             // Mark the retries of refused batches, and the later batches that must not overtake them.
             _refusedBatches?.MarkRetriesAndSuccessors(batches, _context.NowMs);
             _lastAppendWasSmall = bytes <= SmallAppendBytesMax;
-            WriteToLog(log, batches, epoch, origin);
 
-            // The leadership can end during a stalled write.
-            if (!IsLeader)
-                return RefuseAndRemember(batches, ErrorCode.NotLeaderOrFollower);
+            // Followers can fetch the records as soon as they are written, so the hold for a flush must begin earlier.
+            using (Leader.HoldHighWatermarkIf(WillNeedFlush(log, batches)))
+            {
+                WriteToLog(log, batches, leadership.Epoch, origin);
+
+                // The leadership can end during a stalled write.
+                if (!IsLeader)
+                    return RefuseAndRemember(batches, ErrorCode.NotLeaderOrFollower);
+                needsFlush = log.IsFlushDue;
+                if (needsFlush)
+                    Leader.AddPendingFlush();
+            }
+
             RememberBatchResults(batches);
             RecordAppendMetrics(batches);
-
-            needsFlush = log.IsFlushDue;
-            if (needsFlush)
-                Leader.AddPendingFlush();
             highWatermarkAdvanced = Leader.AdvanceHighWatermarkUnderWriterLock(hosted, log);
             committed = AddCommitWaitIfNeeded(hosted, batches, wantsAllReplicas, origin);
         }
@@ -669,15 +388,14 @@ internal sealed class Partition : IRangeOwner
         try
         {
             var (found, end) = log.EndOffsetFor(epoch);
-            if (!NeedsEpochVerification(log, epoch, found, end, requesterEnd) || _hostedLog is not { } hosted)
+            if (!NeedsEpochVerification(log, epoch, found, end, requesterEnd) || Hosted is not { } hosted)
                 return (ErrorCode.None, found, end);
             lock (hosted.Writer)
             {
                 // A repair from the batches loses the current epoch if it has no records yet, so assign it again.
-                var current = LeaderEpoch;
                 var wasRepaired = Log == log && !log.IsClosed && log.RepairEndOf(epoch);
-                if (wasRepaired && IsLeader)
-                    log.AssignEpoch(current);
+                if (wasRepaired && Leadership is { IsLeader: true } leadership)
+                    log.AssignEpoch(leadership.Epoch);
                 (found, end) = log.EndOffsetFor(epoch);
                 return (ErrorCode.None, found, end);
             }
@@ -712,7 +430,7 @@ internal sealed class Partition : IRangeOwner
     /// <summary>The producers that the log remembers.</summary>
     public IReadOnlyList<ActiveProducer> ActiveProducers()
     {
-        if (_hostedLog is not { } hosted)
+        if (Hosted is not { } hosted)
             return [];
         lock (hosted.Writer)
             return Log?.ActiveProducers ?? [];
@@ -733,7 +451,7 @@ internal sealed class Partition : IRangeOwner
         var error = CheckLeader(LeaderEpoch.None);
         if (error != ErrorCode.None)
             return (error, null);
-        if (_hostedLog is not { } hosted)
+        if (Hosted is not { } hosted)
             return (ClosedErrorOr(ErrorCode.KafkaStorageError), null);
         lock (hosted.Writer)
         {
@@ -748,7 +466,7 @@ internal sealed class Partition : IRangeOwner
 
     public void EndVerification(TransactionVerification verification)
     {
-        if (_hostedLog is not { } hosted)
+        if (Hosted is not { } hosted)
             return;
         // A stalled write may still hold the writer lock of a former leader, and the caller should not wait for it.
         if (!IsLeader && WriteMonitor.IsSlow)
@@ -788,7 +506,7 @@ internal sealed class Partition : IRangeOwner
     /// </remarks>
     public ErrorCode ReportStorageFailure(PartitionLog log, IOException fault, string operation)
     {
-        if (_hostedLog?.Place is { } place && place.Log == log)
+        if (Hosted?.Place is { } place && place.Log == log)
         {
             place.Directory.FreeSpace.NoteFailedWrite(fault);
             place.Directory.Report(fault, $"{operation} ({Name})", log);
@@ -824,6 +542,14 @@ internal sealed class Partition : IRangeOwner
             ReportStorageFailure(log, fault, "appending");
             LazyInitializer.EnsureInitialized(ref _refusedBatches);
         }
+    }
+
+    private static bool WillNeedFlush(PartitionLog log, ReadOnlySpan<PendingBatch> batches)
+    {
+        var unflushed = log.UnflushedMessages;
+        foreach (ref readonly var batch in batches)
+            unflushed += batch.Header.LastOffsetDelta + 1;
+        return unflushed >= log.Settings.FlushMessages;
     }
 
     private static long BytesOf(ReadOnlySpan<PendingBatch> batches)

@@ -136,7 +136,8 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     }
 
     private bool IsFollowerIn(LeaderEpoch epoch) =>
-        partition.Registration is { } registration && registration.LeaderEpoch == epoch && !partition.IsLeader;
+        partition.Leadership is { IsLeader: false, Registration: { } registration }
+        && registration.LeaderEpoch == epoch;
 
     /// <summary>
     /// Caps the high watermark at the log end, and returns the follower's position. The cap is needed because a

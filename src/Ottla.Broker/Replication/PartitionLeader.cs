@@ -27,10 +27,6 @@ namespace Ottla.Broker.Replication;
 /// if the followers have them all. Otherwise this broker could lead again after a power loss, and lack committed
 /// records. <see cref="AddPendingFlush"/> begins this hold, and <see cref="Flush"/> ends it.
 /// </para>
-/// <para>
-/// <see cref="Partition.Hosted"/> holds the writer lock and the high watermark, and is null once the partition has left
-/// this broker. <see cref="Partition.Log"/> holds the records, and is also null while its directory is offline.
-/// </para>
 /// </remarks>
 internal sealed class PartitionLeader(Partition partition, ReplicaContext context) : IFollowerHealth
 {
@@ -43,11 +39,11 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>In a DeleteRecords request, this offset stands for the high watermark.</summary>
     private const long DeleteUpToHighWatermark = -1;
 
-    private volatile InSyncReplicas? _isrState;
     private LeadershipChecks? _leadershipChecks;
     private RepeatedFetches? _repeatedFetches;
 
-    // Created only if there are followers. With one replica, no request waits.
+    // Created by the first wait, and dropped when the leadership ends. So a thread that has read a watermark of one
+    // leadership cannot complete the waits of a later one.
     private OffsetWaits? _commitWaits;
     private OffsetWaits? _deleteRecordsWaits;
 
@@ -59,13 +55,11 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>The number of flushes that hold back the high watermark.</summary>
     private int _pendingFlushes;
 
-    /// <summary>
-    /// The ISR and follower progress of the current leader epoch. Null unless this broker leads a replicated partition.
-    /// </summary>
-    public InSyncReplicas? IsrState => _isrState;
+    /// <inheritdoc cref="Leadership.IsrState"/>
+    public InSyncReplicas? IsrState => partition.Leadership.IsrState;
 
-    /// <summary>This broker leads the only replica. It changes only under the writer lock.</summary>
-    public bool IsSoleReplica { get; private set; }
+    /// <inheritdoc cref="Leadership.IsSoleReplica"/>
+    public bool IsSoleReplica => partition.Leadership.IsSoleReplica;
 
     public int MinInsyncReplicas => partition.Topic.Policy.MinInsyncReplicas;
 
@@ -82,32 +76,40 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         ?? _leadershipChecks;
 
     /// <summary>The number of leadership checks in this leader epoch.</summary>
-    public long LeadershipCheckCount => _isrState?.LeadershipCheckCount ?? 0;
+    public long LeadershipCheckCount => IsrState?.LeadershipCheckCount ?? 0;
 
     /// <summary>The ISR that the controller last committed, or empty if this broker is not the leader.</summary>
     public int[] Isr
     {
         get
         {
-            if (_isrState is { } isrState)
-            {
-                lock (isrState)
-                    return isrState.Isr.ToArray();
-            }
-
-            return partition.IsLeader ? partition.Registration?.Isr ?? [] : [];
+            var leadership = partition.Leadership;
+            if (leadership.IsrState is not { } isrState)
+                return leadership.IsLeader ? leadership.Registration!.Isr : [];
+            lock (isrState)
+                return isrState.Isr.ToArray();
         }
     }
 
     /// <summary>
-    /// Whether the high watermark has reached the start of this leader epoch. Until then, it may be below the committed
-    /// offset (KIP-207).
+    /// The high watermark, if it includes everything that earlier leaders have committed. It is null until it has
+    /// reached the start of this leader epoch (KIP-207), and if this broker does not lead.
     /// </summary>
-    public bool KnowsHighWatermark =>
-        _isrState is not { } isrState || partition.HighWatermark.Value >= isrState.EpochStartOffset;
+    public HighWatermark? KnownHighWatermark
+    {
+        get
+        {
+            if (partition.Leadership is not { IsLeader: true, Hosted: { } hosted } leadership)
+                return null;
+            var highWatermark = hosted.HighWatermark;
+            return highWatermark < leadership.IsrState?.EpochStartOffset ? null : new HighWatermark(highWatermark);
+        }
+    }
+
+    public bool KnowsHighWatermark => KnownHighWatermark is not null;
 
     public bool IsUnderMinIsr =>
-        _isrState is { } isrState && isrState.IsUnderMinIsr(partition.Topic.Policy.MinInsyncReplicas);
+        IsrState is { } isrState && isrState.IsUnderMinIsr(partition.Topic.Policy.MinInsyncReplicas);
 
     /// <summary>
     /// Records a follower's fetch, which can advance the high watermark and expand the ISR. Returns
@@ -115,8 +117,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public ErrorCode RecordFollowerFetch(in FollowerFetch fetch)
     {
-        if (_isrState is not { } isrState || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (partition.Leadership is not { IsrState: { } isrState, Hosted: { } hosted, Log: { } log })
             return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
+
+        // The fetch offset was compared with the log of its own epoch. That log may have been truncated since.
+        if (fetch.LeaderEpoch != LeaderEpoch.None && fetch.LeaderEpoch != isrState.LeaderEpoch)
+            return ErrorCode.FencedLeaderEpoch;
+
         var registeredEpoch = context.ActiveBrokerEpochOf(fetch.Broker);
         bool highWatermarkAdvanced;
         bool movesBack;
@@ -124,7 +131,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         lock (isrState)
         {
             // The leader or its epoch changed before the lock was taken.
-            if (_isrState != isrState)
+            if (IsrState != isrState)
                 return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
             movesBack = fetch.LogEnd < isrState.FindFollower(fetch.Broker)?.LogEnd;
             var error = isrState.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, context.NowMs);
@@ -151,7 +158,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>Records the size of a fetch response to a follower, for the failure detector.</summary>
     public void RecordBytesSent(int broker, int bytes)
     {
-        if (bytes < RecordedBytesMin || _isrState is not { } isrState)
+        if (bytes < RecordedBytesMin || IsrState is not { } isrState)
             return;
         lock (isrState)
             isrState.RecordSent(broker, bytes);
@@ -178,7 +185,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>Whether a follower's next fetch would change nothing here.</summary>
     public bool IsFollowerUpToDate(int broker)
     {
-        if (_isrState is not { } isrState)
+        if (IsrState is not { } isrState)
             return false;
         lock (isrState)
             return isrState.IsUpToDate(broker);
@@ -188,21 +195,27 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// Called periodically. Proposes to remove lagging members from the ISR, and advances a high watermark that was
     /// waiting for a dead replica.
     /// </summary>
-    public void CheckIsr()
+    public void CheckIsr() => Reevaluate(mayShrinkIsr: true);
+
+    /// <summary>Advances the high watermark as far as a new registration allows.</summary>
+    public void ActOnRegistration() => Reevaluate(mayShrinkIsr: false);
+
+    private void Reevaluate(bool mayShrinkIsr)
     {
-        if (_isrState is not { } isrState || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (partition.Leadership is not { IsrState: { } isrState, Hosted: { } hosted, Log: { } log })
             return;
         bool highWatermarkAdvanced;
         IsrProposal? proposal;
         lock (isrState)
         {
-            if (_isrState != isrState)
+            if (IsrState != isrState)
                 return;
             var ownEpoch = context.ActiveBrokerEpochOf(context.Self.Value);
             highWatermarkAdvanced = TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
             // After an unclean election, the first proposal reports that the leader has recovered (KIP-704).
-            proposal = isrState.MaybeProposeRecovered(ownEpoch)
-                ?? isrState.MaybeShrinkIsr(ownEpoch, log.LogEndOffset, context.NowMs, context.LagTimeMaxMs);
+            proposal = isrState.MaybeProposeRecovered(ownEpoch);
+            if (mayShrinkIsr)
+                proposal ??= isrState.MaybeShrinkIsr(ownEpoch, log.LogEndOffset, context.NowMs, context.LagTimeMaxMs);
         }
 
         ActOnFollowerProgress(hosted, proposal, highWatermarkAdvanced);
@@ -226,13 +239,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     {
         if (result.Error != ErrorCode.None)
             context.IsrChangeCounters.RecordFailedUpdate();
-        if (_isrState is not { } isrState || partition.Hosted is not { } hosted || partition.Log is not { } log)
+        if (partition.Leadership is not { IsrState: { } isrState, Hosted: { } hosted, Log: { } log })
             return;
         bool highWatermarkAdvanced;
         bool shouldRetry;
         lock (isrState)
         {
-            if (_isrState != isrState)
+            if (IsrState != isrState)
                 return;
             shouldRetry = isrState.HandleAlterPartitionResult(proposal, result);
             highWatermarkAdvanced = TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
@@ -248,7 +261,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     public List<(BrokerId Broker, Offset LogEnd)> ReadableFollowers(Offset offset)
     {
         var readable = new List<(BrokerId, Offset)>();
-        if (_isrState is not { } isrState)
+        if (IsrState is not { } isrState)
             return readable;
         lock (isrState)
         {
@@ -277,6 +290,9 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             return partition.ClosedErrorOr(ErrorCode.KafkaStorageError);
         lock (hosted.Writer)
         {
+            refusal = partition.CheckLeader(LeaderEpoch.None);
+            if (refusal != ErrorCode.None)
+                return refusal;
             if (partition.Log is not { } log)
                 return partition.ClosedErrorOr(ErrorCode.KafkaStorageError);
             var upTo = requested == DeleteUpToHighWatermark ? partition.HighWatermark.Value : new Offset(requested);
@@ -298,7 +314,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             }
 
             if (!IsSoleReplica)
-                replicated = AddWait(_deleteRecordsWaits, start);
+                replicated = AddWait(ref _deleteRecordsWaits, start);
             CompleteDeleteRecordsWaits();
         }
 
@@ -314,7 +330,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         {
             if (partition.Log is not { } log)
                 return Offset.None;
-            if (_isrState is not { } isrState)
+            if (IsrState is not { } isrState)
                 return log.LogStartOffset;
             lock (isrState)
                 return isrState.LowWatermark(log.LogStartOffset, broker =>
@@ -323,83 +339,15 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         }
     }
 
-    /// <summary>Begins or continues the leadership. The caller must hold the writer lock.</summary>
-    /// <returns>
-    /// After an unclean election, the proposal that reports the leader as recovered (KIP-704); otherwise null.
-    /// </returns>
-    public IsrProposal? BecomeLeader(PartitionLog log, PartitionRegistration registration)
+    /// <summary>Commits all records, because this is now the sole replica. The caller must hold the writer lock.</summary>
+    public void CommitWholeLog(HostedLog hosted)
     {
-        if (log.LatestEpoch < registration.LeaderEpoch)
-            log.AssignEpoch(registration.LeaderEpoch);
-        // A recovering leader needs ISR state even if it is alone, to make its proposal.
-        const sbyte recovered = 0;
-        var isSoleReplica =
-            registration is { Replicas.Length: 1, LeaderRecoveryState: recovered, Isr: [var onlyMember] }
-            && onlyMember == context.Self.Value;
-        if (isSoleReplica)
-        {
-            ClearLeaderState();
-            IsSoleReplica = true;
-            return null;
-        }
-
-        if (TryUpdateWithinEpoch(registration, out var proposal))
-            return proposal;
-        // Replace the state of any earlier leadership.
-        ClearLeaderState();
-        var isrState = new InSyncReplicas(context.Self, registration, log.LogEndOffset, context.NowMs)
-        {
-            FollowerHealth = this,
-        };
-        var recoveryProposal = isrState.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
-        _commitWaits ??= new OffsetWaits();
-        _deleteRecordsWaits ??= new OffsetWaits();
-        _isrState = isrState;
-        return recoveryProposal;
+        // The last fetch of a former follower may be setting the high watermark.
+        lock (IsrState ?? (object)this)
+            hosted.HighWatermark = hosted.Log.LogEndOffset;
     }
 
-    /// <summary>
-    /// Adopts a change within the current leader epoch, which needs no writer lock. Returns false for any other change.
-    /// </summary>
-    /// <param name="proposal">Usually null, even on success. See the result of <see cref="BecomeLeader"/>.</param>
-    public bool TryUpdateWithinEpoch(PartitionRegistration registration, out IsrProposal? proposal)
-    {
-        proposal = null;
-        if (_isrState is not { } isrState || isrState.LeaderEpoch != registration.LeaderEpoch)
-            return false;
-        lock (isrState)
-        {
-            isrState.ApplyRegistration(registration, context.NowMs);
-            proposal = isrState.MaybeProposeRecovered(context.ActiveBrokerEpochOf(context.Self.Value));
-            return true;
-        }
-    }
-
-    /// <summary>Ends the leadership. For a sole replica, the caller must hold the writer lock.</summary>
-    public void ClearLeaderState()
-    {
-        IsSoleReplica = false;
-        // Every epoch is before this one, so the resignation is unconditional.
-        TryResignBefore(new LeaderEpoch(int.MaxValue));
-    }
-
-    /// <summary>
-    /// Ends the leadership of a replicated partition, if its epoch is before the given one. It needs no writer lock.
-    /// </summary>
-    public bool TryResignBefore(LeaderEpoch epoch)
-    {
-        if (_isrState is not { } isrState || isrState.LeaderEpoch >= epoch)
-            return false;
-        lock (isrState)
-        {
-            if (_isrState != isrState)
-                return false;
-            _isrState = null;
-        }
-
-        _leadershipChecks?.FailAll();
-        return true;
-    }
+    public void FailLeadershipChecks() => _leadershipChecks?.FailAll();
 
     /// <summary>
     /// Advances the high watermark as far as the ISR allows, or to the log end for a sole replica. Returns true if it
@@ -411,10 +359,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </remarks>
     public bool AdvanceHighWatermarkUnderWriterLock(HostedLog hosted, PartitionLog log)
     {
-        if (_isrState is { } isrState)
+        if (IsrState is { } isrState)
         {
             lock (isrState)
-                return _isrState == isrState && TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
+                return IsrState == isrState && TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
         }
 
         if (!IsSoleReplica || hosted.HighWatermark == log.LogEndOffset)
@@ -492,9 +440,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             error = partition.CheckLeader(expectedEpoch);
             if (error != ErrorCode.None)
                 return Task.FromResult(error);
-            if (IsSoleReplica || partition.Log is not { } log || log.LogEndOffset <= hosted.HighWatermark)
+            var end = hosted.Log.LogEndOffset;
+            if (IsSoleReplica || end <= hosted.HighWatermark)
                 return OffsetWaits.Completed;
-            committed = AddCommitWait(log.LogEndOffset);
+            committed = AddCommitWait(end);
         }
 
         CompleteCommittedWaits();
@@ -510,22 +459,36 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// round, which saves waking another thread.
     /// </remarks>
     public Task<ErrorCode> AddCommitWait(Offset end, bool resumeOnNetworkThread = false) =>
-        AddWait(_commitWaits, end, resumeOnNetworkThread);
+        AddWait(ref _commitWaits, end, resumeOnNetworkThread);
 
     /// <summary>
     /// Adds a wait and checks the leadership under one lock. A wait that outlived the leadership could be completed by
     /// another leader's records.
     /// </summary>
-    private Task<ErrorCode> AddWait(OffsetWaits? waits, Offset end, bool resumeOnNetworkThread = false)
+    private Task<ErrorCode> AddWait(ref OffsetWaits? waits, Offset end, bool resumeOnNetworkThread = false)
     {
-        if (_isrState is not { } isrState)
+        if (IsrState is not { } isrState)
             return OffsetWaits.NotLeader;
         lock (isrState)
-            return _isrState == isrState ? waits!.WaitUntil(end, resumeOnNetworkThread) : OffsetWaits.NotLeader;
+        {
+            if (IsrState != isrState)
+                return OffsetWaits.NotLeader;
+            waits ??= new OffsetWaits();
+            return waits.WaitUntil(end, resumeOnNetworkThread);
+        }
     }
 
     /// <summary>Holds back the high watermark until the matching call of <see cref="Flush"/> completes.</summary>
     public void AddPendingFlush() => Interlocked.Increment(ref _pendingFlushes);
+
+    /// <summary>Holds back the high watermark like a pending flush, until the result is disposed.</summary>
+    public FlushHold HoldHighWatermarkIf(bool isNeeded)
+    {
+        if (!isNeeded)
+            return default;
+        AddPendingFlush();
+        return new FlushHold(this);
+    }
 
     /// <summary>Flushes the log, and then waits for the commit unless the flush has failed.</summary>
     public async Task<ErrorCode> FlushThenAwaitCommit(HostedLog hosted, Task<ErrorCode> committed)
@@ -559,7 +522,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// <summary>Completes the requests whose records are now committed.</summary>
     public void CompleteCommittedWaits()
     {
-        if (_commitWaits is not { IsEmpty: false } commits)
+        if (Volatile.Read(ref _commitWaits) is not { IsEmpty: false } commits)
             return;
         var highWatermark = partition.HighWatermark.Value;
         var outcome = IsUnderMinIsr ? ErrorCode.NotEnoughReplicasAfterAppend : ErrorCode.None;
@@ -568,13 +531,23 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
 
     private void CompleteDeleteRecordsWaits()
     {
-        if (_deleteRecordsWaits is { IsEmpty: false } deletions)
+        if (Volatile.Read(ref _deleteRecordsWaits) is { IsEmpty: false } deletions)
             deletions.CompleteUpTo(LowWatermark, ErrorCode.None);
     }
 
+    /// <summary>Call it only while there is no ISR state, so that no wait is being added.</summary>
     public void FailWaits(ErrorCode error)
     {
-        _commitWaits?.FailAll(error);
-        _deleteRecordsWaits?.FailAll(error);
+        Interlocked.Exchange(ref _commitWaits, null)?.FailAll(error);
+        Interlocked.Exchange(ref _deleteRecordsWaits, null)?.FailAll(error);
+    }
+
+    public readonly struct FlushHold(PartitionLeader? leader) : IDisposable
+    {
+        public void Dispose()
+        {
+            if (leader is not null)
+                Interlocked.Decrement(ref leader._pendingFlushes);
+        }
     }
 }

@@ -59,14 +59,14 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
     {
         get
         {
-            if (partition.Registration is not { } registration)
+            if (partition.Leadership is not { Registration: { } registration } leadership)
                 return false;
             if (registration.Isr.Length != registration.Replicas.Length)
                 return false;
 
             // A follower has the required epoch from its leader's notices. A leader applies its own notice to itself.
             var requiredEpoch = Math.Max(_partitionEpochMin, NoticeForHighWatermark().PartitionEpochMin);
-            var isMetadataOutdated = registration.PartitionEpoch < requiredEpoch || partition.HasStaleLeaderEpoch;
+            var isMetadataOutdated = registration.PartitionEpoch < requiredEpoch || leadership.HasStaleEpoch;
             return !isMetadataOutdated;
         }
     }

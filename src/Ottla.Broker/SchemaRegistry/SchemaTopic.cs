@@ -87,9 +87,8 @@ internal sealed class SchemaTopic(
             throw StoreError(ErrorCode.KafkaStorageError);
 
         // A new leader's high watermark can be below what the former one has acknowledged.
-        if (!partition.Leader.KnowsHighWatermark)
+        if (partition.Leader.KnownHighWatermark is not { } highWatermark)
             throw StoreError(ErrorCode.OffsetNotAvailable);
-        var highWatermark = partition.HighWatermark;
         var start = Math.Max(from, log.LogStartOffset.Value);
         var committedEnd = highWatermark.Value.Value;
         // There is nothing new: return a chunk without records.

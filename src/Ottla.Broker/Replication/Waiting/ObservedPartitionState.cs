@@ -1,4 +1,3 @@
-using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Replication.Waiting;
@@ -15,7 +14,7 @@ namespace Ottla.Broker.Replication.Waiting;
 /// How many reads from remote storage have completed. Each may have made records available.
 /// </param>
 internal readonly record struct ObservedPartitionState(
-    PartitionRegistration? Registration,
+    int LeadershipVersion,
     Offset LogEnd,
     long HighWatermark,
     Offset LogStart,
@@ -25,9 +24,10 @@ internal readonly record struct ObservedPartitionState(
 {
     public static ObservedPartitionState Of(Partition partition)
     {
-        var log = partition.Log;
+        var leadership = partition.Leadership;
+        var log = leadership.Log;
         return new(
-            partition.Registration,
+            leadership.Version,
             log?.LogEndOffset ?? Offset.None,
             partition.HighWatermark.Value.Value,
             log?.LogStartOffset ?? Offset.None,

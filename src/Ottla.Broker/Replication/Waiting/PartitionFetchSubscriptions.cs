@@ -44,6 +44,9 @@ internal sealed class PartitionFetchSubscriptions
             subscriptions.Add(new(watch, entry, signals));
             _subscriptionCount = subscriptions.Count;
         }
+
+        // The caller reads the partition next. See Wake.
+        Interlocked.MemoryBarrier();
     }
 
     public void Remove(FetchEntry entry)
@@ -67,6 +70,9 @@ internal sealed class PartitionFetchSubscriptions
     /// </param>
     public void Wake(FetchSignal signal, Turn? turn = null)
     {
+        // The caller has changed the partition, and a new subscriber reads it after subscribing. Releasing a lock does
+        // not order a write before a later read, so each side needs a full fence for one of them to see the other.
+        Interlocked.MemoryBarrier();
         if ((signal & FetchSignal.HighWatermark) != 0)
             HighWatermarkChanged?.Invoke();
         if (_subscriptionCount == 0)

@@ -42,9 +42,8 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
             return (ErrorCode.KafkaStorageError, -1);
         if (timestamp == Earliest)
             return (ErrorCode.None, log.LogStartOffset.Value);
-        if (!partition.Leader.KnowsHighWatermark)
+        if (partition.Leader.KnownHighWatermark is not { Value: var end })
             return (ErrorCode.OffsetNotAvailable, -1);
-        var end = partition.HighWatermark.Value;
         if (timestamp == Latest)
             return (ErrorCode.None, end.Value);
         var (failure, found) = await TimeLookups.Find(partition, log, timestamp).ConfigureAwait(false);

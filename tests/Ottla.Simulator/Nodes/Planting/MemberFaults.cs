@@ -26,8 +26,12 @@ internal static class MemberFaults
 
     public static bool BecomeSoleReplica(Partition __instance, LeaderEpoch epoch)
     {
-        if (__instance.Leader.TryResignBefore(epoch))
-            Traverse.Create(__instance.Leader).Property("IsSoleReplica").SetValue(true);
+        if (__instance.Leadership is { IsrState: not null } leadership && leadership.Epoch < epoch)
+        {
+            var current = Traverse.Create(__instance).Field("_transitions").Field("_current");
+            current.SetValue(leadership with { IsrState = null, IsSoleReplica = true });
+        }
+
         return false;
     }
 
