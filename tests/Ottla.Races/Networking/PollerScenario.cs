@@ -1,0 +1,98 @@
+using Ottla.Races.Scheduling;
+using Ottla.Runtime.Loops;
+using Ottla.Runtime.Platform.Polling;
+
+namespace Ottla.Races.Networking;
+
+/// <summary>Echoes bytes on several sockets, with handlers that block their threads and defer work to the turn's end.</summary>
+/// <remarks>
+/// Every byte must return once and in order, and every deferred item must run once. One handler blocks until all other
+/// clients have finished, so the run ends only if another thread takes over. All threads must end with the poller.
+/// </remarks>
+internal static class PollerScenario
+{
+    private const int BytesPerClient = 5;
+
+    public static void Run()
+    {
+        using var poller = new Poller(helpersMax: Chance.Between(0, 2));
+        var peers = Enumerable.Range(0, Chance.Between(2, 5)).Select(_ => new Peer(poller)).ToList();
+        var echoes = peers.Select(peer => Echo(peer.ServerStream)).ToList();
+
+        List<ScheduledThread> clients = [];
+        using var blocker = new Peer(poller);
+        var blocking = BlockUntilEnded(blocker.ServerStream, clients);
+        clients.AddRange(peers.Select(peer => Scheduler.Start("client", () => SendAndCompare(peer))));
+        Scheduler.Sleep(Chance.Delay());
+        blocker.Send([0]);
+
+        Scheduler.WaitUntil(() => blocking.IsCompleted, TimeSpan.FromMinutes(2));
+        Scheduler.Check(blocking.IsCompletedSuccessfully, "A socket is no longer served.");
+        echoes.ForEach(Scheduler.Await);
+    }
+
+    private static void SendAndCompare(Peer peer)
+    {
+        for (byte value = 0; value < BytesPerClient; value++)
+        {
+            peer.Send([value]);
+            Scheduler.Check(peer.Receive(1)?[0] == value, "The echo is wrong.");
+            if (Chance.OneIn(2))
+                Scheduler.Sleep(Chance.Delay());
+        }
+
+        if (Chance.OneIn(2))
+        {
+            peer.FinishSending();
+            Scheduler.Sleep(Chance.Delay());
+        }
+
+        peer.Dispose();
+    }
+
+    private static async Task BlockUntilEnded(PolledStream stream, List<ScheduledThread> clients)
+    {
+        await stream.Receive(new byte[1]);
+        Scheduler.WaitUntil(() => clients.TrueForAll(client => client.HasEnded));
+    }
+
+    private static async Task Echo(PolledStream stream)
+    {
+        var buffer = new byte[Chance.Between(1, 2)];
+        while (await stream.Receive(buffer) > 0)
+        {
+            SometimesBlock();
+            if (stream.Turn is { } turn)
+                await Defer(turn);
+            await stream.Send(buffer.AsMemory(0, 1));
+        }
+
+        var gone = new TaskCompletionSource();
+        stream.PeerGone.Register(gone.SetResult);
+        await gone.Task;
+        stream.Dispose();
+    }
+
+    private static async Task Defer(Turn turn)
+    {
+        var owner = Scheduler.Current;
+        var done = new TaskCompletionSource();
+        turn.AtEnd(() =>
+        {
+            Trace.AddOutcome(
+                Scheduler.Current == owner ? "deferred item run by its thread" : "deferred item taken over"
+            );
+            SometimesBlock();
+            // This throws if the item runs twice.
+            done.SetResult();
+        });
+        await turn.Ended;
+        await done.Task;
+    }
+
+    private static void SometimesBlock()
+    {
+        if (Chance.OneIn(3))
+            Scheduler.Sleep(Chance.Delay());
+    }
+}
