@@ -61,8 +61,10 @@ public sealed class LogDirectory
     /// </summary>
     private readonly HashSet<TopicPartition> _removedSinceCheckpoint = [];
     private readonly HashSet<string> _foldersToFlush = new(StringComparer.Ordinal);
-    private volatile bool _needsHighWatermarkCheckpoint = true;
-    private volatile bool _hasLoweredRecoveryPoints;
+    private CheckpointFlag _changedHighWatermarks = new() { IsSet = true };
+    private CheckpointFlag _changedLostEnds;
+    private CheckpointFlag _newLogStarts;
+    private CheckpointFlag _loweredRecoveryPoints;
 
     /// <summary>
     /// The texts for <see cref="MostOverdueDiskCall"/>, built once so that reading it allocates no strings.
@@ -211,7 +213,11 @@ public sealed class LogDirectory
     /// A log has lost its end if, for example, it ends at offset 90 after a crash although its high watermark was 100.
     /// The checkpoint keeps 100 until the log has the records again, or their loss is accepted.
     /// </remarks>
-    internal bool HasChangedLostEnds { get; set; }
+    internal bool HasChangedLostEnds
+    {
+        get => _changedLostEnds.IsSet;
+        set => _changedLostEnds.IsSet = value;
+    }
 
     /// <summary>Writes the checkpoint of the high watermarks now. A failure is reported to this directory.</summary>
     internal Action WriteHighWatermarkCheckpoint { get; set; } = static () => { };
@@ -219,29 +225,26 @@ public sealed class LogDirectory
     /// <summary>Whether a log was truncated, so that the checkpointed recovery point may be too high.</summary>
     internal bool HasLoweredRecoveryPoints
     {
-        get => _hasLoweredRecoveryPoints;
-        set => _hasLoweredRecoveryPoints = value;
+        get => _loweredRecoveryPoints.IsSet;
+        set => _loweredRecoveryPoints.IsSet = value;
     }
 
-    /// <summary>
-    /// Whether a high watermark differs from the checkpoint. It is set on the hot path, so the field is written only if
-    /// it changes.
-    /// </summary>
+    /// <summary>Whether a high watermark differs from the checkpoint.</summary>
     internal bool NeedsHighWatermarkCheckpoint
     {
-        get => _needsHighWatermarkCheckpoint;
-        set
-        {
-            if (_needsHighWatermarkCheckpoint != value)
-                _needsHighWatermarkCheckpoint = value;
-        }
+        get => _changedHighWatermarks.IsSet;
+        set => _changedHighWatermarks.IsSet = value;
     }
 
     /// <summary>
     /// Whether DeleteRecords has advanced a log start offset. The checkpoint is then written at the next maintenance
     /// tick instead of a minute later, so that a crash does not bring deleted records back.
     /// </summary>
-    public bool HasNewLogStarts { get; set; }
+    public bool HasNewLogStarts
+    {
+        get => _newLogStarts.IsSet;
+        set => _newLogStarts.IsSet = value;
+    }
 
     /// <summary>
     /// The node's log context, with the callbacks by which logs report truncations, rolls and new leader epochs to this
