@@ -235,11 +235,12 @@ internal sealed class ResponseSender : IDisposable
         Run(first);
     }
 
-    private void WatchForHalfClose() =>
-        _halfCloseWatch ??= _stream.PeerClosed.UnsafeRegister(
-            static sender => ((ResponseSender)sender!).OnHalfClose(),
-            this
-        );
+    private void WatchForHalfClose()
+    {
+        // The token is read before every wait, because a stream may stop watching when data arrives.
+        var peerClosed = _stream.PeerClosed;
+        _halfCloseWatch ??= peerClosed.UnsafeRegister(static sender => ((ResponseSender)sender!).OnHalfClose(), this);
+    }
 
     private void OnHalfClose()
     {

@@ -37,6 +37,14 @@ public sealed class PipelineTests
     }
 
     [Fact]
+    public void Each_waiting_request_watches_for_a_half_close_again()
+    {
+        var stream = Requests(3);
+        _ = Serve(stream, Pipelined());
+        Assert.Equal(3, stream.WatchCount);
+    }
+
+    [Fact]
     public async Task Another_API_waits_for_the_earlier_responses()
     {
         var stream = new ScriptedStream(Produce([0], 0), Heartbeat(1));

@@ -19,7 +19,18 @@ internal sealed class ScriptedStream(params IEnumerable<byte[]> pieces) : IByteS
 
     public Turn? Turn => null;
 
-    public CancellationToken PeerClosed { get; init; }
+    public CancellationToken PeerClosed
+    {
+        get
+        {
+            WatchCount++;
+            return field;
+        }
+        init;
+    }
+
+    /// <summary>How often <see cref="PeerClosed"/> was read. Without epoll, each read starts one watch.</summary>
+    public int WatchCount { get; private set; }
 
     public long Moved { get; set; }
 
