@@ -29,6 +29,15 @@ internal static class PollerScenario
         Scheduler.WaitUntil(() => blocking.IsCompleted, TimeSpan.FromMinutes(2));
         Scheduler.Check(blocking.IsCompletedSuccessfully, "A socket is no longer served.");
         echoes.ForEach(Scheduler.Await);
+        DeliverSingleEvents(poller);
+    }
+
+    /// <summary>A stream hides a repeated event, and usually a lost one. These descriptors have exactly one each.</summary>
+    private static void DeliverSingleEvents(Poller poller)
+    {
+        var targets = Scheduler.Atomically(() => Enumerable.Range(0, 8).Select(_ => new SingleEvent(poller)).ToList());
+        Scheduler.WaitUntilQuiet();
+        Scheduler.Check(targets.TrueForAll(target => target.Deliveries == 1), "An event was lost or repeated.");
     }
 
     private static void SendAndCompare(Peer peer)
@@ -94,5 +103,23 @@ internal static class PollerScenario
     {
         if (Chance.OneIn(3))
             Scheduler.Sleep(Chance.Delay());
+    }
+
+    /// <summary>A new eventfd is writable, which epoll reports once.</summary>
+    private sealed class SingleEvent : IPolled
+    {
+        private readonly Descriptor _descriptor = LinuxSocketCalls.NewEventFd();
+
+        public SingleEvent(Poller poller) => poller.Add(this, _descriptor);
+
+        public int Deliveries { get; private set; }
+
+        public void OnEvents(uint events, Turn turn)
+        {
+            Deliveries++;
+            SometimesBlock();
+        }
+
+        public void Dispose() => _descriptor.Dispose();
     }
 }

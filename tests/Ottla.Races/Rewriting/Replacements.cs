@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Ottla.Races.Scheduling;
@@ -97,6 +98,7 @@ internal static partial class Replacements
     }
 
     [Replaces(nameof(CancellationToken))]
+    [SuppressMessage("Design", "CA1068", Justification = "The token is the object of the replaced call.")]
     public static CancellationTokenRegistration UnsafeRegister(
         ref CancellationToken token,
         Action<object?> callback,
