@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -20,7 +19,7 @@ namespace Ottla.Tiering.S3;
 /// <remarks>
 /// Each object is uploaded with one PUT, never as a multipart upload. Segments are below the 5 GiB limit of a PUT, and
 /// a killed broker then leaves no incomplete parts that are billed. The server verifies each upload against its
-/// Content-MD5, the one checksum that all S3-compatible servers support.
+/// <see cref="UploadChecksum"/>.
 /// </remarks>
 public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Exception> fault) : IObjectStore
 {
@@ -71,14 +70,18 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
                     Key = key,
                     ByteRange = new(position, position + buffer.Length - 1),
                 };
-                using var response = await client.GetObjectAsync(request, cancellation).ConfigureAwait(false);
-                // A server that ignores the range returns the object from its start, which is correct only for position
-                // 0.
-                if (position > 0 && response.HttpStatusCode != HttpStatusCode.PartialContent)
-                    throw new IOException("The server does not support ranged requests");
-                return await response
-                    .ResponseStream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellation)
-                    .ConfigureAwait(false);
+                try
+                {
+                    using var response = await client.GetObjectAsync(request, cancellation).ConfigureAwait(false);
+                    return await RangeResponse
+                        .Read(response.HttpStatusCode, response.ResponseStream, position, buffer, cancellation)
+                        .ConfigureAwait(false);
+                }
+                catch (AmazonS3Exception pastEnd)
+                    when (pastEnd.StatusCode == HttpStatusCode.RequestedRangeNotSatisfiable)
+                {
+                    return 0;
+                }
             },
             cancellation
         );
@@ -156,31 +159,23 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
         string.IsNullOrEmpty(config.ServiceURL)
         || config.ServiceURL.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
 
-    [SuppressMessage(
-        "Security",
-        "CA5351",
-        Justification = "S3 defines Content-MD5 to detect damage in transit; the request signature authenticates."
-    )]
-    private PutObjectRequest BuildPutRequest(AmazonS3Client client, string key, ObjectContent content)
+    internal PutObjectRequest BuildPutRequest(AmazonS3Client client, string key, ObjectContent content)
     {
-        var stream = new ContentStream(content);
-        var digest = Convert.ToBase64String(MD5.HashData(new BufferedStream(stream, 64 << 10)));
-        stream.Position = 0;
         var request = new PutObjectRequest
         {
             BucketName = settings.Bucket,
             Key = key,
-            InputStream = stream,
-            MD5Digest = digest,
+            InputStream = new ContentStream(content),
             UseChunkEncoding = false,
 
-            // With TLS, the signed Content-MD5 header protects the body. Not signing the payload saves a second pass
+            // With TLS, the signed checksum header protects the body. Not signing the payload saves a second pass
             // over it.
             DisablePayloadSigning = UsesTls(client.Config),
 
-            // The server checks Content-MD5, so the SDK need not compute it again to compare it with the ETag.
+            // The server verifies the checksum, so the SDK need not compute another to compare it with the ETag.
             DisableDefaultChecksumValidation = true,
         };
+        UploadChecksum.AddTo(request, content);
         if (settings.StorageClass is { } storageClass)
             request.StorageClass = S3StorageClass.FindValue(storageClass);
         return request;

@@ -1,8 +1,6 @@
-using Ottla.Tiering.Stores;
+namespace Ottla.Tiering.Stores;
 
-namespace Ottla.Tiering.S3;
-
-/// <summary>An object's content as the seekable stream that the SDK needs to sign and to retry an upload.</summary>
+/// <summary>An object's content as the seekable stream that an SDK needs to sign and to retry an upload.</summary>
 internal sealed class ContentStream(ObjectContent content) : Stream
 {
     public override bool CanRead => true;
@@ -27,7 +25,10 @@ internal sealed class ContentStream(ObjectContent content) : Stream
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    /// <summary>Synchronous: the content was just read for its checksum, and is in the page cache.</summary>
+    /// <summary>
+    /// Reads synchronously. A store computes the checksum on a thread that may block, and the upload then finds the
+    /// content in the page cache.
+    /// </summary>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         new(Read(buffer.Span));
 
