@@ -65,6 +65,9 @@ public sealed record BrokerHost(
     /// </summary>
     public Func<S3Settings, IObjectStore>? OpenBucket { get; init; }
 
+    /// <summary>Opens the Azure container for tiered storage. Null in a program without the Azure SDK.</summary>
+    internal Func<AzureSettings, SecurityEnvironment, IObjectStore>? OpenContainer { get; init; }
+
     /// <summary>
     /// The disk space that each log directory sets aside, and releases when the disk becomes full. The default is
     /// small, because a test's files are in memory.

@@ -83,6 +83,10 @@ public sealed class CliContext : IDisposable
     /// <summary>Opens a bucket of tiered storage. Null in a program without the AWS SDK.</summary>
     public Func<S3Settings, Action<Exception>, IObjectStore>? OpenBucket { get; init; }
 
+    /// <summary>Opens a container in Azure Blob Storage. It fails in a program without the Azure SDK.</summary>
+    internal Func<AzureSettings, SecurityEnvironment, IObjectStore> OpenContainer { get; init; } =
+        static (_, _) => throw new NotSupportedException("This program has no Azure client.");
+
     /// <summary>The environment variables of the process.</summary>
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 

@@ -10,6 +10,7 @@ using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;
 using Ottla.Security.Settings;
+using Ottla.Tiering.Azure;
 using Ottla.Tiering.S3;
 
 namespace Ottla;
@@ -80,9 +81,9 @@ internal static class Start
         ServerLog serverLog
     )
     {
-        // The AWS SDK hashes segments and makes blocking reads on whichever thread completes its previous read, so that
+        // The AWS and Azure SDKs make blocking reads on whichever thread completes their previous operation, so that
         // must not be a socket polling thread.
-        if (settings.Tiering?.Store.S3 is not null)
+        if (settings.Tiering is { Store.Directory: null })
             OsTransport.UseThreadPoolCompletions();
 
         // Open standard error now, so that running out of file descriptors can still be reported.
@@ -162,6 +163,8 @@ internal static class Start
             {
                 NewHttpHandler = revokedCertificates is null ? null : revokedCertificates.NewHttpHandler,
             },
+            OpenContainer = (container, security) =>
+                new AzureStore(container, new(security, Variables.OfProcess(), PoolScheduler.Shared, onFatalError)),
             Status = status,
             SystemProperties = SystemProperties.Parse(arguments.JavaOptions),
             Initial = arguments.Container?.Initial,

@@ -1,8 +1,10 @@
+using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using Ottla.Cli;
 using Ottla.Cli.Options;
 using Ottla.Lab;
 using Ottla.Runtime.Platform;
+using Ottla.Tiering.Azure;
 using Ottla.Tiering.S3;
 
 namespace Ottla;
@@ -154,6 +156,11 @@ internal static class Tool
             Random = Machine.NewRandom(),
             Program = new OsProgram(),
             OpenBucket = static (bucket, fault) => new S3Store(bucket, PoolScheduler.Shared, fault),
+            OpenContainer = static (container, security) =>
+                new AzureStore(
+                    container,
+                    new(security, Variables.OfProcess(), PoolScheduler.Shared, ExceptionDispatchInfo.Throw)
+                ),
             ReviewStart = StartReviewer.Review,
             Variables = Variables.OfProcess(),
             HostName = static () => Machine.HostName,

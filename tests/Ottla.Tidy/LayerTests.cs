@@ -22,6 +22,7 @@ public sealed class LayerTests
         ["Ottla.Registry"] = ["Ottla.Schemas"],
         ["Ottla.ObjectStores"] = ["Ottla.Runtime"],
         ["Ottla.Tiering"] = ["Ottla.Metadata", "Ottla.ObjectStores"],
+        ["Ottla.Tiering.Azure"] = ["Ottla.ObjectStores", "Ottla.Configuration", "Ottla.Security"],
         ["Ottla.Tiering.S3"] = ["Ottla.ObjectStores", "Ottla.Configuration"],
         ["Ottla.Broker"] =
         [
@@ -69,7 +70,16 @@ public sealed class LayerTests
         ["Ottla.Testing.WebConsole"] = ["Ottla.Testing", "Ottla.Console"],
         ["Ottla.Extensions.Hosting"] = ["Ottla.Client"],
         ["Ottla.Aspire.Hosting"] = [],
-        ["Ottla"] = ["Ottla.Broker", "Ottla.Cli", "Ottla.Lab", "Ottla.Web", "Ottla.Console", "Ottla.Tiering.S3"],
+        ["Ottla"] =
+        [
+            "Ottla.Broker",
+            "Ottla.Cli",
+            "Ottla.Lab",
+            "Ottla.Web",
+            "Ottla.Console",
+            "Ottla.Tiering.Azure",
+            "Ottla.Tiering.S3",
+        ],
     };
 
     public static TheoryData<string> Projects => [.. Allowed.Keys];

@@ -89,11 +89,11 @@ monitoring:
   labels: {}
 
 backup:
-  # A cron schedule enables backups. They go either to a bucket (s3://BUCKET/PREFIX) or to an existing volume claim.
+  # A cron schedule enables backups. They go either to a bucket (s3://BUCKET/PREFIX or az://CONTAINER/PREFIX) or to an existing volume claim.
   schedule: ""
   bucket: ""
   claimName: ""
-  # A Secret with variables such as AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL.
+  # A Secret with variables such as AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL, or AZURE_STORAGE_CONNECTION_STRING.
   envSecretName: ""
   # How many complete backups to keep. With 0, none are deleted.
   keep: 0

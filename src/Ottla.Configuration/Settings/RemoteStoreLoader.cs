@@ -9,7 +9,7 @@ namespace Ottla.Configuration.Settings;
 /// <remarks>
 /// Ottla's built-in tiered storage uses the config names and the object layout of Aiven's plugin for Apache Kafka.
 /// </remarks>
-internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostics diagnostics)
+internal sealed partial class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostics diagnostics)
 {
     private const int DefaultChunkBytes = 4 << 20;
     private const int DefaultMetadataPartitions = 50;
@@ -18,7 +18,9 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     private const string AivenPackage = "io.aiven.kafka.tieredstorage.";
     private const string AivenPluginClass = AivenPackage + "RemoteStorageManager";
     private const string S3BackendClass = AivenPackage + "storage.s3.S3Storage";
+    private const string AzureBackendClass = AivenPackage + "storage.azure.AzureBlobStorage";
     private const string FileSystemBackendClass = AivenPackage + "storage.filesystem.FileSystemStorage";
+    private const string ContainerConfig = "storage.azure.container.name";
     private const string AwsCredentialsPackage = "software.amazon.awssdk.auth.credentials.";
     private const string DefaultChainAdvice = "Remove it to use the AWS SDK's default credential chain";
     private const string KeepKafkaAdvice =
@@ -64,6 +66,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
         var backend = ReadBackend();
         var topicPrefix = _metadataPrefix + "remote.log.metadata.topic.";
         var s3 = backend == Backend.S3 ? LoadS3() : null;
+        var azure = backend == Backend.Azure ? LoadAzure() : null;
         var directory =
             backend == Backend.FileSystem
                 ? ReadRequiredText(_storePrefix + "storage.root", "it is the directory for remote segments")
@@ -78,6 +81,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
         var settings = new RemoteStoreSettings
         {
             S3 = s3,
+            Azure = azure,
             Directory = directory,
             KeyPrefix = keyPrefix ?? "",
             ChunkBytes = (int)(chunkBytes ?? DefaultChunkBytes),
@@ -170,34 +174,45 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     private Backend ReadBackend()
     {
         var name = _storePrefix + "storage.backend.class";
-        var hasBucket = config.Static[_storePrefix + "storage.s3.bucket.name"] is not null;
-        var hasRoot = config.Static[_storePrefix + "storage.root"] is not null;
         switch (ReadText(name))
         {
             case S3BackendClass:
                 return Backend.S3;
+            case AzureBackendClass:
+                return Backend.Azure;
             case FileSystemBackendClass:
                 return Backend.FileSystem;
-            // No class is named, and exactly one location is set.
-            case null when hasBucket != hasRoot:
-                return hasBucket ? Backend.S3 : Backend.FileSystem;
-            // No class is named, and both locations are set.
-            case null when hasBucket:
-                diagnostics.AddError(
-                    _storePrefix + "storage.root",
-                    $"{_storePrefix}storage.s3.bucket.name is also set. Remove one of the two"
-                );
-                return Backend.Invalid;
             case null:
-                diagnostics.AddError(
-                    TieringSettings.EnableName,
-                    $"it needs either {_storePrefix}storage.s3.bucket.name or {_storePrefix}storage.root (a directory)"
-                );
-                return Backend.Invalid;
+                return FindBackendByLocation();
             default:
-                diagnostics.AddError(name, $"Ottla supports only {S3BackendClass} and {FileSystemBackendClass}");
+                diagnostics.AddError(
+                    name,
+                    $"Ottla supports only {S3BackendClass}, {AzureBackendClass} and {FileSystemBackendClass}"
+                );
                 return Backend.Invalid;
         }
+    }
+
+    private Backend FindBackendByLocation()
+    {
+        var bucket = _storePrefix + "storage.s3.bucket.name";
+        var container = _storePrefix + ContainerConfig;
+        var root = _storePrefix + "storage.root";
+        (string Name, Backend Backend)[] locations =
+        [
+            (bucket, Backend.S3),
+            (container, Backend.Azure),
+            (root, Backend.FileSystem),
+        ];
+        var configured = Array.FindAll(locations, location => config.Static[location.Name] is not null);
+        if (configured.Length == 1)
+            return configured[0].Backend;
+
+        if (configured.Length == 0)
+            diagnostics.AddError(TieringSettings.EnableName, $"it needs {bucket}, {container} or {root} (a directory)");
+        foreach (var other in configured.Skip(1))
+            diagnostics.AddError(other.Name, $"{configured[0].Name} is also set. Remove one of the two");
+        return Backend.Invalid;
     }
 
     private S3Settings LoadS3()
@@ -313,6 +328,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     {
         Invalid,
         S3,
+        Azure,
         FileSystem,
     }
 }

@@ -6,10 +6,12 @@ namespace Ottla.Configuration.Settings;
 /// </summary>
 public sealed class RemoteStoreSettings
 {
-    /// <summary>Set if the store is a directory; otherwise <see cref="S3"/> is.</summary>
+    /// <summary>Set if the store is a directory. Exactly one kind of store is set.</summary>
     public string? Directory { get; init; }
 
     public S3Settings? S3 { get; init; }
+
+    internal AzureSettings? Azure { get; init; }
 
     public string KeyPrefix { get; init; } = "";
 

@@ -18,6 +18,9 @@ internal static partial class Secrets
         ".info",
         ".token",
         ".headers",
+        ".connection.string",
+        "AccountKey",
+        "SharedAccessSignature",
     ];
 
     /// <summary>Whether a config's name suggests that its value is a secret.</summary>
@@ -48,6 +51,9 @@ internal static partial class Secrets
     [GeneratedRegex(@"(://[^\s?]+)\?[^\s']*[^\s'.,:)]")]
     private static partial Regex UrlQuery();
 
-    [GeneratedRegex(@"(password|[sS]ecret|secret\.key|passphrase|license|user_\w+)=(""[^""]*""|\S*[^\s'.,:)])")]
+    [GeneratedRegex(
+        @"(password|[sS]ecret|secret\.key|passphrase|license|user_\w+|account\.key|AccountKey|\bsig)"
+            + @"=(""[^""]*""|\S*[^\s'.,:)])"
+    )]
     private static partial Regex SecretSetting();
 }

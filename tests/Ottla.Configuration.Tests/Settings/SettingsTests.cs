@@ -290,7 +290,7 @@ public sealed class SettingsTests
     [Theory]
     [InlineData(
         "remote.log.storage.system.enable=true",
-        "needs either rsm.config.storage.s3.bucket.name or rsm.config.storage.root"
+        "needs rsm.config.storage.s3.bucket.name, rsm.config.storage.azure.container.name or rsm.config.storage.root"
     )]
     [InlineData(
         "remote.log.storage.system.enable=true\nrsm.config.storage.root=/r\nrsm.config.storage.s3.bucket.name=b",

@@ -23,7 +23,7 @@ internal sealed class TieringFeature : BrokerFeature
     private readonly BrokerLinks _writeLinks;
 
     /// <summary>
-    /// Null if S3 is configured but the host has no S3 client. <see cref="FindStartupError"/> then stops the startup.
+    /// Null if the host has no client for the configured store. <see cref="FindStartupError"/> then stops the startup.
     /// </summary>
     private readonly RemoteLogManager? _manager;
     private bool _isStarted;
@@ -34,9 +34,15 @@ internal sealed class TieringFeature : BrokerFeature
         _node = node;
         _readLinks = node.CreateBrokerLinks("remote-log-reads");
         _writeLinks = node.CreateBrokerLinks("remote-log-writes");
-        var store = settings.S3 is { } bucket
-            ? host.OpenBucket?.Invoke(bucket)
-            : new DirectoryStore(host.Files, settings.Directory!, host.Loops, host.Fault);
+        var store = settings switch
+        {
+            { S3: { } bucket } => host.OpenBucket?.Invoke(bucket),
+            { Azure: { } container } => host.OpenContainer?.Invoke(
+                container,
+                host.SecurityEnvironmentFor(node.Settings)
+            ),
+            _ => new DirectoryStore(host.Files, settings.Directory!, host.Loops, host.Fault),
+        };
         if (store is null)
             return;
 
@@ -83,7 +89,7 @@ internal sealed class TieringFeature : BrokerFeature
 
     public override string? FindStartupError(MetadataImage image) =>
         _manager is null
-            ? "An embedded broker does not include the S3 client. Use a directory for tiered storage (rsm.config.storage.root), or run the ottla executable."
+            ? "An embedded broker does not include the S3 and Azure clients. Use a directory for tiered storage (rsm.config.storage.root), or run the ottla executable."
             : null;
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta)

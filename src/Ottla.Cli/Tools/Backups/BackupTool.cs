@@ -12,7 +12,7 @@ namespace Ottla.Cli.Tools.Backups;
 /// `ottla backup` creates a backup (--to), or lists, verifies, prunes or checks the age of existing backups (--from).
 /// </summary>
 /// <remarks>
-/// Backups are kept in a store, which is a directory or an S3 bucket. The exit status is 1 if a new backup is partial
+/// Backups are kept in a store, which is a directory or a bucket. The exit status is 1 if a new backup is partial
 /// or a check fails.
 /// </remarks>
 internal sealed class BackupTool : OptionTool
@@ -41,7 +41,7 @@ internal sealed class BackupTool : OptionTool
         _to = Parser.Value(
             "to",
             StoreOptions.ValueDescription,
-            "Make a backup in this store. Only records that it lacks are copied."
+            "Make a backup in this store. Only records that it lacks are copied. " + StoreOptions.Forms
         );
         _from = Parser.Value("from", StoreOptions.ValueDescription, "The store to list, verify or prune.");
         _list = Parser.Flag("list", "List the backups, or with --backup the topics of one.");

@@ -24,7 +24,12 @@ internal sealed class RestoreTool : OptionTool
     {
         _transferOptions = new(Parser);
         _storeOptions = new(Parser);
-        _from = Parser.Value("from", StoreOptions.ValueDescription, "The store that has the backup.", required: true);
+        _from = Parser.Value(
+            "from",
+            StoreOptions.ValueDescription,
+            "The store that has the backup. " + StoreOptions.Forms,
+            required: true
+        );
         _backupId = Parser.Value(
             "backup",
             "String: ID",

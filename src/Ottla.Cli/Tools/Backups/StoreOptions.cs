@@ -3,35 +3,66 @@ using Ottla.Backup.Format;
 using Ottla.Backup.Storage;
 using Ottla.Cli.Options;
 using Ottla.Configuration.Settings;
+using Ottla.Configuration.Sources;
 using Ottla.Runtime.Platform;
 using Ottla.Tiering.Stores;
 
 namespace Ottla.Cli.Tools.Backups;
 
 /// <summary>
-/// Opens the backup store, the directory or S3 bucket that `--to` or `--from` names. There are no options for S3
-/// credentials: the AWS SDK finds them itself, which keeps them off the command line.
+/// Opens the backup store: the directory, S3 bucket or Azure container that `--to` or `--from` names. Credentials come
+/// from the environment, which keeps them off the command line.
 /// </summary>
 internal sealed class StoreOptions(OptionParser parser)
 {
-    public const string ValueDescription = "String: DIR or s3://BUCKET/PREFIX";
+    public const string ValueDescription = "String: store";
+    public const string Forms = $"A store is a directory, {S3Form} or {AzureForm}.";
 
-    private const string Scheme = "s3://";
+    private const string S3Form = "s3://BUCKET/PREFIX";
+    private const string AzureForm = "az://CONTAINER/PREFIX";
 
-    private readonly Option _endpoint = parser.Value(
+    private readonly Option _s3Endpoint = parser.Value(
         "s3-endpoint",
         "String: URL",
         "The URL of an S3-compatible server. Defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon S3."
     );
 
+    private readonly Option _azureEndpoint = parser.Value(
+        "azure-endpoint",
+        "String: URL",
+        "The URL of an Azure storage account. Defaults to AZURE_STORAGE_SERVICE_ENDPOINT, "
+            + "or AZURE_STORAGE_ACCOUNT in Azure's public cloud."
+    );
+
     public BackupStore Open(string location, bool mayCreate, ParsedOptions options, CliContext context)
     {
-        if (location.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase))
-            return OpenBucket(location[Scheme.Length..], options, context);
-        if (string.IsNullOrWhiteSpace(location) || location.Contains("://", StringComparison.Ordinal))
-            throw new OptionException($"'{location}' is neither a directory nor s3://BUCKET/PREFIX.");
-        if (options.Has(_endpoint))
-            throw new OptionException("--s3-endpoint has no effect on a directory.");
+        var isS3 = location.StartsWith("s3://", StringComparison.OrdinalIgnoreCase);
+        var isAzure = location.StartsWith("az://", StringComparison.OrdinalIgnoreCase);
+        var isDirectory = !string.IsNullOrWhiteSpace(location) && !location.Contains("://", StringComparison.Ordinal);
+        if (!isS3 && !isAzure && !isDirectory)
+            throw new OptionException(
+                $"'{Secrets.Redact(location)}' is neither a directory nor {S3Form} or {AzureForm}."
+            );
+        if (!isS3 && options.Has(_s3Endpoint))
+            throw new OptionException($"--s3-endpoint has no effect without {S3Form}.");
+        if (!isAzure && options.Has(_azureEndpoint))
+            throw new OptionException($"--azure-endpoint has no effect without {AzureForm}.");
+        if (isDirectory)
+            return OpenDirectory(location, mayCreate, context);
+
+        var parts = location.Split("://", 2)[1].TrimEnd('/').Split('/');
+        // A SAS token after the address would become part of every key.
+        var hasQuery = isAzure && location.Contains('?', StringComparison.Ordinal);
+        if (hasQuery || parts.Any(part => part is "" or "." or ".."))
+            throw new OptionException($"'{Secrets.Redact(location)}' is not {(isS3 ? S3Form : AzureForm)}.");
+
+        var store = isS3 ? OpenBucket(parts[0], options, context) : OpenContainer(parts[0], options, context);
+        var keyPrefix = string.Concat(parts.Skip(1).Select(part => part + "/"));
+        return new(store, keyPrefix, context.Time);
+    }
+
+    private static BackupStore OpenDirectory(string location, bool mayCreate, CliContext context)
+    {
         var root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(location));
         try
         {
@@ -82,27 +113,52 @@ internal sealed class StoreOptions(OptionParser parser)
         }
     }
 
-    private BackupStore OpenBucket(string path, ParsedOptions options, CliContext context)
+    private IObjectStore OpenBucket(string bucket, ParsedOptions options, CliContext context)
     {
-        var parts = path.TrimEnd('/').Split('/');
-        if (parts.Any(part => part is "" or "." or ".."))
-            throw new OptionException($"'{Scheme}{path}' is not s3://BUCKET/PREFIX.");
-        var url = options.Text(_endpoint) ?? Variable("AWS_ENDPOINT_URL_S3") ?? Variable("AWS_ENDPOINT_URL");
+        var url = options.Text(_s3Endpoint)
+            ?? Variable(context, "AWS_ENDPOINT_URL_S3")
+            ?? Variable(context, "AWS_ENDPOINT_URL");
         var endpoint = url is null ? null : ParseEndpoint(url);
         var settings = new S3Settings
         {
-            Bucket = parts[0],
+            Bucket = bucket,
             Endpoint = endpoint,
             UsesPathStyle = endpoint is not null,
-            Region = Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION"),
+            Region = Variable(context, "AWS_REGION") ?? Variable(context, "AWS_DEFAULT_REGION"),
         };
         var openBucket = context.OpenBucket ?? throw new ToolException("This program has no S3 client.");
-        var keyPrefix = string.Concat(parts.Skip(1).Select(part => part + "/"));
-        return new(openBucket(settings, ExceptionDispatchInfo.Throw), keyPrefix, context.Time);
-
-        string? Variable(string name) =>
-            context.Variables.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
+        return openBucket(settings, ExceptionDispatchInfo.Throw);
     }
+
+    private IObjectStore OpenContainer(string container, ParsedOptions options, CliContext context)
+    {
+        if (!AzureSettings.IsContainerName(container))
+            throw new OptionException($"The address is not {AzureForm}: {AzureSettings.ContainerNameRule}.");
+
+        var reader = new AzureSettingsReader(Read, NameOf, Reject);
+        if (!reader.HasCredential && Variable(context, "AZURE_FEDERATED_TOKEN_FILE") is null)
+        {
+            var names = string.Join(", ", AzureSetting.Credentials.Select(NameOf));
+            throw new ToolException($"There is no Azure credential. Set one of these environment variables: {names}.");
+        }
+
+        return context.OpenContainer(reader.Read(container)!, context.Security);
+
+        bool IsOption(AzureSetting setting) => setting == AzureSetting.Endpoint && options.Has(_azureEndpoint);
+
+        string NameOf(AzureSetting setting) => IsOption(setting) ? "--azure-endpoint" : setting.Variable;
+
+        string? Read(AzureSetting setting) =>
+            IsOption(setting) ? options.Text(_azureEndpoint) : Variable(context, setting.Variable);
+
+        void Reject(AzureSetting setting, string reason) =>
+            throw new ToolException(
+                $"{NameOf(setting)} is {(Read(setting) is null ? "not set" : "invalid")}: {reason}."
+            );
+    }
+
+    private static string? Variable(CliContext context, string name) =>
+        context.Variables.GetValueOrDefault(name)?.Trim() is { Length: > 0 } value ? value : null;
 
     private static Uri ParseEndpoint(string url)
     {

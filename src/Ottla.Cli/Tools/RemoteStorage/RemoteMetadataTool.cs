@@ -79,9 +79,11 @@ internal sealed class RemoteMetadataTool : OptionTool
         }
     }
 
-    /// <summary>Opens the S3 bucket or the directory. The store's fault handler rethrows.</summary>
+    /// <summary>Opens the bucket, container or directory. The store's fault handler rethrows.</summary>
     private static IObjectStore OpenStore(RemoteStoreSettings settings, CliContext context)
     {
+        if (settings.Azure is { } container)
+            return context.OpenContainer(container, context.Security);
         if (settings.S3 is not { } bucket)
             return new DirectoryStore(
                 context.Files,

@@ -1,0 +1,40 @@
+using System.Net;
+using Azure.Core;
+using Azure.Core.Pipeline;
+using Ottla.Configuration.Settings;
+using Ottla.Security.OAuth;
+using Ottla.Tiering.Stores;
+
+namespace Ottla.Tiering.Azure;
+
+/// <summary>Adds the SAS token to each request. A token file is read each time, so that it can be replaced.</summary>
+internal sealed class SasPolicy(AzureSettings settings, AzureHost host) : HttpPipelinePolicy
+{
+    private readonly BlockingWork _fileThread = new("remote-sas", threads: 1, host.Loops, host.Fault);
+
+    public override async ValueTask ProcessAsync(HttpMessage message, ReadOnlyMemory<HttpPipelinePolicy> pipeline)
+    {
+        var token =
+            settings.CredentialKind == AzureCredentialKind.SasTokenFile
+                ? await _fileThread.Run(ReadFile, message.CancellationToken).ConfigureAwait(false)
+                : AzureSasToken.Parse(settings.Credential!)!;
+        var url = message.Request.Uri;
+        url.Query = url.Query.Length == 0 ? token.Query : $"{url.Query}&{token.Query}";
+        await ProcessNextAsync(message, pipeline).ConfigureAwait(false);
+
+        // Azure has no error code for an expired token. The local clock may be wrong, so it only explains a refusal.
+        var isRefused = message.Response.Status == (int)HttpStatusCode.Forbidden;
+        if (isRefused && token.ExpiresAt <= host.Security.Time.GetUtcNow())
+            throw new IOException($"the SAS token expired at {token.ExpiresAt:u}. Replace it with a new one");
+    }
+
+    public override void Process(HttpMessage message, ReadOnlyMemory<HttpPipelinePolicy> pipeline) =>
+        throw new NotSupportedException("The store sends only asynchronous requests.");
+
+    private AzureSasToken ReadFile()
+    {
+        var path = settings.Credential!;
+        return AzureSasToken.Parse(OAuthEndpoint.ReadText(host.Security, path))
+            ?? throw new IOException($"{path} is invalid: {AzureSasToken.Rule}");
+    }
+}
