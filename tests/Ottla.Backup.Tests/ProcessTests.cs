@@ -9,10 +9,9 @@ using static Ottla.Backup.Tests.TestCluster;
 namespace Ottla.Backup.Tests;
 
 /// <summary>
-/// Real processes: an S3 server, a source of either kind, and commands that are killed. `OTTLA_PROGRAM` selects the
-/// executable.
+/// Real processes: an S3 server or Azurite, a source of either kind, and commands that are killed. `OTTLA_PROGRAM`
+/// selects the executable.
 /// </summary>
-[Long]
 public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDisposable
 {
     private const long EarliestLocal = -4;
@@ -24,6 +23,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     private static readonly TopicPartition[] Uncompacted = [Archive, new("orders", 0), new("orders", 1)];
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("backup-");
+    private IBucketServer _bucket = s3;
 
     public void Dispose() => _directory.Delete(recursive: true);
 
@@ -31,14 +31,58 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     [InlineData("ottla")]
     [InlineData("kafka")]
     [Trait("Needs", "Kafka")]
-    public async Task A_cluster_under_load_is_saved_to_S3_destroyed_and_restored_although_both_commands_are_killed(
+    [Long]
+    public Task A_cluster_under_load_is_saved_to_S3_destroyed_and_restored_although_both_commands_are_killed(
         string kind
-    )
+    ) => SaveDestroyAndRestore(kind);
+
+    [Fact]
+    [Trait("Category", "Toolchain")]
+    public async Task A_cluster_under_load_is_saved_to_Azure_destroyed_and_restored_although_both_commands_are_killed()
+    {
+        await using var azurite = await UseAzurite();
+        await SaveDestroyAndRestore("ottla");
+    }
+
+    [Fact]
+    [Trait("Category", "Toolchain")]
+    public async Task An_outage_of_Azure_fails_a_running_backup_and_the_next_one_is_complete()
+    {
+        await using var azurite = await UseAzurite();
+        await using var source = await Start();
+        await source.Create("archive", 1);
+        for (var i = 0; i < 50; i++)
+            await source.Write("archive", $"{i}:{new string('x', 60_000)}");
+        var store = azurite.StoreArguments("daily");
+        string[] backup = ["backup", "--bootstrap-server", source.Servers, "--to", .. store];
+
+        await using var interrupted = Launch([.. backup, "--throttle", "100000"]);
+        await TestWait.Until(() => azurite.Keys("daily/data/"), keys => keys.Count > 0);
+        await azurite.DuringOutage(() => interrupted.Process.WaitForExitAsync().WaitAsync(3 * TestWait.Timeout));
+        Assert.Equal(1, interrupted.Process.ExitCode);
+        Assert.Contains("az://segments/daily/", interrupted.Output);
+        Assert.Contains("no complete backup", await Run(1, ["backup", "--verify", "--from", .. store]));
+
+        await Run(0, backup);
+        await using var target = await Start();
+        await Run(0, ["restore", "--bootstrap-server", target.Servers, "--from", .. store]);
+        Assert.Equal(await source.Read(Archive, Describe), await target.Read(Archive, Describe));
+    }
+
+    private async Task<AzuriteServer> UseAzurite()
+    {
+        var azurite = new AzuriteServer();
+        await azurite.InitializeAsync();
+        _bucket = azurite;
+        return azurite;
+    }
+
+    private async Task SaveDestroyAndRestore(string kind)
     {
         var isKafka = kind == "kafka";
         Assert.SkipWhen(isKafka && !Directory.Exists(NodeProcess.KafkaHome), "Apache Kafka is not in KAFKA_HOME");
         var (port, registryPort) = (ReservedPort.Next(), ReservedPort.Next());
-        string[] store = [$"s3://{S3Server.Bucket}/{kind}/daily", "--s3-endpoint", s3.Endpoint, "--output", "json"];
+        string[] store = [.. _bucket.StoreArguments($"{kind}/daily"), "--output", "json"];
         await using var node = Node(port, registryPort);
         await (isKafka ? node.StartKafka() : node.StartOttla(Program));
 
@@ -55,7 +99,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
         var committed = new List<long>();
         var load = Load(source, committed, stop.Token);
         await TestWait.Until(() => committed.Count > 5 || load.IsCompleted);
-        await KillWhen(backup, async () => (await s3.Keys($"{kind}/daily/checkpoints/")).Count > 0);
+        await KillWhen(backup, async () => (await _bucket.Keys($"{kind}/daily/checkpoints/")).Count > 0);
         var committedBefore = committed.Count;
         var underLoad = JsonElement.Parse(await Run(0, backup));
         Assert.True(Bytes(underLoad, "copiedBytes") < Bytes(underLoad, "bytes"), $"Nothing was reused: {underLoad}");
@@ -111,15 +155,9 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
 
     private static long Bytes(JsonElement report, string name) => report.GetProperty(name).GetInt64();
 
-    private static ChildProcess Launch(string[] args) =>
-        new(
-            [.. Program, .. args],
-            ("AWS_ACCESS_KEY_ID", S3Server.AccessKey),
-            ("AWS_SECRET_ACCESS_KEY", S3Server.Secret),
-            ("AWS_REGION", "us-east-1")
-        );
+    private ChildProcess Launch(string[] args) => new([.. Program, .. args], _bucket.ToolVariables);
 
-    private static async Task<string> Run(int status, string[] args)
+    private async Task<string> Run(int status, string[] args)
     {
         await using var command = Launch(args);
         await command.Process.WaitForExitAsync().WaitAsync(3 * TestWait.Timeout);
@@ -130,7 +168,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
         );
     }
 
-    private static async Task KillWhen(string[] args, Func<Task<bool>> condition)
+    private async Task KillWhen(string[] args, Func<Task<bool>> condition)
     {
         await using var command = Launch([.. args, "--throttle", "100000"]);
         await TestWait.Until(condition, holds => holds || command.Process.HasExited);

@@ -78,7 +78,7 @@ public sealed class CredentialTests : IDisposable
         }
     }
 
-    private static X509Certificate2 CreateCertificate()
+    internal static X509Certificate2 CreateCertificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=sts", key, HashAlgorithmName.SHA256);

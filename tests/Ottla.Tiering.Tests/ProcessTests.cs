@@ -6,10 +6,9 @@ using static Ottla.Tiering.Tests.TieredTopic;
 namespace Ottla.Tiering.Tests;
 
 /// <summary>
-/// Real processes: an S3 server, Apache Kafka, and brokers that are killed. `OTTLA_PROGRAM` selects a published
-/// executable.
+/// Real processes: an S3 server, Azurite, Apache Kafka, and brokers that are killed. `OTTLA_PROGRAM` selects a
+/// published executable.
 /// </summary>
-[Long]
 public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDisposable
 {
     private static readonly string[] Ottla = BuiltProgram.OttlaCommand;
@@ -24,73 +23,72 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     }
 
     [Fact]
-    public async Task Segments_go_to_S3_and_outlast_wrong_credentials_a_kill_and_the_loss_of_their_metadata()
+    [Long]
+    public Task Segments_go_to_S3_and_outlast_wrong_credentials_a_kill_and_the_loss_of_their_metadata()
     {
-        var (port, controller) = (_ports.ReservePort(1), _ports.ReservePort(1));
-        await using var node = Node(
-            1,
-            port,
-            controller,
-            new()
-            {
-                ["remote.log.storage.manager.class.name"] = "io.aiven.kafka.tieredstorage.RemoteStorageManager",
-                ["rsm.config.storage.backend.class"] = "io.aiven.kafka.tieredstorage.storage.s3.S3Storage",
-                ["rsm.config.storage.s3.endpoint.url"] = s3.Endpoint,
-                ["rsm.config.storage.s3.bucket.name"] = S3Server.Bucket,
-                ["rsm.config.key.prefix"] = "cluster one/",
-            }
-        );
-
-        // A segment has several blocks.
-        using var topic = new TieredTopic($"127.0.0.1:{port}") { ValueBytes = 900_000 };
-        await Start("wrong");
-        await node.Running.WaitForOutput("The store for tiered storage cannot be used: GET");
-        await topic.Create([1]);
-        await topic.WriteTransaction(10, commits: false);
-        await topic.Write(20);
-        await node.Running.WaitForOutput(".log: SignatureDoesNotMatch");
-        Assert.Equal(0, await topic.OffsetAt(EarliestLocal));
-
-        await Start(S3Server.Secret);
-        await node.Running.WaitForOutput("copied offsets 0 to");
-        await Start(S3Server.Secret);
-        await topic.WaitUntilTiered();
-        await topic.AssertReadable();
-        Assert.Equal(8, await topic.OffsetAt(topic.FirstMs + 8));
-
-        // Seven records fill a segment. A copy that a kill interrupted is removed once its offsets are copied again.
-        await TestWait.Until(() => s3.Keys("cluster one/events-"), keys => keys.Count == 3 * 4);
-        await topic.Admin.DeleteTopics([TieringHost.MetadataTopicName]);
-        await node.Running.WaitForOutput("lists no segment for it");
-        await ChildProcess.Run([
-            .. Ottla,
-            "remote-metadata",
-            "--bootstrap-server",
-            $"127.0.0.1:{port}",
-            "--config",
-            node.Properties,
-            "--rebuild",
-            "--override",
-            $"rsm.config.storage.aws.access.key.id={S3Server.AccessKey}",
-            "--override",
-            $"rsm.config.storage.aws.secret.access.key={S3Server.Secret}",
-        ]);
-        await topic.Admin.DeleteTopics([Name]);
-        await TestWait.Until(() => s3.Keys(""), keys => keys.Count == 0);
-
-        async Task Start(string secret)
+        var configs = new Dictionary<string, string>
         {
-            await node.Kill();
-            await node.StartOttla(
-                Ottla,
-                ("AWS_ACCESS_KEY_ID", S3Server.AccessKey),
-                ("AWS_SECRET_ACCESS_KEY", secret),
-                ("AWS_REGION", "us-east-1")
-            );
-        }
+            ["rsm.config.storage.backend.class"] = "io.aiven.kafka.tieredstorage.storage.s3.S3Storage",
+            ["rsm.config.storage.s3.endpoint.url"] = s3.Endpoint,
+            ["rsm.config.storage.s3.bucket.name"] = S3Server.Bucket,
+        };
+        string[] rebuildOptions =
+        [
+            $"--override=rsm.config.storage.aws.access.key.id={S3Server.AccessKey}",
+            $"--override=rsm.config.storage.aws.secret.access.key={S3Server.Secret}",
+        ];
+        return TierThroughFailures(
+            s3,
+            configs,
+            ("AWS_SECRET_ACCESS_KEY", "wrong"),
+            "SignatureDoesNotMatch",
+            rebuildOptions
+        );
     }
 
     [Fact]
+    [Trait("Category", "Toolchain")]
+    public async Task Segments_go_to_Azure_and_outlast_wrong_credentials_a_kill_and_the_loss_of_their_metadata()
+    {
+        await using var azurite = new AzuriteServer();
+        await azurite.InitializeAsync();
+        var wrongKey = ("KAFKA_RSM_CONFIG_STORAGE_AZURE_ACCOUNT_KEY", AzuriteServer.WrongKey);
+        await TierThroughFailures(azurite, ConfigsFor(azurite), wrongKey, "access with the account key was denied", []);
+    }
+
+    [Fact]
+    [Trait("Category", "Toolchain")]
+    public async Task During_an_outage_of_Azure_segments_stay_local_and_a_consumer_of_remote_ones_waits()
+    {
+        await using var azurite = new AzuriteServer();
+        await azurite.InitializeAsync();
+        var port = _ports.ReservePort(1);
+        await using var node = Node(1, port, _ports.ReservePort(1), ConfigsFor(azurite));
+        await node.StartOttla(Ottla);
+        using var topic = new TieredTopic($"127.0.0.1:{port}");
+        await topic.Create([1]);
+        await topic.Write(20);
+        await topic.WaitUntilTiered();
+
+        var reading = Task.CompletedTask;
+        await azurite.DuringOutage(async () =>
+        {
+            await topic.Write(20);
+            await node.Running.WaitForOutput("failed: PUT az://");
+            Assert.InRange(await topic.OffsetAt(EarliestLocal), 1, 20);
+            await topic.AssertReadable(from: 20);
+            reading = topic.AssertReadable();
+            await node.Running.WaitForOutput("failed: GET az://");
+            Assert.False(reading.IsCompleted);
+        });
+
+        await reading;
+        await topic.WaitUntilTiered();
+        await topic.AssertReadable();
+    }
+
+    [Fact]
+    [Long]
     public async Task An_error_whose_body_comes_after_its_headers_is_logged_with_its_code()
     {
         using var server = new ThrottlingServer();
@@ -116,6 +114,7 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
     }
 
     [Fact]
+    [Long]
     [Trait("Needs", "Kafka")]
     public async Task Ottla_and_Apache_Kafka_each_read_and_continue_what_the_other_tiered()
     {
@@ -170,16 +169,65 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
         int ObjectCount() => Directory.GetFiles(root, "*", SearchOption.AllDirectories).Length;
     }
 
-    /// <summary>Node 1 is also the controller.</summary>
-    private NodeProcess Node(int id, int port, int controller, Dictionary<string, string> configs)
+    private static Dictionary<string, string> ConfigsFor(AzuriteServer azurite) =>
+        new()
+        {
+            ["rsm.config.storage.backend.class"] = "io.aiven.kafka.tieredstorage.storage.azure.AzureBlobStorage",
+            ["rsm.config.storage.azure.endpoint.url"] = azurite.Endpoint,
+            ["rsm.config.storage.azure.account.name"] = AzuriteServer.Account,
+            ["rsm.config.storage.azure.account.key"] = AzuriteServer.Key,
+            ["rsm.config.storage.azure.container.name"] = AzuriteServer.Container,
+        };
+
+    /// <param name="wrongSecret">An environment variable that makes the store refuse the broker.</param>
+    /// <param name="refusal">What the broker then logs.</param>
+    private async Task TierThroughFailures(
+        IBucketServer server,
+        Dictionary<string, string> configs,
+        (string Name, string Value) wrongSecret,
+        string refusal,
+        string[] rebuildOptions
+    )
     {
-        var all = BrokerConfigs;
-        all["node.id"] = $"{id}";
-        all["process.roles"] = id == 1 ? "broker,controller" : "broker";
-        all["listeners"] = $"PLAINTEXT://127.0.0.1:{port}" + (id == 1 ? $",CONTROLLER://127.0.0.1:{controller}" : "");
-        all["controller.quorum.voters"] = $"1@127.0.0.1:{controller}";
-        foreach (var (name, value) in configs)
-            all[name] = value;
-        return new(Path.Combine(_directory, $"node-{id}"), all);
+        var (port, controller) = (_ports.ReservePort(1), _ports.ReservePort(1));
+        configs["remote.log.storage.manager.class.name"] = "io.aiven.kafka.tieredstorage.RemoteStorageManager";
+        configs["rsm.config.key.prefix"] = "cluster one/";
+        await using var node = Node(1, port, controller, configs);
+
+        // A segment has several blocks.
+        using var topic = new TieredTopic($"127.0.0.1:{port}") { ValueBytes = 900_000 };
+        await Start(wrongSecret);
+        await node.Running.WaitForOutput("The store for tiered storage cannot be used: GET");
+        await topic.Create([1]);
+        await topic.WriteTransaction(10, commits: false);
+        await topic.Write(20);
+        await node.Running.WaitForOutput($".log: {refusal}");
+        Assert.Equal(0, await topic.OffsetAt(EarliestLocal));
+
+        await Start();
+        await node.Running.WaitForOutput("copied offsets 0 to");
+        await Start();
+        await topic.WaitUntilTiered();
+        await topic.AssertReadable();
+        Assert.Equal(8, await topic.OffsetAt(topic.FirstMs + 8));
+
+        // Seven records fill a segment. A copy that a kill interrupted is removed once its offsets are copied again.
+        await TestWait.Until(() => server.Keys("cluster one/events-"), keys => keys.Count == 3 * 4);
+        await topic.Admin.DeleteTopics([TieringHost.MetadataTopicName]);
+        await node.Running.WaitForOutput("lists no segment for it");
+        string[] rebuild = ["remote-metadata", "--bootstrap-server", $"127.0.0.1:{port}", "--rebuild"];
+        await ChildProcess.Run([.. Ottla, .. rebuild, "--config", node.Properties, .. rebuildOptions]);
+        await topic.Admin.DeleteTopics([Name]);
+        await TestWait.Until(() => server.Keys(""), keys => keys.Count == 0);
+
+        async Task Start(params (string Name, string Value)[] overrides)
+        {
+            await node.Kill();
+            await node.StartOttla(Ottla, [.. server.ToolVariables, .. overrides]);
+        }
     }
+
+    /// <summary>Node 1 is also the controller.</summary>
+    private NodeProcess Node(int id, int port, int controller, Dictionary<string, string> configs) =>
+        TieredNode.Create(_directory, id, port, [controller], configs);
 }

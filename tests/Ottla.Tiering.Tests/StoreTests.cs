@@ -4,6 +4,7 @@ using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
 using Ottla.Tiering.S3;
 using Ottla.Tiering.Stores;
+using static Ottla.Tiering.Tests.Buckets.TestStores;
 
 namespace Ottla.Tiering.Tests;
 
@@ -67,7 +68,4 @@ public sealed class StoreTests
         );
         Assert.False(S3Store.UsesTls(new AmazonS3Config { ServiceURL = "http://127.0.0.1:1" }));
     }
-
-    private static async Task<string> FailureOf(Task request) =>
-        (await Assert.ThrowsAsync<RemoteStorageException>(() => request.WaitAsync(TestWait.Timeout))).Message;
 }

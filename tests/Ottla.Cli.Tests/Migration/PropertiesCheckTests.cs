@@ -90,6 +90,32 @@ public sealed class PropertiesCheckTests
         Assert.Contains("a.Names", run.Out);
     }
 
+    [Theory]
+    [InlineData("account.key=hunter00", false)]
+    [InlineData("endpoint.url=https://127.0.0.1:1", true)]
+    public async Task Aivens_Azure_back_end_passes_with_a_warning_if_it_searched_for_credentials(
+        string config,
+        bool warns
+    )
+    {
+        var result = await (await CheckedNode.Stopped()).Check(
+            $"""
+            remote.log.storage.system.enable=true
+            remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager
+            rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.azure.AzureBlobStorage
+            rsm.config.storage.azure.container.name=segments
+            rsm.config.storage.azure.account.name=acme
+            rsm.config.storage.azure.upload.block.size=5242880
+            rsm.config.storage.azure.{config}
+            """
+        );
+
+        Assert.Empty(result.Blockers);
+        Assert.Equal(warns, result.Output.Contains("azure.identity to workload or managed"));
+        Assert.Contains("azure.upload.block.size", result.Output);
+        Assert.DoesNotContain("hunter", result.Output);
+    }
+
     [Fact]
     public async Task No_secret_is_printed()
     {

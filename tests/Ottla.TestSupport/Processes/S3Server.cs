@@ -5,7 +5,7 @@ using Amazon.S3;
 namespace Ottla.TestSupport.Processes;
 
 /// <summary>SeaweedFS on loopback, with one bucket and one user. Needs `weed` on the PATH.</summary>
-public sealed class S3Server : IAsyncLifetime
+public sealed class S3Server : IBucketServer, IAsyncLifetime
 {
     public const string Bucket = "segments";
     public const string AccessKey = "test-key";
@@ -25,13 +25,14 @@ public sealed class S3Server : IAsyncLifetime
         private set;
     } = "";
 
+    public (string Name, string Value)[] ToolVariables =>
+        [("AWS_ACCESS_KEY_ID", AccessKey), ("AWS_SECRET_ACCESS_KEY", Secret), ("AWS_REGION", "us-east-1")];
+
+    public string[] StoreArguments(string prefix) => [$"s3://{Bucket}/{prefix}", "--s3-endpoint", Endpoint];
+
     public async ValueTask InitializeAsync()
     {
-        if (
-            !(Environment.GetEnvironmentVariable("PATH") ?? "")
-                .Split(Path.PathSeparator)
-                .Any(folder => File.Exists(Path.Combine(folder, "weed")))
-        )
+        if (!ChildProcess.IsOnPath("weed"))
             return;
         _directory = Directory.CreateTempSubdirectory("s3-").FullName;
         var users = Path.Combine(_directory, "users.json");
