@@ -37,7 +37,7 @@ internal static class FailureText
         var reason = FirstLine($"{code}: {response.Message}");
         if (code == "BlobArchived")
             return $"{reason}. Rehydrate the blob to an online access tier";
-        if (response.Status is not (401 or 403))
+        if (response.Status is not (401 or 403) && code != "InvalidAuthenticationInfo")
             return reason;
 
         var detail = response.Data["AuthenticationErrorDetail"] as string ?? "";

@@ -74,11 +74,11 @@ public sealed class ProcessTests(S3Server s3) : IClassFixture<S3Server>, IDispos
         await azurite.DuringOutage(async () =>
         {
             await topic.Write(20);
-            await node.Running.WaitForOutput("failed: PUT az://");
+            await node.Running.WaitForOutput("copying to remote storage failed");
             Assert.InRange(await topic.OffsetAt(EarliestLocal), 1, 20);
             await topic.AssertReadable(from: 20);
             reading = topic.AssertReadable();
-            await node.Running.WaitForOutput("failed: GET az://");
+            await node.Running.WaitForOutput("reading from remote storage failed");
             Assert.False(reading.IsCompleted);
         });
 

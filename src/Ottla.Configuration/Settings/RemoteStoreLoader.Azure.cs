@@ -15,7 +15,7 @@ internal sealed partial class RemoteStoreLoader
         var reader = new AzureSettingsReader(ReadAzureSetting, NameOf, RejectAzureSetting);
         if (!reader.HasCredential)
             diagnostics.Warn(
-                "Tiered storage has no Azure credential, so it uses the pod's workload identity. Unlike Aiven's plugin, "
+                "Tiered storage has no Azure credential, so it uses the workload identity. Unlike Aiven's plugin, "
                     + $"Ottla tries no other source. Set {NameOf(AzureSetting.Identity)} to workload or managed, "
                     + "or set an account key or a SAS token."
             );
