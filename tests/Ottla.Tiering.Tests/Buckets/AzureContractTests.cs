@@ -1,7 +1,6 @@
 using System.Text;
 using Azure.Storage.Blobs.Models;
 using Azure.Storage.Sas;
-using Ottla.Runtime.Files;
 using Ottla.TestSupport.Processes;
 using Ottla.Tiering.Stores;
 using static Ottla.Tiering.Tests.Buckets.TestStores;

@@ -1,7 +1,6 @@
 using System.Buffers.Text;
 using System.Text.Json;
 using Ottla.Configuration.Settings;
-using Ottla.Runtime.Files;
 using Ottla.TestSupport.Processes;
 using Ottla.Tiering.Azure;
 using Ottla.Tiering.Tests.Processes;
