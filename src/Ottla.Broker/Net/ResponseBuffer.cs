@@ -1,5 +1,6 @@
 using Ottla.Broker.Incidents;
 using Ottla.Log.Handles;
+using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Network;
@@ -58,7 +59,7 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         return _firstError;
     }
 
-    /// <summary>Appends a response. If it throws, the earlier responses are unchanged.</summary>
+    /// <summary>Appends a response. If it throws, its files are released, and the earlier responses are unchanged.</summary>
     /// <returns>The response's size on the wire.</returns>
     public int Add(int correlationId, bool flexibleHeader, short version, IMessage response)
     {
@@ -77,6 +78,8 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         catch
         {
             Writer.Rewind(mark);
+            foreach (var records in RecordsOf(response))
+                records.Source?.Dispose();
             throw;
         }
     }
@@ -142,6 +145,20 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         Clear();
         Writer.Dispose();
     }
+
+    private static IEnumerable<Records> RecordsOf(IMessage response) =>
+        response switch
+        {
+            FetchResponse fetch => fetch.Responses.SelectMany(
+                topic => topic.Partitions,
+                (_, partition) => partition.Records
+            ),
+            ShareFetchResponse fetch => fetch.Responses.SelectMany(
+                topic => topic.Partitions,
+                (_, partition) => partition.Records
+            ),
+            _ => [],
+        };
 
     /// <summary>Called by the writer for each error code that it encodes.</summary>
     private void OnErrorEncoded(ErrorCode error)

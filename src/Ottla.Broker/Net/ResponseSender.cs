@@ -12,8 +12,9 @@ namespace Ottla.Broker.Net;
 /// interrupts a stuck request. <see cref="TakeStep"/> decides all that it does, under the lock.
 /// </para>
 /// <para>
-/// While the loop runs, it alone uses the buffer. Otherwise the lock guards the buffer, and the reader may add finished
-/// responses. After a failure, the sender closes the connection and never becomes idle again.
+/// While the loop runs, it alone uses the buffer. The reader may add a finished response only while the loop has no work
+/// and can get none, which <see cref="BufferAtRest"/> asserts. Encoding can read from a disk, so it never holds the lock.
+/// After a failure, the sender closes the connection and never becomes idle again.
 /// </para>
 /// </remarks>
 internal sealed class ResponseSender : IDisposable
@@ -64,14 +65,7 @@ internal sealed class ResponseSender : IDisposable
     public bool IsIdle => _isIdle;
 
     /// <summary>Whether the added responses may wait for that of the next request, so that they leave together.</summary>
-    public bool CanDeferFlush
-    {
-        get
-        {
-            lock (_gate)
-                return _isIdle && !_buffer.ShouldFlush;
-        }
-    }
+    public bool CanDeferFlush => _isIdle && !BufferAtRest.ShouldFlush;
 
     /// <inheritdoc cref="ResponseBuffer.Total"/>
     public (long Count, long Bytes) Total => _buffer.Total;
@@ -87,36 +81,26 @@ internal sealed class ResponseSender : IDisposable
     }
 
     /// <summary>A failed sender still accepts a response, so that the disposal closes the response's files.</summary>
-    private ResponseBuffer UnusedBuffer
+    private ResponseBuffer BufferAtRest
     {
         get
         {
-            Invariant.That(_gate.IsHeldByCurrentThread && (_isIdle || _failure is not null));
+            lock (_gate)
+                Invariant.That(_failure is not null || (_isIdle && !_needsFlush && !_isHandlerWaiting));
             return _buffer;
         }
     }
 
     /// <summary>Encodes a finished response for the next flush. The reader must have awaited the earlier ones.</summary>
     /// <returns>The response's first error that is not part of normal operation, or None.</returns>
-    public ErrorCode Add(in RequestHeader request, IMessage response)
-    {
-        lock (_gate)
-            return UnusedBuffer.Add(request, response);
-    }
+    public ErrorCode Add(in RequestHeader request, IMessage response) => BufferAtRest.Add(request, response);
 
     /// <summary>Encodes a response of the login, which does not count as the client's traffic.</summary>
-    public void AddForLogin(int correlationId, bool flexibleHeader, short version, IMessage response)
-    {
-        lock (_gate)
-            UnusedBuffer.Add(correlationId, flexibleHeader, version, response);
-    }
+    public void AddForLogin(int correlationId, bool flexibleHeader, short version, IMessage response) =>
+        BufferAtRest.Add(correlationId, flexibleHeader, version, response);
 
     /// <inheritdoc cref="ResponseBuffer.AddWithoutHeader"/>
-    public void AddWithoutHeader(ReadOnlyMemory<byte> bytes)
-    {
-        lock (_gate)
-            UnusedBuffer.AddWithoutHeader(bytes);
-    }
+    public void AddWithoutHeader(ReadOnlyMemory<byte> bytes) => BufferAtRest.AddWithoutHeader(bytes);
 
     /// <summary>Queues a response that awaits its commit. The reader must have waited for capacity.</summary>
     public void AddPending(PendingResponse response)
@@ -217,8 +201,7 @@ internal sealed class ResponseSender : IDisposable
     public void Dispose()
     {
         _halfCloseWatch?.Unregister();
-        lock (_gate)
-            UnusedBuffer.Dispose();
+        BufferAtRest.Dispose();
     }
 
     private void Enqueue(QueuedResponse response)

@@ -39,6 +39,7 @@ public readonly struct Records
 }
 
 /// <summary>An external source of record bytes. The code that sends or discards it must dispose it.</summary>
+/// <remarks>After a failure, it may be disposed more than once.</remarks>
 public interface IRecordsSource : IDisposable
 {
     /// <summary>Length in bytes.</summary>
