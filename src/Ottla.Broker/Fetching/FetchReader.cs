@@ -535,8 +535,8 @@ internal sealed class FetchReader(
         var refusal = CheckMayServe(entry, partition);
         if (refusal != ErrorCode.None)
             return ErrorResponse(refusal);
-        if (partition.Log is not { } log)
-            return ErrorResponse(ErrorCode.KafkaStorageError);
+        if (partition.Leadership is not { Hosted: { } hosted, Log: { } log })
+            return ErrorResponse(partition.ClosedErrorOr(ErrorCode.KafkaStorageError));
         if (source.IsFollower && WouldDiscardRetainedRecords(entry, log))
             return ErrorResponse(ErrorCode.KafkaStorageError);
 
@@ -558,8 +558,8 @@ internal sealed class FetchReader(
                 return ErrorResponse(offsetError);
         }
 
-        var highWatermark = partition.HighWatermark;
-        var lastStableOffset = partition.LastStableOffset(log);
+        var highWatermark = new HighWatermark(hosted.HighWatermark);
+        var lastStableOffset = log.LastStableOffset(highWatermark);
         response.HighWatermark = highWatermark.Value.Value;
         response.LastStableOffset = lastStableOffset.Value.Value;
         // A follower deletes its records below this offset. If this log's first segments have vanished without a

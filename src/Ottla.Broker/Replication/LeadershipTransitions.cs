@@ -290,9 +290,7 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
 
     private void UpdateWaitingRequests()
     {
-        if (_current.IsLeader)
-            partition.Leader.CompleteCommittedWaits();
-        else
+        if (!_current.IsLeader)
             partition.RefuseQueuedAppends();
         partition.WaitingFetches.Wake(FetchSignal.LogEndAndHighWatermark);
     }

@@ -197,8 +197,17 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public void CheckIsr() => Reevaluate(mayShrinkIsr: true);
 
-    /// <summary>Advances the high watermark as far as a new registration allows.</summary>
-    public void ActOnRegistration() => Reevaluate(mayShrinkIsr: false);
+    /// <summary>Advances the watermarks as far as a new registration allows, and completes their waits.</summary>
+    public void ActOnRegistration()
+    {
+        Reevaluate(mayShrinkIsr: false);
+
+        // A sole replica has no ISR state, but requests may still wait for its former followers.
+        if (!IsSoleReplica)
+            return;
+        CompleteCommittedWaits();
+        CompleteDeleteRecordsWaits();
+    }
 
     private void Reevaluate(bool mayShrinkIsr)
     {
@@ -531,8 +540,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
 
     private void CompleteDeleteRecordsWaits()
     {
-        if (Volatile.Read(ref _deleteRecordsWaits) is { IsEmpty: false } deletions)
-            deletions.CompleteUpTo(LowWatermark, ErrorCode.None);
+        if (Volatile.Read(ref _deleteRecordsWaits) is not { IsEmpty: false } deletions)
+            return;
+
+        // If the leadership has just ended, the low watermark no longer includes the followers.
+        var lowWatermark = LowWatermark;
+        if (partition.IsLeader)
+            deletions.CompleteUpTo(lowWatermark, ErrorCode.None);
     }
 
     /// <summary>Call it only while there is no ISR state, so that no wait is being added.</summary>

@@ -27,6 +27,19 @@ public sealed class OvertakenThreadTests
     }
 
     [Fact]
+    public void A_deletion_stops_waiting_for_a_follower_that_a_reassignment_has_removed()
+    {
+        var partition = _fixture.Host("t", [1, 2]);
+        ReplicaFixture.Append(partition, "a");
+        ReplicaFixture.Fetch(partition, 2, 1);
+        partition.Leader.DeleteRecords(1, out _, out var replicated);
+        Assert.False(replicated.IsCompleted);
+
+        _fixture.Apply(partition, [1], [1], leader: 1, epoch: 1, partitionEpoch: 1);
+        Assert.True(replicated is { IsCompleted: true, Result: ErrorCode.None });
+    }
+
+    [Fact]
     public void A_deposed_leader_has_no_known_high_watermark()
     {
         var partition = _fixture.Host("t", [1, 2]);
