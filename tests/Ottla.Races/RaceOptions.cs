@@ -9,7 +9,8 @@ internal sealed record RaceOptions(string Scenario, int FirstSeed, int LastSeed)
         $"""
             Usage: ottla-races SCENARIO FIRST_SEED LAST_SEED [--plant RACE] [--no-pauses]
             Scenarios: {string.Join(", ", SeedRunner.Scenarios.Keys)}
-            Races: {string.Join(", ", PlantedRace.All.Keys)}
+            Each race belongs to one scenario:
+            {string.Join('\n', PlantedRace.All.Select(race => $"  {race.Key} ({race.Value.Scenario})"))}
             """;
 
     public PlantedRace? Plant { get; private init; }
@@ -35,7 +36,8 @@ internal sealed record RaceOptions(string Scenario, int FirstSeed, int LastSeed)
         {
             [] => this,
             ["--no-pauses", .. var rest] => (this with { HasPauses = false }).WithFlags(rest),
-            ["--plant", var name, .. var rest] when PlantedRace.All.TryGetValue(name, out var plant) => (
+            ["--plant", var name, .. var rest]
+                when PlantedRace.All.TryGetValue(name, out var plant) && plant.Scenario == Scenario => (
                 this with
                 {
                     Plant = plant,

@@ -63,6 +63,7 @@ internal sealed class FetchClients(ClusterModel cluster, RealBroker broker, Meta
                 continue;
             }
 
+            Scheduler.Check(data.LastStableOffset <= data.HighWatermark, "The last stable offset is too high.");
             var records = ReadRecords(data);
             if (replica == Consumer)
                 Consume(records);

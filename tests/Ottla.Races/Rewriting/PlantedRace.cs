@@ -29,7 +29,7 @@ internal sealed record PlantedRace(string Scenario, string Type, string Method, 
             TakeMonitor
         ),
         ["AppenderMissesBatch"] = new("partition", Replication + "AppendQueue", "EndOrHandOverAppenderRole", TakeLock),
-        ["FetchMissesAppend"] = new("partition", "Ottla.Broker.Fetching.FetchReader", "WatchPartitions", "MarkChanged"),
+        ["FetchMissesAppend"] = new("produce", "Ottla.Broker.Fetching.FetchReader", "WatchPartitions", "MarkChanged"),
         ["SenderMissesResponse"] = new("connection", Net + "ResponseSender", "Continue", TakeLock),
         ["RetainedRequestIsReused"] = new("connection", Net + "ConnectionArenas", "Retain", TakeLock),
         ["EventIsTakenTwice"] = new("poller", Polling + "PollingThread", "TryTakeEvent", TakeLock),
