@@ -52,10 +52,11 @@ public sealed class FetchSessionCacheTests
     [Fact]
     public void The_epoch_after_the_largest_is_1()
     {
-        var session = new FetchSession(7, usesTopicIds: false, created: 0);
-        Assert.Equal(1, session.NextEpoch);
-        session.AdvanceEpoch(0);
-        Assert.Equal(2, session.NextEpoch);
+        var session = Begin(Request(0, 0, 0)).Session!;
+        // A client needs two billion requests to get there.
+        typeof(FetchSession).GetProperty(nameof(FetchSession.NextEpoch))!.SetValue(session, int.MaxValue);
+        Begin(Request(session.Id, int.MaxValue));
+        Assert.Same(session, Begin(Request(session.Id, 1)).Session);
     }
 
     [Fact]
@@ -188,6 +189,18 @@ public sealed class FetchSessionCacheTests
         );
         Assert.True(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
         Assert.False(plan.RecordAndCheckIfIncluded(plan.Entries[0], PartitionResponse(highWatermark: 2, logStart: 1)));
+    }
+
+    [Fact]
+    public void An_idle_partition_that_changes_twice_during_a_fetch_is_planned_once()
+    {
+        var full = Begin(Request(0, 0, 0, 1));
+        var idle = full.Entries[0];
+        full.Session!.MarkIdle(idle);
+        var plan = Begin(Request(full.SessionId, 1));
+        plan.GetOrAddIndex(idle);
+        plan.GetOrAddIndex(idle);
+        Assert.Equal([1, 0], Partitions(plan));
     }
 
     private static IEnumerable<int> Partitions(FetchPlan plan) => plan.Entries.Select(entry => entry.Key.Partition);

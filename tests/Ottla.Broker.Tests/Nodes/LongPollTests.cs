@@ -1,5 +1,6 @@
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Nodes;
@@ -246,5 +247,36 @@ public sealed class LongPollTests
         Assert.Equal(ErrorCode.InvalidFetchSessionEpoch, (await client.Call<FetchResponse>(next, 18)).ErrorCode);
         next.SessionId ^= 1;
         Assert.Equal(ErrorCode.FetchSessionIdNotFound, (await client.Call<FetchResponse>(next, 18)).ErrorCode);
+    }
+
+    [Fact]
+    public async Task A_fetch_without_a_wait_time_still_waits_for_records_from_remote_storage()
+    {
+        var files = new MemoryFileSystem();
+        files.CreateDirectory("/remote");
+        await using var node = await TestNode.Start(
+            files,
+            ("remote.log.storage.system.enable", "true"),
+            ("rsm.config.storage.root", "/remote"),
+            ("rlmm.config.remote.log.metadata.topic.num.partitions", "1"),
+            ("rlmm.config.remote.log.metadata.topic.replication.factor", "1"),
+            ("remote.fetch.max.wait.ms", "600000"),
+            ("remote.log.manager.task.interval.ms", "50"),
+            ("log.retention.check.interval.ms", "50"),
+            ("log.initial.task.delay.ms", "0")
+        );
+        using var client = await node.Connect();
+        var topic = await client.CreateTopic(
+            "t",
+            1,
+            ("remote.storage.enable", "true"),
+            ("internal.segment.bytes", "1024"),
+            ("local.retention.bytes", "1")
+        );
+        await client.Produce(topic, Batch.OfBytes(800));
+        await client.Produce(topic, Batch.OfBytes(800));
+        await TestWait.Until(() => files.Status("/data/t-0/00000000000000000000.log") is null);
+
+        Assert.NotEmpty(await client.Values(topic));
     }
 }
