@@ -29,6 +29,7 @@ internal static class ServedConnection
         RequestMemory? memory = null,
         ILogger? log = null,
         TimeProvider? time = null,
+        Endpoint[]? otherEndpoints = null,
         CancellationToken stopping = default
     )
     {
@@ -39,6 +40,7 @@ internal static class ServedConnection
                     ApiKey.Heartbeat,
                     heartbeat ?? new FakeHeartbeatHandler(() => new(new HeartbeatResponse()))
                 ),
+                .. otherEndpoints ?? [],
             ],
             withArenas: [ApiKey.Produce]
         );

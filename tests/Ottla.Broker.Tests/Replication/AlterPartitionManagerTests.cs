@@ -103,7 +103,24 @@ public sealed class AlterPartitionManagerTests
         await TestWait.Until(() => !_faults.IsEmpty);
     }
 
-    private AlterPartitionManager CreateIsrChanges() =>
+    [Fact]
+    public async Task After_a_failure_new_proposals_wait_for_the_backoff()
+    {
+        var time = new ManualTime();
+        var changes = CreateIsrChanges(time);
+        EnqueueResponse().SetException(new IOException("gone"));
+        _ = EnqueueResponse();
+        changes.Propose(Leader(), Proposal(7));
+        await TestWait.UntilEqual(1, () => time.PendingTimers);
+
+        changes.Propose(Leader(), Proposal(8));
+        // This gives a premature request the chance to appear. The test passes however long it takes.
+        await Task.Delay(100);
+        Assert.Single(_sent);
+        await time.SkipBackoffsUntil(() => _sent.Count == 2);
+    }
+
+    private AlterPartitionManager CreateIsrChanges(TimeProvider? time = null) =>
         new(
             request =>
             {
@@ -112,7 +129,7 @@ public sealed class AlterPartitionManagerTests
                     return _responses.Dequeue().Task;
             },
             () => (new BrokerId(1), new BrokerEpoch(101)),
-            TimeProvider.System,
+            time ?? TimeProvider.System,
             _faults.Enqueue
         );
 

@@ -1,4 +1,6 @@
+using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
+using Ottla.Broker.Tests.Nodes;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
@@ -77,6 +79,31 @@ public sealed class AppendQueueTests
         Assert.Equal(ErrorCode.None, unaffected.GetOutcome(out _).Error);
     }
 
+    [Fact]
+    public async Task A_batch_behind_a_hung_write_is_dropped_if_its_producer_has_disconnected()
+    {
+        using var disk = new BlockingDisk();
+        var fixture = new ReplicaFixture(disk.Files);
+        var partition = fixture.Host("t", [1]);
+        disk.Block(FileOperation.Write, "/t-0/", ".log");
+        Add(turn: null, partition, "hung");
+        await disk.WhenBlocked(1);
+
+        using var aborted = new RequestContext
+        {
+            ListenerName = "PLAINTEXT",
+            ClientHost = "here",
+            Stopping = new(canceled: true),
+        };
+        var queued = Add(turn: null, partition, "queued");
+        var waiting = new AppendBackPressure(1 << 20, fixture.Time)
+            .WaitFor(partition, queued, mayDrop: true, aborted)
+            .AsTask();
+        fixture.Time.Advance(2 * DiskActivity.Hang);
+        await waiting.WaitAsync(TestWait.Timeout);
+        Assert.Throws<IOException>(() => queued.GetOutcome(out _));
+    }
+
     private static List<PendingBatch> InOneTurn(
         Func<EnqueueAppend, List<QueuedAppend>> add,
         ErrorCode[]? expected = null
@@ -98,7 +125,7 @@ public sealed class AppendQueueTests
     }
 
     private static QueuedAppend Add(
-        Turn turn,
+        Turn? turn,
         Partition partition,
         string value,
         long producerId = -1,

@@ -154,4 +154,48 @@ public sealed class DemotedReplicaTests
         delays.Sample(readMs: 500);
         Assert.True(delays.MayHaveDelayed(3));
     }
+
+    [Fact]
+    public async Task A_hung_write_delays_a_new_leader_epoch_but_not_an_ISR_change()
+    {
+        using var disk = new BlockingDisk();
+        var fixture = new ReplicaFixture(disk.Files);
+        var partition = fixture.Host("t", [1, 2, 3]);
+        disk.Block(FileOperation.Write, "/t-0/", ".log");
+        var hung = Task.Run(() => ReplicaFixture.Append(partition, "hung"));
+        await disk.WhenBlocked(1);
+        fixture.Time.Advance(DiskActivity.Hang);
+
+        fixture.Apply(partition, [1, 2, 3], [1, 2], leader: 1, epoch: 0, partitionEpoch: 1);
+        Assert.Equal([1, 2], partition.Leader.Isr.ToArray());
+        fixture.Apply(partition, [1, 2, 3], [1, 2], leader: 1, epoch: 1, partitionEpoch: 2);
+        Assert.False(partition.IsLeader);
+        disk.Release();
+        await hung;
+    }
+
+    [Fact]
+    public async Task An_election_that_a_hung_write_has_deferred_is_applied_during_a_log_comparison()
+    {
+        using var disk = new BlockingDisk();
+        var fixture = new ReplicaFixture(disk.Files);
+        var partition = fixture.Host("t", [1, 2], isr: [2], leader: 2);
+        fixture.Apply(partition, [1, 2], [1], leader: 1, epoch: 1, partitionEpoch: 1, recovery: 1);
+        Assert.True(partition.AwaitsLogComparison);
+        disk.Block(FileOperation.Write, "/t-0/", ".log");
+        var hung = Task.Run(() =>
+        {
+            using var write = partition.Directory!.Writes.Begin();
+            lock (partition.Hosted!.Writer)
+                disk.Before(new(FileOperation.Write, "/t-0/repaired.log"));
+        });
+        await disk.WhenBlocked(1);
+        fixture.Time.Advance(DiskActivity.Hang);
+        fixture.Apply(partition, [1, 2], [1], leader: 1, epoch: 2, partitionEpoch: 2, recovery: 1);
+        disk.Release();
+        await hung;
+
+        partition.ApplyDeferred();
+        Assert.Equal(new LeaderEpoch(2), partition.LeaderEpoch);
+    }
 }

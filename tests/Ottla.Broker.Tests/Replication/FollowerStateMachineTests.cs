@@ -274,6 +274,17 @@ public sealed class FollowerStateMachineTests
         Assert.Equal("0@4 1@4", FetchOffsetsOf(machine.BuildNextFetch(300)!));
     }
 
+    [Fact]
+    public void A_follower_whose_next_records_are_only_remote_continues_after_them()
+    {
+        var machine = new FollowerStateMachine(new(1), () => new(101), new()) { HasRemoteStorage = true };
+        machine.Follow(Key(0), Epoch, new(new(4), Epoch, Offset.Zero, Offset.Zero));
+        machine.BuildNextFetch(0);
+        Queue<FollowerCommand> commands = [];
+        machine.HandleFetchResponse(Response(7, Failed(0, ErrorCode.OffsetMovedToTieredStorage)), 0, commands);
+        Assert.Equal(FollowerAction.StartAfterRemote, Assert.Single(commands).Action);
+    }
+
     private static FollowKey Key(int partition) => new(Topic, partition);
 
     private void Follow(int partition, long end, int epoch = 3, long highWatermark = 0) =>

@@ -179,6 +179,16 @@ public sealed class LoopbackTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, await append.WaitAsync(TestWait.Timeout));
     }
 
+    [Fact]
+    public async Task A_follower_does_not_log_each_successful_fetch()
+    {
+        const int Fetches = 20;
+        PublishState(leader: 1, epoch: 0);
+        for (var i = 0; i < Fetches; i++)
+            await Append(1, "a").WaitAsync(TestWait.Timeout);
+        Assert.InRange(_nodes[2].FetcherLog.Text.Split('\n').Length, 0, Fetches / 2);
+    }
+
     private Task<ErrorCode> Append(int node, string value)
     {
         var append = ReplicaFixture.Append(_nodes[node].Partition, value);

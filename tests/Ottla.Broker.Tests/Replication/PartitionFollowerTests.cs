@@ -66,4 +66,33 @@ public sealed class PartitionFollowerTests
         Assert.Equal(ErrorCode.None, partition.Follower.Apply(own, []).Error);
         Assert.Equal(0, partition.Log!.LogEndOffset.Value);
     }
+
+    [Fact]
+    public void Committed_records_that_an_unclean_leader_lacks_are_not_awaited_after_the_truncation()
+    {
+        _fixture.AssumeOtherReplicas();
+        var partition = _fixture.Host("weather", [1, 2], isr: [1]);
+        ReplicaFixture.Append(partition, "a");
+        ReplicaFixture.Append(partition, "b");
+        Assert.Equal(2, partition.HighWatermark.Value.Value);
+        _fixture.Apply(partition, [1, 2], [2], leader: 2, epoch: 1, partitionEpoch: 1);
+
+        partition.Follower.Apply(new(default, new(1), FollowerAction.TruncateTo, new(1)), []);
+        Assert.Equal(1, partition.HighWatermark.Value.Value);
+        Assert.Null(partition.Hosted!.LostEnd);
+    }
+
+    [Fact]
+    public async Task The_summary_of_a_log_lists_the_epochs_that_have_records()
+    {
+        var partition = _fixture.Host("weather", [1, 2]);
+        ReplicaFixture.Append(partition, "a", "b");
+        _fixture.Apply(partition, [1, 2], [1, 2], leader: 1, epoch: 2, partitionEpoch: 1);
+        ReplicaFixture.Append(partition, "c");
+        _fixture.Apply(partition, [1, 2], [1, 2], leader: 1, epoch: 3, partitionEpoch: 2);
+        _fixture.Apply(partition, [1, 2], [1, 2], leader: 2, epoch: 4, partitionEpoch: 3);
+
+        var (_, summary) = await _fixture.LogSummaries.Read(partition, needsCheck: _ => false);
+        Assert.Equal([(0, 0), (2, 2)], summary?.Epochs.Select(start => (start.Epoch.Value, start.StartOffset.Value)));
+    }
 }

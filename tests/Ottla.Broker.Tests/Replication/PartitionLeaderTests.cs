@@ -209,4 +209,34 @@ public sealed class PartitionLeaderTests
         Assert.Equal([2], partition.Leader.ReadableFollowers(new Offset(1)).Select(replica => replica.Broker.Value));
         Assert.Empty(partition.Leader.ReadableFollowers(new Offset(2)));
     }
+
+    [Fact]
+    public async Task A_wait_completes_if_its_records_are_committed_while_it_is_being_added()
+    {
+        var partition = _fixture.Host("weather", [1, 2]);
+        ReplicaFixture.Append(partition, "a");
+        Task<ErrorCode>? committed = null;
+        var waiter = new Thread(() => committed = partition.Leader.WhenCommitted(new(0)));
+        // The lock stops the waiter after it has read the high watermark.
+        lock (partition.Leader.IsrState!)
+        {
+            waiter.Start();
+            while (waiter.IsAlive && !waiter.ThreadState.HasFlag(ThreadState.WaitSleepJoin))
+                Thread.Sleep(1);
+            ReplicaFixture.Fetch(partition, 2, 1);
+        }
+        waiter.Join();
+        Assert.Equal(ErrorCode.None, await committed!.WaitAsync(TestWait.Timeout));
+    }
+
+    [Fact]
+    public void A_transaction_verification_is_not_kept_after_its_request()
+    {
+        var partition = _fixture.Host("weather", [1]);
+        var first = Begin();
+        partition.EndVerification(first);
+        Assert.NotSame(first, Begin());
+
+        TransactionVerification Begin() => partition.BeginVerification(new(7), 0, 0, bumpsEpochs: false).Verification!;
+    }
 }

@@ -97,6 +97,10 @@ internal sealed class ReplicaFixture : IAlterPartitionManager
 
     public ManualTime Time { get; } = new();
 
+    public ReplicaContext Context => _context;
+
+    public LogDirectories Directories => _directories;
+
     public long NowMs => _context.NowMs;
 
     /// <summary>The broker epochs of the brokers that are eligible for an ISR.</summary>

@@ -44,4 +44,23 @@ public sealed class UnderReplicatedPartitionsTests
         found.Add(partition);
         Assert.Equal(expected, found.UnderReplicated);
     }
+
+    [Theory]
+    [InlineData(3, 1, true)]
+    [InlineData(3, 2, false)]
+    [InlineData(1, 1, false)]
+    public void A_partition_is_under_its_minimum_ISR_only_if_a_required_replica_is_missing(
+        int replicas,
+        int inSync,
+        bool isUnder
+    ) => Assert.Equal(isUnder, new ReplicationState(replicas, inSync, MinInsyncReplicas: 2).IsUnderMinIsr);
+
+    [Fact]
+    public void Only_the_new_replica_of_a_reassignment_counts_as_being_added()
+    {
+        var fixture = new ReplicaFixture(new MemoryFileSystem());
+        var partition = fixture.Host("moving", [1, 2]);
+        fixture.Apply(partition, [1, 2, 3], [1, 2], leader: 1, epoch: 0, partitionEpoch: 1, adding: [3]);
+        Assert.Equal((false, true), (partition.IsAddingReplica(2), partition.IsAddingReplica(3)));
+    }
 }
