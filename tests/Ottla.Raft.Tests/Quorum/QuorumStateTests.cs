@@ -50,4 +50,13 @@ public sealed class QuorumStateTests
     [InlineData("{\"data_version\":1,\"leaderId\":99999999999}")]
     public void An_invalid_file_is_rejected_as_malformed(string json) =>
         Assert.Throws<MalformedMessageException>(() => QuorumState.Read(Encoding.UTF8.GetBytes(json)));
+
+    [Fact]
+    public void A_vote_is_read_with_its_candidate_and_directory()
+    {
+        var state = QuorumState.Read(
+            """{"leaderEpoch":4,"votedId":2,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAABQ","data_version":1}"""u8
+        );
+        Assert.Equal((new BrokerId(2), new Uuid(0, 5)), (state.Voted, state.VotedDirectory));
+    }
 }

@@ -24,4 +24,11 @@ public sealed class VoterSetTests
     [InlineData("1@a:1:AAAAAAAAAAAAAAAAAAAABQ,1@a:1:AAAAAAAAAAAAAAAAAAAABQ", "more than once")]
     public void Invalid_initial_controllers_are_rejected(string text, string words) =>
         Assert.Contains(words, VoterSet.TryParseInitial(text, "C", out _), StringComparison.OrdinalIgnoreCase);
+
+    [Fact]
+    public void An_initial_controller_without_a_host_is_rejected() =>
+        Assert.Contains(
+            "ID@HOST:PORT:DIRECTORY",
+            VoterSet.TryParseInitial("1@:9093:AAAAAAAAAAAAAAAAAAAABQ", "C", out _)
+        );
 }
