@@ -224,6 +224,22 @@ public sealed class DurabilityTests
         Assert.InRange(failingCall, 15, 200);
     }
 
+    [Fact]
+    public void Only_the_first_flush_includes_the_topic_ID()
+    {
+        List<FileCall> calls = [];
+        var log = new LogFixture(before: calls.Add).Create();
+        Assert.Equal((true, false), (FlushesTopicId(), FlushesTopicId()));
+
+        bool FlushesTopicId()
+        {
+            log.AppendOne(Batches.Of("a"));
+            calls.Clear();
+            log.Flush();
+            return calls.Contains(new(FileOperation.Flush, $"{LogFixture.Directory}/partition.metadata"));
+        }
+    }
+
     /// <summary>Runs the workload with one failing fsync and returns the number of fsync calls.</summary>
     private static int RunWithFailingFsync(int failingCall, bool isFull)
     {

@@ -1,3 +1,4 @@
+using Ottla.Log.Reading;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
@@ -234,5 +235,14 @@ public sealed class ReadTests
             Assert.Equal(new TimestampedOffset(9000, new(1), new(0)), reopened.MaxTimestampOffset());
             Assert.Equal(1, reopened.OffsetForTimestamp(8000)!.Value.Offset.Value);
         }
+    }
+
+    [Fact]
+    public void The_last_batch_of_a_log_is_found_in_its_last_segment_with_records()
+    {
+        var log = new LogFixture().Create();
+        log.Append(0, Batches.Of("a", "b"), Batches.Of("c"));
+        log.Roll();
+        Assert.Equal(2, LastBatch.Of(log.State)?.BaseOffset.Value);
     }
 }

@@ -211,6 +211,14 @@ public sealed class ProducerLimitTests
         Assert.True(Send(0).IsDuplicate);
     }
 
+    [Fact]
+    public void A_full_truncation_frees_the_share_of_its_producers()
+    {
+        Fill(0, 100);
+        Log.TruncateFullyAndStartAt(new(500));
+        Assert.Equal(0, _limit.UsedItems);
+    }
+
     private void Replicate(int producer)
     {
         var batch = Batches.From(producer, 0, 0, "x");

@@ -1,5 +1,6 @@
 using Ottla.Log.Segments;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 
 namespace Ottla.Log.Tests.Producers;
 
@@ -161,6 +162,24 @@ public sealed class TransactionTests
         Assert.Equal(ErrorCode.InvalidProducerEpoch, log.AppendOne(Batches.InTransaction(1, 0, 1, "x")).Error);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, log.AppendOne(Batches.InTransaction(1, 1, 1, "x")).Error);
         Assert.Equal(ErrorCode.None, log.AppendOne(Batches.InTransaction(1, 1, 0, "x")).Error);
+    }
+
+    [Fact]
+    public void A_transaction_whose_first_write_failed_does_not_hold_back_the_last_stable_offset()
+    {
+        var isFull = false;
+        var log = new LogFixture(before: call =>
+        {
+            if (isFull && call.Operation == FileOperation.Write)
+                throw new IOException("No space left on device");
+        }).Create();
+        log.AppendOne(Batches.From(6, 0, 0, "before"));
+        isFull = true;
+        Assert.ThrowsAny<IOException>(() => log.AppendOne(Batches.InTransaction(7, 0, 0, "failed")));
+        isFull = false;
+        log.AppendOne(Batches.Of("after"));
+
+        Assert.Equal(new Offset(2), log.LastStableOffset(new HighWatermark(log.LogEndOffset)).Value);
     }
 
     /// <summary>

@@ -134,6 +134,17 @@ public sealed class RepairTests
         );
     }
 
+    [Fact]
+    public void A_repair_does_not_make_a_segment_younger_for_retention()
+    {
+        _replica.DamageOneBatch();
+        _replica.Scrub();
+        var writtenMs = _replica.Log.State.Segments[2].LastWriteMs;
+        _replica.Node.Advance(86_400_000);
+        _replica.AssertHeals();
+        Assert.InRange(_replica.Log.State.Segments[2].LastWriteMs, Batches.Time, writtenMs);
+    }
+
     /// <summary>Inserts or removes bytes in the third segment, as an editor or a transfer in text mode does.</summary>
     private void Resize(int bytesBeforeEnd, int added) => _replica.Change(DamageFixture.PathOf(10), file =>
         {

@@ -131,4 +131,83 @@ public sealed class ScrubTests
         scrubber.Step();
         Assert.Equal([(11, 12)], _replica.Damage);
     }
+
+    [Fact]
+    public void A_read_error_that_does_not_recur_is_not_damage()
+    {
+        var reads = 0;
+        _replica.Node.Before = call =>
+        {
+            if (call.Operation == FileOperation.Read && call.Path == PathOf(10) && ++reads == 1)
+                throw DiskFault.Broken(call.Path);
+        };
+        _replica.Scrub();
+        Assert.True(reads > 1);
+        Assert.Empty(_replica.Damage);
+    }
+
+    [Fact]
+    public void A_segment_that_is_suspected_after_an_earlier_check_is_checked_too()
+    {
+        using var scrubber = new DirectoryScrubber(_replica.Directories, _replica.Hosted.Directory, 0, 1 << 20);
+        _replica.Log.Integrity.RequestScrubAt(0);
+        scrubber.Step();
+        _replica.DamageOneBatch();
+        _replica.Log.Integrity.RequestScrubAt(10);
+        scrubber.Step();
+        Assert.Equal([(11, 12)], _replica.Damage);
+    }
+
+    [Fact]
+    public void Two_damaged_batches_of_a_segment_spare_the_batch_between_them()
+    {
+        _replica.DamageOneBatch();
+        _replica.Flip(PathOf(10), (5 * _replica.Donor[10].Length) - 2);
+        _replica.Scrub();
+        Assert.Equal([(11, 12), (14, 15)], _replica.Damage);
+    }
+
+    [Fact]
+    public void A_damaged_file_that_the_operator_has_replaced_is_served_again_after_the_restart()
+    {
+        var intact = _replica.Disk.ReadAll(PathOf(10), int.MaxValue);
+        _replica.DamageOneBatch();
+        _replica.Scrub();
+        _replica.Restart(isClean: true, () => _replica.Disk.Replace(PathOf(10), intact));
+
+        using var scrubber = new DirectoryScrubber(_replica.Directories, _replica.Hosted.Directory, 0, 1 << 20);
+        scrubber.Step();
+        Assert.Equal(_replica.Values, _replica.Log.Values());
+        Assert.Equal(1, _replica.Directories.DamageMonitor.CountOf(DamageEventKind.Repaired));
+    }
+
+    [Fact]
+    public void A_transaction_index_that_hides_committed_records_is_found()
+    {
+        _replica.Log.AppendOne(Batches.InTransaction(8, 0, 0, "committed at 20"));
+        _replica.Log.AppendMarker(Batches.Marker(commits: true, 8, 0));
+        _replica.Log.AppendOne(Batches.InTransaction(8, 0, 1, "aborted at 22"));
+        _replica.Log.AppendMarker(Batches.Marker(commits: false, 8, 0));
+        _replica.Log.Roll();
+        _replica.Hosted.HighWatermark = _replica.Log.LogEndOffset;
+
+        const int LastByteOfFirstOffset = 17;
+        _replica.Flip(PathOf(15, ".txnindex"), LastByteOfFirstOffset, bits: 22 ^ 20);
+        _replica.Scrub();
+        Assert.NotNull(_replica.Log.Integrity.UnindexedAbortRange);
+    }
+
+    [Fact]
+    public void A_leader_without_a_batch_in_its_epoch_keeps_the_epoch_when_a_scrub_repairs_the_checkpoint()
+    {
+        _replica.Restart(isClean: true, () =>
+            _replica.Disk.Replace($"{Folder}/leader-epoch-checkpoint", "0\n3\n0 0\n1 7\n3 20\n"u8)
+        );
+        _replica.Log.AssignEpoch(new(3));
+        _replica.Scrub();
+        Assert.Equal(
+            [(0, 0), (3, 20)],
+            _replica.Log.EpochStarts.Select(start => (start.Epoch.Value, start.StartOffset.Value))
+        );
+    }
 }
