@@ -360,4 +360,13 @@ public sealed class ClassicGroupTests
         Assert.True(group.IsSubscribedTo("a"));
         Assert.False(group.IsSubscribedTo("b"));
     }
+
+    [Fact]
+    public void A_leader_that_repeats_its_join_gets_the_members_again_and_a_follower_does_not()
+    {
+        var leader = _machine.StableGroup();
+        var follower = _machine.AddSecondMember(leader);
+        Assert.Equal(2, _machine.Join(leader).Result.Members.Count);
+        Assert.Empty(_machine.Join(follower).Result.Members);
+    }
 }

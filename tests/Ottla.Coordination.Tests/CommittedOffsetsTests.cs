@@ -431,4 +431,13 @@ public sealed class CommittedOffsetsTests
             })
             .CheckSeeded();
     }
+
+    [Fact]
+    public void A_commit_without_metadata_removes_the_metadata_of_the_previous_one()
+    {
+        _machine.Commit("g", "orders", 0, 5, metadata: "checkpoint");
+        Assert.Equal("checkpoint", _machine.Committed("g", "orders", 0).Metadata);
+        _machine.Commit("g", "orders", 0, 6);
+        Assert.Equal("", _machine.Committed("g", "orders", 0).Metadata);
+    }
 }

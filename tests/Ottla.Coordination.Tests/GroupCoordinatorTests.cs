@@ -332,4 +332,13 @@ public sealed class GroupCoordinatorTests : IAsyncDisposable
         await _coordinator.Figures(0);
         Assert.Equal(-1, await Committed(_coordinator, "g", 0));
     }
+
+    [Fact]
+    public async Task A_partition_that_serves_requests_counts_as_loaded_in_the_metrics()
+    {
+        await _coordinator.OnElected(0, new LeaderEpoch(1));
+        await TestWait.Until(() => CoordinatorFixture.Commit(_coordinator, "g", 1), error => error == ErrorCode.None);
+        var metrics = await _coordinator.Figures(committedMax: 0);
+        Assert.Equal((1, 0), (metrics.Partitions, metrics.Loading));
+    }
 }

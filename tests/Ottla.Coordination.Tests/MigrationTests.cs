@@ -12,7 +12,6 @@ namespace Ottla.Broker.Coordination.Tests;
 /// Tests online migration between the classic and consumer protocols (KIP-848). The requests and responses match those
 /// of Apache Kafka.
 /// </summary>
-[Long]
 public sealed class MigrationTests
 {
     private readonly GroupShardDriver _machine = CreateDriver();

@@ -1,4 +1,5 @@
 using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Share;
 using Ottla.Broker.Coordination.ShareState;
 using Ottla.Protocol.Messages;
@@ -101,6 +102,15 @@ public sealed class ShareGroupTests
                 );
             }
         }
+    }
+
+    [Fact]
+    public void An_initialization_that_never_starts_is_due_for_a_retry_after_a_second()
+    {
+        _shard.Topics.Add("jobs", 1);
+        Heartbeat("a");
+        var due = _shard.Shard.Deadlines.TakeDue(_shard.NowMs + 1_000);
+        Assert.Contains(new DeadlineKey(DeadlineKind.ShareStateRetry, "g", ""), due);
     }
 
     private ShareGroupHeartbeatResponse Heartbeat(string member)

@@ -223,6 +223,29 @@ public sealed class StreamsGroupTests
         );
     }
 
+    [Fact]
+    public void A_member_is_described_with_its_epoch()
+    {
+        var instance = new Instance("m1", "p1");
+        Settle([instance]);
+        Assert.Equal(instance.Epoch, Assert.Single(StreamsGroupDescriber.Describe(Group).Members).MemberEpoch);
+    }
+
+    [Fact]
+    public void A_member_that_has_left_is_gone_from_the_target_assignment_and_from_the_compacted_log()
+    {
+        var instance = new Instance("m1", "p1");
+        Settle([instance]);
+        Heartbeat(instance, request => request.MemberEpoch = -1);
+
+        Assert.Empty(Group.TargetAssignment);
+        Assert.Null(LastValue(key => key is StreamsGroupMemberMetadataKey { MemberId: "m1" }));
+        Assert.Null(LastValue(key => key is StreamsGroupTargetAssignmentMemberKey { MemberId: "m1" }));
+        Assert.Null(LastValue(key => key is StreamsGroupCurrentMemberAssignmentKey { MemberId: "m1" }));
+
+        object? LastValue(Func<object, bool> hasKey) => _shard.Log.Last(record => hasKey(record.Key)).Value;
+    }
+
     private static IEnumerable<StreamsStatus> Statuses(StreamsGroupHeartbeatResponse response) =>
         response.Status!.Select(status => (StreamsStatus)status.StatusCode);
 

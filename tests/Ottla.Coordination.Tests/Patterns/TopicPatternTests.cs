@@ -133,4 +133,11 @@ public sealed class TopicPatternTests
                 _ = _names.Count(pattern.Matches);
         }
     }
+
+    [Fact]
+    public void An_octal_escape_has_the_digits_0_to_7()
+    {
+        Assert.True(TopicPattern.TryParse(@"\160\137", out var pattern, out _));
+        Assert.True(pattern.Matches("p_"));
+    }
 }
