@@ -8,7 +8,6 @@ using Ottla.Broker.Tests.Replication;
 using Ottla.Log;
 using Ottla.Log.Segments;
 using Ottla.Metadata.Image;
-using Ottla.Metadata.Quotas;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
