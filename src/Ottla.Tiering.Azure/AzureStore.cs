@@ -1,4 +1,5 @@
 using System.Net;
+using System.Xml;
 using Azure;
 using Azure.Storage;
 using Azure.Storage.Blobs.Models;
@@ -7,7 +8,7 @@ using Ottla.Tiering.Stores;
 
 namespace Ottla.Tiering.Azure;
 
-/// <summary>Objects as block blobs in an Azure container. The caller's cancellation is the only timeout.</summary>
+/// <summary>Objects as block blobs in an Azure container. The caller sets each call's deadline.</summary>
 /// <remarks>
 /// Each object is uploaded with one Put Blob request, which Azure verifies against its Content-MD5. Objects are below
 /// that request's limit of 5,000 MiB. An upload in blocks would need buffers, and a killed broker would leave
@@ -108,14 +109,32 @@ internal sealed class AzureStore(AzureSettings settings, AzureHost host) : IObje
     private async Task<List<StoredObject>> ListBlobs(string prefix, CancellationToken cancellation)
     {
         var objects = new List<StoredObject>();
-        var blobs = _clients.Container().GetBlobsAsync(BlobTraits.Metadata, BlobStates.None, prefix, cancellation);
-        await foreach (var blob in blobs.ConfigureAwait(false))
+        string? marker = null;
+        do
         {
-            if (!IsDirectory(blob))
+            var page = await ListingPage
+                .Request(deadline => ListPage(prefix, marker, deadline), host.Security.Time, cancellation)
+                .ConfigureAwait(false);
+            foreach (var blob in page.Values.Where(blob => !IsDirectory(blob)))
                 objects.Add(new StoredObject(blob.Name, blob.Properties.ContentLength ?? 0));
-        }
+            marker = page.ContinuationToken;
+        } while (!string.IsNullOrEmpty(marker));
 
         return objects;
+    }
+
+    private async Task<Page<BlobItem>> ListPage(string prefix, string? marker, CancellationToken cancellation)
+    {
+        var blobs = _clients.Container().GetBlobsAsync(BlobTraits.Metadata, BlobStates.None, prefix, cancellation);
+        try
+        {
+            return await blobs.AsPages(marker).FirstAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception unreadable) when (unreadable is NullReferenceException or XmlException)
+        {
+            // The SDK does not check the document's root element.
+            throw new IOException("the response is not a listing of blobs. Check the endpoint");
+        }
     }
 
     /// <summary>Waits for a request, and converts any failure to a <see cref="RemoteStorageException"/>.</summary>

@@ -139,7 +139,13 @@ public sealed class S3Store(S3Settings settings, ILoopScheduler loops, Action<Ex
                 var request = new ListObjectsV2Request { BucketName = settings.Bucket, Prefix = prefix };
                 do
                 {
-                    var page = await client.ListObjectsV2Async(request, cancellation).ConfigureAwait(false);
+                    var page = await ListingPage
+                        .Request(
+                            deadline => client.ListObjectsV2Async(request, deadline),
+                            TimeProvider.System,
+                            cancellation
+                        )
+                        .ConfigureAwait(false);
                     foreach (var entry in page.S3Objects ?? [])
                         objects.Add(new StoredObject(entry.Key, entry.Size ?? 0));
                     request.ContinuationToken = page.IsTruncated == true ? page.NextContinuationToken : null;

@@ -54,7 +54,8 @@ internal sealed class RunLease : IAsyncDisposable
             if (ageMs < -Timeout.TotalMilliseconds)
                 return $"The lease of backup {lease.Id} is from the future, so a clock is wrong. If no backup runs, delete {lease.Key}.";
             if (ageMs <= Timeout.TotalMilliseconds)
-                return $"Backup {lease.Id} is running, or was killed less than {Timeout.TotalMinutes} minutes ago.";
+                return $"Backup {lease.Id} is running, or was killed less than {Timeout.TotalMinutes} minutes ago. "
+                    + "A backup without the right to delete also leaves its lease for that long.";
             await Release(store, lease.Id, cancellation);
         }
 

@@ -67,7 +67,7 @@ internal sealed class AzureSettingsReader(
         if (read(AccountKey) is { } key)
         {
             if (!Base64.IsValid(key))
-                reject(AccountKey, "an account key must be in Base64");
+                reject(AccountKey, "an account key must be in Base64, without quotes");
             return AzureCredentialKind.AccountKey;
         }
 
@@ -83,6 +83,8 @@ internal sealed class AzureSettingsReader(
             // Messages about the file show its path.
             if (path.Contains("sig=", StringComparison.Ordinal))
                 reject(SasTokenFile, $"it must be a path. Put the token itself in {nameOf(SasToken)}");
+            else if (path.EndsWith('=') && Base64.IsValid(path))
+                reject(SasTokenFile, $"it must be a path. Put an account key in {nameOf(AccountKey)}");
             return AzureCredentialKind.SasTokenFile;
         }
 

@@ -31,7 +31,24 @@ public sealed class AzureRequestTests
     {
         await using var server = await ScriptedServer.Start(_ => new(200, "<html>Log in</html>"));
         using var store = OpenAzure(server.Url);
-        Assert.StartsWith("LIST az://segments/t/: ", await FailureOf(store.List("t/", default)));
+        Assert.StartsWith(
+            "LIST az://segments/t/: the response is not a listing",
+            await FailureOf(store.List("t/", default))
+        );
+    }
+
+    [Fact]
+    public async Task A_page_that_does_not_arrive_ends_the_listing_long_before_its_deadline()
+    {
+        var time = new ManualTime();
+        Queue<ScriptedResponse?> pages = new([Page("", next: "second"), null]);
+        await using var server = await ScriptedServer.Start(_ => pages.Dequeue());
+        using var store = OpenAzure(server.Url, host: NewHost(time));
+
+        var listing = store.List("t/", default);
+        await TestWait.Until(() => server.Requests.Count == 2);
+        time.Advance(ListingPage.Timeout);
+        Assert.EndsWith("timed out after 40 s", await FailureOf(listing));
     }
 
     [Fact]

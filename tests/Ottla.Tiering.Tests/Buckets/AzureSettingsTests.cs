@@ -41,6 +41,7 @@ public sealed class AzureSettingsTests
     [InlineData("account.name=acme sas.token=https://h/c?sp=r&sig=hunter", "only the query")]
     [InlineData("account.name=acme sas.token=sp=hunter", "with its signature")]
     [InlineData("account.name=acme sas.token.file=sp=r&sig=hunter", "must be a path")]
+    [InlineData("account.name=acme sas.token.file=hunterA=", "must be a path")]
     [InlineData("account.name=acme account.key=hunter00 identity=managed", "account.key is also set")]
     [InlineData("account.name=acme identity=default", "workload or managed")]
     [InlineData("endpoint.url=http://h identity=managed", "only over https")]
