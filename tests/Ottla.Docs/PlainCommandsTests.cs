@@ -19,6 +19,8 @@ public sealed partial class PlainCommandsTests
         "dotnet add package Ottla.Testing",
         "ottla NAME",
         "dotnet test tests/Ottla.Chaos.Tests --filter migrates_from_Apache_Kafka",
+        // RaceTests runs the built program with these arguments.
+        "dotnet run --project tests/Ottla.Races -- partition 1 1000",
         "chown -R 1000 FOLDER",
         "packaging/image/build ottla:arm64 arm64",
         "kafka-server-start.sh server.properties",
