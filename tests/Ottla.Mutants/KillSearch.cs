@@ -9,7 +9,9 @@ internal sealed record Kill(int Mutant, string Test, Outcome Outcome);
 /// </remarks>
 internal sealed class KillSearch(TestProcess process, Journal<Kill[]> journal)
 {
-    /// <summary>More than two, because a failing run often lasts until its timeout, while a passing run is quick.</summary>
+    /// <summary>
+    /// More than two, because a failing run often lasts until its timeout, while a passing run is quick.
+    /// </summary>
     private const int PartsPerSplit = 4;
 
     public Dictionary<int, Kill> Run(Dictionary<string, TestRun> baselines)

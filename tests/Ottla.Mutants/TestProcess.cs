@@ -3,7 +3,9 @@ using System.Text.Json;
 
 namespace Ottla.Mutants;
 
-/// <summary>Owns the one <see cref="TestHost"/> process, bounds its time and heap, and replaces it when needed.</summary>
+/// <summary>
+/// Owns the one <see cref="TestHost"/> process, bounds its time and heap, and replaces it when needed.
+/// </summary>
 internal sealed class TestProcess(string folder) : IDisposable
 {
     /// <summary>The limit for startup, and for a test without mutants.</summary>

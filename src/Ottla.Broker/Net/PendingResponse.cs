@@ -28,7 +28,9 @@ internal class QueuedResponse(RequestHeader header, IMessage response, Task read
 
     public Task Ready => ready;
 
-    /// <exception cref="OperationCanceledException">The wait was canceled, so no error code would be accurate.</exception>
+    /// <exception cref="OperationCanceledException">
+    /// The wait was canceled, so no error code would be accurate.
+    /// </exception>
     public void WriteTo(ResponseBuffer buffer)
     {
         ready.GetAwaiter().GetResult();

@@ -59,7 +59,9 @@ internal sealed class ResponseBuffer(IByteStream stream, RequestMemory memory, A
         return _firstError;
     }
 
-    /// <summary>Appends a response. If it throws, its files are released, and the earlier responses are unchanged.</summary>
+    /// <summary>
+    /// Appends a response. If it throws, its files are released, and the earlier responses are unchanged.
+    /// </summary>
     /// <returns>The response's size on the wire.</returns>
     public int Add(int correlationId, bool flexibleHeader, short version, IMessage response)
     {

@@ -12,9 +12,9 @@ namespace Ottla.Broker.Net;
 /// interrupts a stuck request. <see cref="TakeStep"/> decides all that it does, under the lock.
 /// </para>
 /// <para>
-/// While the loop runs, it alone uses the buffer. The reader may add a finished response only while the loop has no work
-/// and can get none, which <see cref="BufferAtRest"/> asserts. Encoding can read from a disk, so it never holds the lock.
-/// After a failure, the sender closes the connection and never becomes idle again.
+/// While the loop runs, it alone uses the buffer. The reader may add a finished response only while the loop has no
+/// work and can get none, which <see cref="BufferAtRest"/> asserts. Encoding can read from a disk, so it never holds
+/// the lock. After a failure, the sender closes the connection and never becomes idle again.
 /// </para>
 /// </remarks>
 internal sealed class ResponseSender : IDisposable
@@ -64,7 +64,9 @@ internal sealed class ResponseSender : IDisposable
     /// </summary>
     public bool IsIdle => _isIdle;
 
-    /// <summary>Whether the added responses may wait for that of the next request, so that they leave together.</summary>
+    /// <summary>
+    /// Whether the added responses may wait for that of the next request, so that they leave together.
+    /// </summary>
     public bool CanDeferFlush => _isIdle && !BufferAtRest.ShouldFlush;
 
     /// <inheritdoc cref="ResponseBuffer.Total"/>
@@ -91,7 +93,9 @@ internal sealed class ResponseSender : IDisposable
         }
     }
 
-    /// <summary>Encodes a finished response for the next flush. The reader must have awaited the earlier ones.</summary>
+    /// <summary>
+    /// Encodes a finished response for the next flush. The reader must have awaited the earlier ones.
+    /// </summary>
     /// <returns>The response's first error that is not part of normal operation, or None.</returns>
     public ErrorCode Add(in RequestHeader request, IMessage response) => BufferAtRest.Add(request, response);
 
@@ -240,10 +244,14 @@ internal sealed class ResponseSender : IDisposable
         Run(first);
     }
 
-    /// <summary>Returns the step with which the caller must run the loop. A loop that is running finds new work itself.</summary>
+    /// <summary>
+    /// Returns the step with which the caller must run the loop. A loop that is running finds new work itself.
+    /// </summary>
     private Step TryStart() => _isRunning || _failure is not null ? Step.None : TakeStep();
 
-    /// <summary>Selects the loop's next step, and records whether the loop runs. The caller must hold the lock.</summary>
+    /// <summary>
+    /// Selects the loop's next step, and records whether the loop runs. The caller must hold the lock.
+    /// </summary>
     private Step TakeStep()
     {
         _needsFlush = _needsFlush && !_buffer.IsEmpty;

@@ -8,7 +8,9 @@ namespace Ottla.Broker.Replication;
 /// <summary>What this broker does for a partition.</summary>
 internal enum ReplicaRole : byte
 {
-    /// <summary>Another broker leads, nobody does, or this broker has learned that its own leader epoch is over.</summary>
+    /// <summary>
+    /// Another broker leads, nobody does, or this broker has learned that its own leader epoch is over.
+    /// </summary>
     NotLeader,
 
     /// <summary>
@@ -22,14 +24,16 @@ internal enum ReplicaRole : byte
 
 /// <summary>Everything that decides whether this broker may serve a partition, at one moment.</summary>
 /// <remarks>
-/// Immutable. <see cref="LeadershipTransitions"/> replaces it as a whole, so a thread that reads it once never sees half
-/// of a change. The log and the ISR state to which it refers have their own locks.
+/// Immutable. <see cref="LeadershipTransitions"/> replaces it as a whole, so a thread that reads it once never sees
+/// half of a change. The log and the ISR state to which it refers have their own locks.
 /// </remarks>
 internal sealed record Leadership
 {
     public static readonly Leadership Initial = new();
 
-    /// <summary>Grows with each change, so that a fetch session can notice one without keeping a deleted log alive.</summary>
+    /// <summary>
+    /// Grows with each change, so that a fetch session can notice one without keeping a deleted log alive.
+    /// </summary>
     public int Version { get; init; }
 
     /// <summary>The leader, epochs, replicas and ISR from the metadata. Null at first, and once it is closed.</summary>
@@ -47,15 +51,17 @@ internal sealed record Leadership
     public InSyncReplicas? IsrState { get; init; }
 
     /// <summary>
-    /// Whether each write is committed at once, because there are no followers. While the log is in use, it changes only
-    /// under the writer lock.
+    /// Whether each write is committed at once, because there are no followers. While the log is in use, it changes
+    /// only under the writer lock.
     /// </summary>
     public bool IsSoleReplica { get; init; }
 
     /// <summary>The latest leader epoch that the controller has reported ahead of the applied metadata.</summary>
     public LeaderEpoch MinEpochToLead { get; init; } = LeaderEpoch.None;
 
-    /// <summary>Whether clients are refused, because this broker reaches no other node and may have been replaced.</summary>
+    /// <summary>
+    /// Whether clients are refused, because this broker reaches no other node and may have been replaced.
+    /// </summary>
     public bool IsSuspended { get; init; }
 
     /// <summary>The error for requests after the partition has left this broker, or null.</summary>

@@ -237,7 +237,9 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
         return next with { IsrState = newIsrState };
     }
 
-    /// <summary>Ends a leadership without a new registration, if its epoch is over or its log must be compared.</summary>
+    /// <summary>
+    /// Ends a leadership without a new registration, if its epoch is over or its log must be compared.
+    /// </summary>
     private void StopLeading(LeaderEpoch minEpoch, bool needsComparison)
     {
         bool hasResigned;
@@ -308,7 +310,9 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
 
         public LeaderEpoch Epoch => Registration.LeaderEpoch;
 
-        /// <summary>A recovering leader needs ISR state even if it is alone, to report its recovery (KIP-704).</summary>
+        /// <summary>
+        /// A recovering leader needs ISR state even if it is alone, to report its recovery (KIP-704).
+        /// </summary>
         public bool HasSoleReplica =>
             Registration is { Replicas.Length: 1, IsRecovering: false, Isr: [var only] } && only == Registration.Leader;
     }

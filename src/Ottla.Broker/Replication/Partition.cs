@@ -49,7 +49,9 @@ internal sealed class Partition : IRangeOwner
     /// <summary>It only selects the thread that responds to fetches, so a stale value does no harm.</summary>
     private bool _lastAppendWasSmall;
 
-    /// <summary>Whether a hung write has held up a config change. Only the loop that applies metadata uses it.</summary>
+    /// <summary>
+    /// Whether a hung write has held up a config change. Only the loop that applies metadata uses it.
+    /// </summary>
     private bool _isConfigDeferred;
 
     public Partition(HostedTopic topic, TopicPartition name, ReplicaContext context)

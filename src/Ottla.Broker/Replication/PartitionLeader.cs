@@ -348,7 +348,9 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         }
     }
 
-    /// <summary>Commits all records, because this is now the sole replica. The caller must hold the writer lock.</summary>
+    /// <summary>
+    /// Commits all records, because this is now the sole replica. The caller must hold the writer lock.
+    /// </summary>
     public void CommitWholeLog(HostedLog hosted)
     {
         // The last fetch of a former follower may be setting the high watermark.

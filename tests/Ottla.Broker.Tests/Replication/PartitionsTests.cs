@@ -15,7 +15,9 @@ using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Replication;
 
-/// <summary>Applies metadata to the partitions of broker 1, whose connections to other brokers never complete.</summary>
+/// <summary>
+/// Applies metadata to the partitions of broker 1, whose connections to other brokers never complete.
+/// </summary>
 public sealed class PartitionsTests : IAsyncDisposable
 {
     private readonly ReplicaFixture _fixture = new(new MemoryFileSystem());

@@ -6,7 +6,9 @@ using Ottla.Races.Scheduling;
 
 namespace Ottla.Races.Networking;
 
-/// <summary>Races handlers and commits against slow readers, half-closes, disconnects, interruptions and a stop.</summary>
+/// <summary>
+/// Races handlers and commits against slow readers, half-closes, disconnects, interruptions and a stop.
+/// </summary>
 /// <remarks>
 /// Responses must be intact and in request order. All must arrive, unless something has ended the connection. Every
 /// connection must end.

@@ -8,7 +8,9 @@ using Ottla.Runtime.Platform.Polling;
 namespace Ottla.Races.Networking;
 
 /// <summary>The client's end of a connection whose other end a real poller serves.</summary>
-/// <remarks>It is a Unix socket pair. Unlike TCP, that delivers data within the system call, so runs are repeatable.</remarks>
+/// <remarks>
+/// It is a Unix socket pair. Unlike TCP, that delivers data within the system call, so runs are repeatable.
+/// </remarks>
 internal sealed partial class Peer : IDisposable
 {
     private const int UnixFamily = 1;
@@ -69,7 +71,9 @@ internal sealed partial class Peer : IDisposable
         return bytes;
     }
 
-    /// <summary>Receives the next response, which must belong to this request. Returns null if the connection ends.</summary>
+    /// <summary>
+    /// Receives the next response, which must belong to this request. Returns null if the connection ends.
+    /// </summary>
     public T? Receive<T>(RequestHeader request)
         where T : class, IResponse<T>
     {

@@ -4,7 +4,9 @@ using Ottla.Runtime.Platform.Polling;
 
 namespace Ottla.Races.Networking;
 
-/// <summary>Echoes bytes on several sockets, with handlers that block their threads and defer work to the turn's end.</summary>
+/// <summary>
+/// Echoes bytes on several sockets, with handlers that block their threads and defer work to the turn's end.
+/// </summary>
 /// <remarks>
 /// Every byte must return once and in order, and every deferred item must run once. One handler blocks until all other
 /// clients have finished, so the run ends only if another thread takes over. All threads must end with the poller.
@@ -32,7 +34,9 @@ internal static class PollerScenario
         DeliverSingleEvents(poller);
     }
 
-    /// <summary>A stream hides a repeated event, and usually a lost one. These descriptors have exactly one each.</summary>
+    /// <summary>
+    /// A stream hides a repeated event, and usually a lost one. These descriptors have exactly one each.
+    /// </summary>
     private static void DeliverSingleEvents(Poller poller)
     {
         var targets = Scheduler.Atomically(() => Enumerable.Range(0, 8).Select(_ => new SingleEvent(poller)).ToList());

@@ -6,7 +6,9 @@ using Ottla.Races.Scheduling;
 
 namespace Ottla.Races.Replication;
 
-/// <summary>Brings the controller's decisions to the real broker, and lets it follow the leaders of the model.</summary>
+/// <summary>
+/// Brings the controller's decisions to the real broker, and lets it follow the leaders of the model.
+/// </summary>
 internal sealed class MetadataLoop
 {
     private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(100);

@@ -54,7 +54,9 @@ internal sealed class ModelLog : List<ModelRecord>
 {
     public int LastEpoch => Count == 0 ? LeaderEpoch.None.Value : this[^1].Epoch;
 
-    /// <summary>Returns the latest epoch up to the given one that has records here, and the offset after them.</summary>
+    /// <summary>
+    /// Returns the latest epoch up to the given one that has records here, and the offset after them.
+    /// </summary>
     public (int Epoch, int End) EndOf(int epoch)
     {
         var last = FindLastIndex(record => record.Epoch <= epoch);

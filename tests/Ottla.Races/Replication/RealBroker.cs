@@ -18,7 +18,9 @@ using Ottla.Runtime.Platform;
 
 namespace Ottla.Races.Replication;
 
-/// <summary>Broker 1: one partition with its log, its disk threads and its request handlers, all production code.</summary>
+/// <summary>
+/// Broker 1: one partition with its log, its disk threads and its request handlers, all production code.
+/// </summary>
 internal sealed class RealBroker : IHostedTopics
 {
     private static readonly BrokerId _id = new(ClusterModel.Self);

@@ -3,8 +3,12 @@ using Mono.Cecil.Cil;
 
 namespace Ottla.Races.Rewriting;
 
-/// <summary>A deliberate race: a method leaves out a lock or a second check, which one thread alone never needs.</summary>
-/// <param name="OmittedCall">The method no longer makes these calls, and gets the default value as their result.</param>
+/// <summary>
+/// A deliberate race: a method leaves out a lock or a second check, which one thread alone never needs.
+/// </summary>
+/// <param name="OmittedCall">
+/// The method no longer makes these calls, and gets the default value as their result.
+/// </param>
 internal sealed record PlantedRace(string Scenario, string Type, string Method, string OmittedCall)
 {
     private const string Replication = "Ottla.Broker.Replication.";

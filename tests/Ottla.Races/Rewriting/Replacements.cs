@@ -17,8 +17,12 @@ internal sealed class ReplacesAttribute(string type, [CallerMemberName] string m
     public string Method => method;
 }
 
-/// <summary>Stands in for the calls that block a thread, start one, or return something that the seed does not decide.</summary>
-/// <remarks>Locks remain the real ones. A thread only waits in the scheduler until it can take its lock at once.</remarks>
+/// <summary>
+/// Stands in for the calls that block a thread, start one, or return something that the seed does not decide.
+/// </summary>
+/// <remarks>
+/// Locks remain the real ones. A thread only waits in the scheduler until it can take its lock at once.
+/// </remarks>
 internal static partial class Replacements
 {
     private static readonly ConditionalWeakTable<Thread, ThreadStart> _threadBodies = [];

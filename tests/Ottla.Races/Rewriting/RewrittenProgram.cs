@@ -5,7 +5,9 @@ using Mono.Cecil.Cil;
 
 namespace Ottla.Races.Rewriting;
 
-/// <summary>Loads this program a second time, with switch points in the broker's assemblies. No file is changed.</summary>
+/// <summary>
+/// Loads this program a second time, with switch points in the broker's assemblies. No file is changed.
+/// </summary>
 internal sealed class RewrittenProgram(PlantedRace? plant) : AssemblyLoadContext
 {
     private static readonly string[] _rewritten = ["Ottla.Runtime", "Ottla.Log", "Ottla.Broker"];

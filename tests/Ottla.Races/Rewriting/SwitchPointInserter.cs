@@ -5,7 +5,9 @@ using Ottla.Races.Scheduling;
 
 namespace Ottla.Races.Rewriting;
 
-/// <summary>Adds the scheduler's switch points to an assembly, and redirects calls to the <see cref="Replacements"/>.</summary>
+/// <summary>
+/// Adds the scheduler's switch points to an assembly, and redirects calls to the <see cref="Replacements"/>.
+/// </summary>
 internal sealed class SwitchPointInserter(ModuleDefinition module, ModuleDefinition self)
 {
     /// <summary>Every call of these types synchronizes with other threads, or hands work to them.</summary>
@@ -30,7 +32,9 @@ internal sealed class SwitchPointInserter(ModuleDefinition module, ModuleDefinit
         "LinuxSocketCalls",
     ];
 
-    /// <summary>In these classes, every use of a mutable field or a collection is a switch point, to expose a missing lock.</summary>
+    /// <summary>
+    /// In these classes, every use of a mutable field or a collection is a switch point, to expose a missing lock.
+    /// </summary>
     private static readonly string[] _closelyTestedTypePrefixes =
     [
         "Ottla.Broker.Net.",

@@ -17,7 +17,9 @@ internal static class Scheduler
     /// <summary>Far more than any scenario takes, so that a thread that spins is reported.</summary>
     private const int StepsMax = 20_000_000;
 
-    /// <summary>Longer than every pause, disk stall and idle timeout, and shorter than every request's timeout.</summary>
+    /// <summary>
+    /// Longer than every pause, disk stall and idle timeout, and shorter than every request's timeout.
+    /// </summary>
     private static readonly TimeSpan _quietPeriod = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan _virtualTimeMax = TimeSpan.FromDays(1);
@@ -153,8 +155,8 @@ internal static class Scheduler
     }
 
     /// <summary>
-    /// Sometimes ends the pause of a thread that is about to use the subject that the current thread has just used. This
-    /// finds races between two narrow windows much sooner than pauses of random length do.
+    /// Sometimes ends the pause of a thread that is about to use the subject that the current thread has just used.
+    /// This finds races between two narrow windows much sooner than pauses of random length do.
     /// </summary>
     private static bool TryWakeRival(string? subject)
     {
