@@ -22,7 +22,7 @@ internal sealed class LogStanding(BrokerId self)
 {
     private readonly Lock _gate = new();
 
-    /// <summary>By the latest registration, which a follower's append may not have seen yet.</summary>
+    /// <summary>Whether the latest registration has this replica in the ISR. An append may see an older one.</summary>
     private bool _isInIsr;
 
     /// <summary>A new partition starts in sync, because none of its replicas has records.</summary>

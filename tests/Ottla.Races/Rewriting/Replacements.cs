@@ -18,7 +18,7 @@ internal sealed class ReplacesAttribute(string type, [CallerMemberName] string m
 }
 
 /// <summary>
-/// Stands in for the calls that block a thread, start one, or return something that the seed does not decide.
+/// Replaces the calls that block a thread, start one, or return something that the seed does not decide.
 /// </summary>
 /// <remarks>
 /// Locks remain the real ones. A thread only waits in the scheduler until it can take its lock at once.
