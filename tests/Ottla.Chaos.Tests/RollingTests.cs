@@ -34,12 +34,9 @@ public sealed class RollingTests(ITestOutputHelper output)
 
     private async Task AssertRoundTrip(string original, params string[] arguments)
     {
-        var run = await BuiltProgram.Run("ottla-chaos.dll", arguments);
-        Assert.True(run.ExitCode == 0, run.Output);
-        output.WriteLine(run.Output);
-        var programs = Regex
-            .Matches(run.Output, @"Node \d runs (.*) and is in sync")
-            .Select(step => step.Groups[1].Value);
+        var printed = await ChaosProgram.AssertPasses([.. arguments, "--ottla", BuiltProgram.OttlaCommand[^1]]);
+        output.WriteLine(printed);
+        var programs = Regex.Matches(printed, @"Node \d runs (.*) and is in sync").Select(step => step.Groups[1].Value);
         Assert.Equal(["Ottla", "Ottla", "Ottla", original, original, original], programs);
     }
 }

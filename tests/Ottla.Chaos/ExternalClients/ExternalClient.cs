@@ -65,6 +65,13 @@ internal abstract class ExternalClient(string name, ChaosEnvironment environment
         history.Ack(topic, partition, offset, value);
     }
 
+    protected void AcknowledgedWithoutOffset(int partition, string value)
+    {
+        _acknowledged++;
+        history.AckWithoutOffset(topic, partition, value);
+        environment.LogFault($"{name} is told that {value} was written, but not at which offset.");
+    }
+
     protected void Unknown(string value, string why)
     {
         history.Unknown++;

@@ -116,9 +116,11 @@ internal sealed class LibrdkafkaClient(
     private void Delivered(DeliveryReport<Null, string> report)
     {
         _inFlight--;
-        // A batch whose response was lost counts as written once a later one is, but its offset is unknown.
-        if (report.Error.IsError || report.Offset.Value < 0)
+        // A batch without a successful response counts as written once a later one is, but its offset is unknown.
+        if (report.Error.IsError)
             Unknown(report.Message.Value, report.Error.Reason);
+        else if (report.Offset.IsSpecial)
+            AcknowledgedWithoutOffset(report.Partition, report.Message.Value);
         else
             Acknowledged(report.Partition, report.Offset, report.Message.Value);
     }

@@ -5,6 +5,7 @@ internal sealed class History
 {
     private readonly Dictionary<(string Topic, int Partition), List<(long Offset, string Value)>> _acknowledged = [];
     private readonly Dictionary<(string Topic, int Partition), long> _ends = [];
+    private readonly List<(string Topic, int Partition, string Value)> _withoutOffset = [];
 
     /// <summary>The topics that were created successfully.</summary>
     public List<string> Topics { get; } = [];
@@ -19,6 +20,18 @@ internal sealed class History
         AddObserved(topic, partition, offset, value);
         Acknowledged++;
     }
+
+    /// <summary>Records a success that names no offset. The record must be somewhere in the partition.</summary>
+    public void AckWithoutOffset(string topic, int partition, string value)
+    {
+        _withoutOffset.Add((topic, partition, value));
+        Acknowledged++;
+    }
+
+    public IEnumerable<string> WithoutOffset(string topic, int partition) =>
+        _withoutOffset
+            .Where(record => record.Topic == topic && record.Partition == partition)
+            .Select(record => record.Value);
 
     /// <summary>Records that a client has seen a committed record, which must never be lost.</summary>
     public void AddObserved(string topic, int partition, long offset, string value)

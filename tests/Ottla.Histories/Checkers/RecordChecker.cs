@@ -18,6 +18,13 @@ internal static class RecordChecker
                 .FirstOrDefault(violation => violation is not null);
     }
 
+    /// <summary>Describes an acknowledged value that the replica has at no offset, or returns null.</summary>
+    public static string? FindMissing(StoredLog replica, IEnumerable<string> acknowledged) =>
+        acknowledged
+            .Where(value => !replica.Records.Any(record => record.Value == value))
+            .Select(value => $"{value} was acknowledged and is not on {replica.Where}")
+            .FirstOrDefault();
+
     /// <summary>Log matching: all replicas have the same batches with the same leader epochs.</summary>
     public static string? CompareBatches(IReadOnlyList<StoredLog> replicas)
     {

@@ -169,6 +169,7 @@ internal sealed class Workload
     /// </summary>
     public string? Verify(int partition, IReadOnlyList<StoredLog> replicas) =>
         RecordChecker.Verify(replicas, _history.Of(_topic, partition))
+        ?? RecordChecker.FindMissing(replicas[0], _history.WithoutOffset(_topic, partition))
         ?? _readers[partition].Verify(replicas[0])
         ?? (partition < Copied ? _readersOfCopies[partition].VerifyCopy(replicas[0]) : null);
 }
