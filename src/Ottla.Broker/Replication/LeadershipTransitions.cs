@@ -142,8 +142,8 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
         try
         {
             // This can read the disk, so it comes before the lock.
-            if (BeginsLeadership(change) && change.Hosted!.Log.LatestEpoch < change.Epoch)
-                change.Hosted.Log.AssignEpoch(change.Epoch);
+            if (BeginsLeadership(change))
+                PrepareLogToLead(change.Hosted!, change.Epoch);
 
             var waitError = change.Hosted is null ? ErrorCode.KafkaStorageError : ErrorCode.NotLeaderOrFollower;
             lock (_gate)
@@ -157,6 +157,15 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
 
         partition.Leader.ActOnRegistration();
         return true;
+    }
+
+    private void PrepareLogToLead(HostedLog hosted, LeaderEpoch epoch)
+    {
+        if (hosted.Log.LatestEpoch < epoch)
+            hosted.Log.AssignEpoch(epoch);
+
+        // The last write of the previous role may not have started its flush. The flush holds back the high watermark.
+        _ = partition.Follower.FlushIfDue();
     }
 
     /// <summary>Other threads can only end a leadership, so a result of false stays valid.</summary>

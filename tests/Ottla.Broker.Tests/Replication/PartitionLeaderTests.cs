@@ -1,5 +1,6 @@
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
+using Ottla.Broker.Tests.Nodes;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
@@ -92,6 +93,30 @@ public sealed class PartitionLeaderTests
         disk.RunAll();
         await flushed.WaitAsync(TestWait.Timeout);
         Assert.Equal(1, partition.HighWatermark.Value.Value);
+    }
+
+    [Fact]
+    public async Task A_write_that_outlasts_its_leadership_is_flushed_before_a_later_leadership_commits_it()
+    {
+        using var disk = new BlockingDisk();
+        var flushes = new SteppedScheduler();
+        var fixture = new ReplicaFixture(disk.Files, flushes: flushes);
+        var partition = fixture.Host("weather", [1, 2]);
+        disk.Block(FileOperation.Write, "/weather-0/", ".log");
+        var hung = Task.Run(() => ReplicaFixture.Append(partition, "a"));
+        await disk.WhenBlocked(1);
+        fixture.Time.Advance(DiskActivity.Hang);
+        fixture.Apply(partition, [1, 2], [1, 2], leader: 1, epoch: 2, partitionEpoch: 2);
+        disk.Release();
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, (await hung).Error);
+
+        Assert.True(partition.ApplyDeferred());
+        ReplicaFixture.Fetch(partition, 2, 1);
+        Assert.Equal(0, partition.HighWatermark.Value.Value);
+        var committed = partition.Leader.WhenCommitted(new LeaderEpoch(2));
+        flushes.RunAll();
+        Assert.Equal(ErrorCode.None, await committed.WaitAsync(TestWait.Timeout));
+        Assert.Equal(1, partition.Log!.RecoveryPoint.Value);
     }
 
     [Fact]

@@ -125,7 +125,7 @@ internal sealed class FetchClients(ClusterModel cluster, RealBroker broker, Meta
             cluster.RecordCommit(record.Offset, record.Value);
             _consumedEnd = Math.Max(_consumedEnd, record.Offset + 1);
 
-            var needsFlush = broker.FlushesEveryRecord && record.Epoch == cluster.Epoch && !IsStopped;
+            var needsFlush = broker.FlushesEveryRecord && record.Offset >= broker.CommittedByOthers && !IsStopped;
             var flushedEnd = Scheduler.Atomically(() => broker.Hosted.Log.RecoveryPoint.Value);
             Scheduler.Check(
                 !needsFlush || record.Offset < flushedEnd,

@@ -150,6 +150,7 @@ internal sealed class MetadataLoop
         // The fetch commits all that broker 1 has, because the other follower has the whole log.
         if (from > 0)
             _cluster.RecordCommit(from - 1, log[from - 1].Value);
+        _broker.CommittedByOthers = Math.Max(_broker.CommittedByOthers, from);
         if (from == log.Count && !current.Isr.Contains(ClusterModel.Self))
             _cluster.SetIsr([.. current.Isr, ClusterModel.Self]);
         var records = log.Skip(from).SelectMany(record => record.Encode()).ToArray();

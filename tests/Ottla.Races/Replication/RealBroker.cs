@@ -69,6 +69,9 @@ internal sealed class RealBroker : IHostedTopics
 
     public bool FlushesEveryRecord { get; } = Chance.OneIn(4);
 
+    /// <summary>The highest high watermark that another leader has sent to this broker.</summary>
+    public long CommittedByOthers { get; set; }
+
     /// <summary>While this is set, some writes and flushes stall, are slow or hang.</summary>
     public bool IsDiskSlow { get; set; }
 
