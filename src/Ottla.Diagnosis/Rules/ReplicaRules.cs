@@ -50,7 +50,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
             StateOf(partition).Replicas.Any(offlineBrokers.Contains)
         );
         if (offlineBrokers.Count > 0)
-            findings.Add(OfflineBrokersFinding(offlineBrokers, withOfflineReplica));
+            AddForOfflineBrokers(findings, offlineBrokers, withOfflineReplica);
 
         // Cause 2: reassignments whose new replicas have not caught up.
         var withAllBrokersRunning = unhealthy.Except(withOfflineReplica).ToList();
@@ -159,6 +159,29 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
                 $"{underReplicated.Count:N0} partition(s) are under-replicated: {NameList.Of(underReplicated)}."
             );
         return Join(effects) ?? "No visible partition has a replica there.";
+    }
+
+    /// <summary>
+    /// A broker that freezes or dies can be demoted before it is fenced. Both have one cause, so they get one finding.
+    /// </summary>
+    private void AddForOfflineBrokers(List<Finding> findings, List<int> brokers, List<TopicPartition> partitions)
+    {
+        var offline = OfflineBrokersFinding(brokers, partitions);
+        var demotions = findings.FindAll(IsDemotionOfOfflineBroker);
+        findings.RemoveAll(IsDemotionOfOfflineBroker);
+        if (demotions.Count > 0)
+        {
+            offline = offline with
+            {
+                Cause = string.Join(' ', demotions.Select(demotion => demotion.Summary)),
+                Remedy = $"{offline.Remedy} If a demoted broker is still running, check its disk and network instead.",
+            };
+        }
+
+        findings.Add(offline);
+
+        bool IsDemotionOfOfflineBroker(Finding finding) =>
+            finding.Rule == BrokerRules.DemotionRule && brokers.Select(Subject.Broker).Any(finding.Concerns);
     }
 
     private Finding OfflineBrokersFinding(List<int> brokers, List<TopicPartition> partitions)

@@ -33,13 +33,40 @@ public sealed class DemotionCauseTests(SharedNode node) : IClassFixture<SharedNo
         Assert.DoesNotContain("garbage collection", output);
     }
 
-    private async Task<string> Doctor(string alert, string? pause)
+    [Fact]
+    public async Task The_demotion_of_an_offline_broker_is_the_cause_of_its_only_finding()
+    {
+        const string Alert = "Broker 2 was demoted: nodes 1, 3 had no response from it for 1.5 s.";
+        var output = await Doctor(Alert, pause: null, fencedBroker: 2);
+
+        Assert.Contains("failure broker 2 is offline", output);
+        Assert.Contains($"Cause:  {Alert}", output);
+        Assert.DoesNotContain("failure Broker 2 was demoted", output);
+    }
+
+    [Fact]
+    public async Task A_demotion_keeps_its_finding_while_another_broker_is_offline()
+    {
+        var output = await Doctor(Silent, pause: null, fencedBroker: 2);
+
+        Assert.Contains("failure broker 2 is offline", output);
+        Assert.Contains($"failure {Silent}", output);
+    }
+
+    private async Task<string> Doctor(string alert, string? pause, int? fencedBroker = null)
     {
         (string Name, string? Value)[] entries = [("ottla.health.alerts", alert), ("ottla.health.pause", pause)];
         var broker = new InterceptedNode(node.Address).On<DescribeConfigsRequest>(request => new DescribeConfigsResponse
         {
             Results = [.. request.Resources.Select(Describe)],
         });
+        if (fencedBroker is { } id)
+        {
+            broker.On<DescribeClusterRequest>(_ => new DescribeClusterResponse
+            {
+                Brokers = [new() { BrokerId = id, IsFenced = true }],
+            });
+        }
 
         // The doctor's timeouts of a few seconds must not expire on a busy machine.
         var noTimeouts = new RescaledTimers(TimeProvider.System, due => due.TotalSeconds >= 1 ? TestWait.Timeout : due);
