@@ -1,8 +1,10 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Ottla.Client.Admin;
 using Ottla.Client.Producing;
 using Ottla.Protocol.Primitives;
+using Ottla.TestSupport.Processes;
 using static Microsoft.Playwright.Assertions;
 
 namespace Ottla.Console.Tests.Pages;
@@ -62,7 +64,10 @@ public sealed class LabPageTests(ConsoleInBrowser console) : IClassFixture<Conso
                 )
             )
             .ToHaveCountAsync(1, LongTimeout);
-        await Expect(page.Locator(".problem.bad")).ToHaveCountAsync(1);
+
+        // On a busy machine, a write of the other brokers can really be slow.
+        var failures = page.Locator(".problem.bad", new() { HasNotText = "a read or write took 100 ms" });
+        await Expect(failures).ToHaveTextAsync([new Regex("Broker 2 is offline")]);
         await Expect(page.Locator(".figures").First)
             .ToContainTextAsync("Brokers2 of 3Topics1Partitions5550 internalOffline partitions0Under-replicated55");
         await Expect(page.GetByText("Now: 10")).ToHaveCountAsync(1, LongTimeout);
@@ -105,8 +110,8 @@ public sealed class LabPageTests(ConsoleInBrowser console) : IClassFixture<Conso
         await File.WriteAllLinesAsync(Path.Combine(_folder, "lab.txt"), nodes);
         _lab = Process.Start(
             new ProcessStartInfo(
-                "dotnet",
-                [Path.Combine(AppContext.BaseDirectory, "ottla.dll"), "lab", "--keep", _folder]
+                BuiltProgram.OttlaCommand[0],
+                [.. BuiltProgram.OttlaCommand[1..], "lab", "--keep", _folder]
             )
             {
                 RedirectStandardInput = true,

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Console.Tests.Pages;
 
@@ -57,8 +58,8 @@ internal sealed partial class SecuredNode : IDisposable
     private Process Launch(string arguments, string javaOptions) =>
         Process.Start(
             new ProcessStartInfo(
-                "dotnet",
-                [Path.Combine(AppContext.BaseDirectory, "ottla.dll"), .. arguments.Split(' ')]
+                BuiltProgram.OttlaCommand[0],
+                [.. BuiltProgram.OttlaCommand[1..], .. arguments.Split(' ')]
             )
             {
                 WorkingDirectory = Folder,
