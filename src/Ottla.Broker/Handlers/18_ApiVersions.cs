@@ -37,6 +37,10 @@ namespace Ottla.Broker.Handlers;
 /// (KIP-584).
 /// </para>
 /// <para>
+/// v4: a supported feature's range may start at level 0. Version 3 omits such features, because Java clients 3.3 to 3.7
+/// reject the whole response otherwise.
+/// </para>
+/// <para>
 /// v5: the client may send the cluster ID and node ID that it expects. A mismatch gets REBOOTSTRAP_REQUIRED, and one
 /// without the other is invalid.
 /// </para>
@@ -81,7 +85,7 @@ internal sealed class ApiVersions(
 
         var response = new ApiVersionsResponse { ApiKeys = CurrentApiKeys() };
         if (context.ApiVersion >= 3)
-            AddFeatures(response);
+            AddFeatures(response, context.ApiVersion);
 
         return StartRequestedProbe(request, context) is { } probe ? AddProbeResult(response, probe) : new(response);
     }
@@ -166,14 +170,14 @@ internal sealed class ApiVersions(
         return response;
     }
 
-    private void AddFeatures(ApiVersionsResponse response)
+    private void AddFeatures(ApiVersionsResponse response, short version)
     {
         var image = cluster.Image;
         var lists = _features;
         if (!ReferenceEquals(lists?.Source, image.Features))
             _features = lists = new FeatureLists(image.Features);
 
-        response.SupportedFeatures = lists!.Supported;
+        response.SupportedFeatures = version >= 4 ? lists!.Supported : lists!.SupportedAboveZero;
         response.FinalizedFeatures = lists.Finalized;
 
         // The epoch only has to grow when the features change, so the metadata offset serves as the epoch.
@@ -211,6 +215,9 @@ internal sealed class ApiVersions(
                 MaxVersion = feature.Levels.Max,
             }),
         ];
+
+        public List<ApiVersionsResponse.SupportedFeatureKey> SupportedAboveZero =>
+            field ??= Supported.FindAll(feature => feature.MinVersion > 0);
 
         public List<ApiVersionsResponse.FinalizedFeatureKey> Finalized { get; } =
         [

@@ -64,6 +64,22 @@ public sealed class AdvertisedVersionsTests
             (await Advertised()).Keys.Except((await Advertised(subscribes: false)).Keys)
         );
 
+    [Fact]
+    public async Task Features_whose_range_starts_at_zero_are_listed_only_from_version_4()
+    {
+        await using var node = await TestNode.Start();
+        using var broker = await node.Connect();
+        using var controller = await WireClient.Connect(node.ControllerPort);
+        var request = new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" };
+        foreach (var client in new[] { broker, controller })
+        {
+            var older = await client.Call<ApiVersionsResponse>(request, 3);
+            var newer = await client.Call<ApiVersionsResponse>(request, 4);
+            Assert.Equal("metadata.version", Assert.Single(older.SupportedFeatures).Name);
+            Assert.Contains(newer.SupportedFeatures, feature => feature is { Name: "group.version", MinVersion: 0 });
+        }
+    }
+
     private static async Task<Dictionary<ApiKey, string>> Advertised(bool subscribes = true)
     {
         await using var node = await TestNode.Start();
