@@ -22,6 +22,8 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
     /// <summary>Allows two links each for more voters and bootstrap servers than any quorum has.</summary>
     private const int LinksMax = 128;
 
+    private const short FirstVoteVersionWithPreVote = 2;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<(NodeAddress Address, bool IsForFetches), NodeLink> _links = [];
     private bool _isDisposed;
@@ -41,8 +43,7 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
             return QuorumReply.Failed(RequestFailure.Disconnected);
         return request switch
         {
-            QuorumRequest.Vote vote => await Send(link, NodeApis.Vote, _ => RequestsOut.ToWire(vote), AnswersIn.From)
-                .ConfigureAwait(false),
+            QuorumRequest.Vote vote => await SendVote(link, vote).ConfigureAwait(false),
             QuorumRequest.BeginEpoch begin => await Send(
                     link,
                     NodeApis.BeginQuorumEpoch,
@@ -92,12 +93,7 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
                     AnswersIn.From
                 )
                 .ConfigureAwait(false),
-            QuorumRequest.AskVersions => await Send(
-                    link,
-                    NodeApis.ApiVersions,
-                    _ => new ApiVersionsRequest { ClientSoftwareName = "ottla", ClientSoftwareVersion = "0" },
-                    AnswersIn.From
-                )
+            QuorumRequest.AskVersions => await Send(link, NodeApis.ApiVersions, VersionsRequest, AnswersIn.From)
                 .ConfigureAwait(false),
             _ => throw new InvariantException($"Unexpected request of type {request.GetType()}"),
         };
@@ -147,6 +143,33 @@ public sealed class QuorumLinks(NetworkPlatform platform, string clientId, Quoru
             link.Dispose();
         _links.Clear();
     }
+
+    /// <summary>
+    /// Sends a Vote request. An older version cannot express a pre-vote, so the link does not send that to a Kafka 3
+    /// controller. The result is then UNSUPPORTED_VERSION, but only if that controller responds to ApiVersions: the
+    /// connection's versions may be those of a process that is frozen or unreachable by now.
+    /// </summary>
+    private static async ValueTask<QuorumReply> SendVote(NodeLink link, QuorumRequest.Vote vote)
+    {
+        using var response = await link.Send(NodeApis.Vote, RequestsOut.ToWire(vote)).ConfigureAwait(false);
+        if (response.Error is not { } error)
+            return QuorumReply.Of(AnswersIn.From(response.Message));
+        if (vote.IsPreVote && error.Failure == LinkFailure.UnsupportedVersion)
+            return await Send(link, NodeApis.ApiVersions, VersionsRequest, ToPreVoteResponse).ConfigureAwait(false);
+        return QuorumReply.Failed(ToRequestFailure(error.Failure));
+    }
+
+    /// <summary>Returns null unless the peer serves Vote, and only in versions without a pre-vote.</summary>
+    private static QuorumAnswer? ToPreVoteResponse(ApiVersionsResponse versions)
+    {
+        var vote = versions.ApiKeys.Find(api => api.ApiKey == (short)ApiKey.Vote);
+        if (vote is null || vote.MaxVersion >= FirstVoteVersionWithPreVote)
+            return null;
+        return new QuorumAnswer.Voted(ErrorCode.UnsupportedVersion, IsGranted: false) { IsWhole = false };
+    }
+
+    private static ApiVersionsRequest VersionsRequest(short version) =>
+        new() { ClientSoftwareName = "ottla", ClientSoftwareVersion = "0" };
 
     private static async ValueTask<QuorumReply> Send<TRequest, TResponse>(
         NodeLink link,

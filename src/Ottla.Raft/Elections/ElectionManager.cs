@@ -105,6 +105,12 @@ internal sealed class ElectionManager(QuorumCore core)
         // Ignore a response that belongs to an earlier round.
         if (core.VoteTally is not { } tally || tally.IsPreVote != vote.IsPreVote || vote.Epoch != core.Epoch)
             return;
+        if (tally.IsPreVote && response.Error == ErrorCode.UnsupportedVersion)
+        {
+            TallyVoterWithoutPreVote(sent.To.Id);
+            return;
+        }
+
         // A voter that responds with UNSUPPORTED_VERSION is reachable, so its response is tallied below.
         if (response.Error is not (ErrorCode.None or ErrorCode.UnsupportedVersion))
         {
@@ -133,6 +139,22 @@ internal sealed class ElectionManager(QuorumCore core)
         }
     }
 
+    /// <summary>
+    /// Tallies a running Kafka 3 controller, which has no pre-vote. Only an election can find out how it votes, so it
+    /// counts as granting the pre-vote.
+    /// </summary>
+    /// <remarks>
+    /// An election deposes a healthy leader. Unless the leader is gone, the voter therefore counts as rejecting the
+    /// first round. A node that has just started, or was paused, finds the leader before the second one.
+    /// </remarks>
+    private void TallyVoterWithoutPreVote(BrokerId voter)
+    {
+        var tally = core.VoteTally!;
+        tally.Record(voter, isGranted: tally.MaySkipPreVote || core.LeaderIsGone);
+        core.MaySkipPreVote = true;
+        core.NeedsRepoll = true;
+    }
+
     /// <summary>Counts a lost election, and returns a random backoff whose upper bound grows with that count.</summary>
     private long CountLostElectionAndGetBackoffMs()
     {
@@ -155,7 +177,7 @@ internal sealed class ElectionManager(QuorumCore core)
         }
 
         if (vote.Epoch > core.Epoch)
-            core.BecomeUnattached(vote.Epoch);
+            EnterEpochOf(vote);
         var isGranted = vote.IsPreVote ? CanGrantPreVote(vote) : CanGrantVote(vote);
         if (isGranted && !vote.IsPreVote)
             core.VoteFor(vote.Candidate);
@@ -164,6 +186,28 @@ internal sealed class ElectionManager(QuorumCore core)
         if (isGranted && vote.IsPreVote && core.LeaderIsGone)
             core.NextCampaignMs = Math.Max(core.NextCampaignMs, core.NowMs + 2L * core.Settings.RankDelayMs);
         core.Respond(requestId, new QuorumAnswer.Voted(ErrorCode.None, isGranted));
+    }
+
+    /// <summary>Moves to the higher epoch of a Vote request.</summary>
+    /// <remarks>
+    /// A Kafka 3 controller begins one election after another, even if its log is too short to win. If each of them
+    /// restarted this node's timer, the voters that can win would never campaign. Only granting the vote restarts it.
+    /// </remarks>
+    private void EnterEpochOf(QuorumRequest.Vote vote)
+    {
+        var dueMs = core.Role switch
+        {
+            QuorumRole.Unattached => core.NextCampaignMs,
+            QuorumRole.Prospective or QuorumRole.Candidate => core.CampaignDeadlineMs,
+            _ => long.MaxValue,
+        };
+        core.BecomeUnattached(vote.Epoch);
+        if (vote.IsPreVote)
+            return;
+
+        core.NextCampaignMs = Math.Min(core.NextCampaignMs, dueMs);
+        // The election has deposed any leader that a pre-vote would protect.
+        core.MaySkipPreVote = true;
     }
 
     private ErrorCode ValidateVoteRequest(QuorumRequest.Vote vote)

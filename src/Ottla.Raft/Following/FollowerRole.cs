@@ -274,6 +274,7 @@ internal sealed class FollowerRole(QuorumCore core, VoterSelfRegistration selfRe
     private void RecordLeaderContact()
     {
         core.HasFetchedFromLeader = true;
+        core.MaySkipPreVote = false;
         core.HasFetchFailed = false;
         core.NextFetchSkipsLeader = false;
         core.FetchBackoffEndMs = core.NowMs;

@@ -42,6 +42,12 @@ internal sealed partial class QuorumCore
     /// <summary>Whether this node knows that the epoch's leader is dead or has resigned.</summary>
     public bool LeaderIsGone { get; private set; }
 
+    /// <summary>
+    /// Whether the next campaign may skip the pre-vote of voters that have none. It is false at startup, and after
+    /// contact with a leader.
+    /// </summary>
+    public bool MaySkipPreVote { get; set; }
+
     /// <summary>Whether the leader has responded to a fetch in this epoch.</summary>
     public bool HasFetchedFromLeader { get; set; }
 
@@ -156,7 +162,7 @@ internal sealed partial class QuorumCore
 
         LeaveRole();
         Role = QuorumRole.Prospective;
-        VoteTally = new VoteTally(Voters, Local.Key, isPreVote: true);
+        VoteTally = new VoteTally(Voters, Local.Key, isPreVote: true) { MaySkipPreVote = MaySkipPreVote };
         CampaignDeadlineMs = NowMs + RandomElectionTimeoutMs();
     }
 
@@ -188,6 +194,7 @@ internal sealed partial class QuorumCore
         VotedFor = ReplicaKey.None;
         LeaderIsGone = false;
         LostElectionCount = 0;
+        MaySkipPreVote = false;
         Role = QuorumRole.Leader;
         LeaderState = new LeaderState(Settings, Local.Key, Epoch, Log.EndOffset, Voters, NowMs);
 

@@ -29,6 +29,9 @@ public sealed class Replica(Cluster cluster, int id, VoterSet firstVoters, bool 
 
     public bool IsFrozen { get; set; }
 
+    /// <summary>False for a Kafka 3 controller, which neither accepts a pre-vote nor waits for its own.</summary>
+    public bool HasPreVote { get; set; } = true;
+
     /// <summary>The responses to admin requests, by request ID.</summary>
     public Dictionary<long, QuorumAnswer> AdminResponses { get; } = [];
 
@@ -119,6 +122,16 @@ public sealed class Replica(Cluster cluster, int id, VoterSet firstVoters, bool 
     {
         if (IsFrozen)
             return;
+        if (!HasPreVote && request is QuorumRequest.Vote { IsPreVote: true })
+        {
+            var unsupported = new QuorumAnswer.Voted(ErrorCode.UnsupportedVersion, IsGranted: false)
+            {
+                IsWhole = false,
+            };
+            cluster.Reply(this, requester, requesterRequestId, unsupported);
+            return;
+        }
+
         if (TraceFormatter.Describe(request) is { } description)
             cluster.Trace($"{requester.Id} -> {id}  {description}");
         var requestId = cluster.NextId();
@@ -160,6 +173,11 @@ public sealed class Replica(Cluster cluster, int id, VoterSet firstVoters, bool 
         {
             case QuorumOutput.SaveState save:
                 Save(save);
+                break;
+            case QuorumOutput.Send { Request: QuorumRequest.Vote { IsPreVote: true } } preVote when !HasPreVote:
+                inputs.Enqueue(
+                    new QuorumInput.Answered(preVote.Id, new QuorumAnswer.Voted(ErrorCode.None, IsGranted: true))
+                );
                 break;
             case QuorumOutput.Send send:
                 cluster.Send(this, send.Id, send.To, send.Request);

@@ -21,14 +21,23 @@ public sealed class RandomRunTests
     public void Nothing_committed_is_lost_in_the_first_seeds() => Nothing_committed_is_lost_whatever_happens(0);
 
     [Theory, Long, MemberData(nameof(Parts))]
-    public void Nothing_committed_is_lost_whatever_happens(int part)
+    public void Nothing_committed_is_lost_whatever_happens(int part) => RunPart(part, hasKafka3: false);
+
+    [Fact]
+    public void Nothing_committed_is_lost_with_Kafka_3_in_the_first_seeds() => RunPart(0, hasKafka3: true);
+
+    [Theory, Long, MemberData(nameof(Parts))]
+    public void Nothing_committed_is_lost_while_nodes_change_between_Kafka_3_and_Ottla(int part) =>
+        RunPart(part, hasKafka3: true);
+
+    private static void RunPart(int part, bool hasKafka3)
     {
         for (var seed = part * SeedsPerPart; seed < (part + 1) * SeedsPerPart; seed++)
         {
             var last = new Queue<string>();
             try
             {
-                Run(seed, _ => { }, heals: true, line => KeepRecent(last, line));
+                Run(seed, _ => { }, heals: true, line => KeepRecent(last, line), hasKafka3);
             }
             catch (Exception e)
             {
@@ -76,7 +85,13 @@ public sealed class RandomRunTests
         faults.CommitsTooEarly = fault.StartsWith("a follower", StringComparison.Ordinal);
     }
 
-    private static void Run(int seed, Action<Faults> enableBugs, bool heals, Action<string> trace)
+    private static void Run(
+        int seed,
+        Action<Faults> enableBugs,
+        bool heals,
+        Action<string> trace,
+        bool hasKafka3 = false
+    )
     {
         var cluster = new Cluster(seed);
         var random = cluster.Random;
@@ -107,6 +122,8 @@ public sealed class RandomRunTests
 
         for (var turn = 0; turn < 40; turn++)
         {
+            if (hasKafka3)
+                cluster.Replicas[1 + random.Next(count)].HasPreVote = random.Next(2) == 0;
             ApplyRandomAction(cluster, random);
             cluster.RunFor(random.Next(random.Next(4) == 0 ? 3_000 : 300));
         }

@@ -16,6 +16,9 @@ internal sealed class VoteTally(VoterSet voters, ReplicaKey self, bool isPreVote
 
     public bool IsPreVote => isPreVote;
 
+    /// <summary>Whether a voter that does not support pre-votes counts as granting this one.</summary>
+    public bool MaySkipPreVote { get; init; }
+
     public bool IsWon => Count(granted: true) >= voters.Majority;
 
     /// <summary>Whether so many voters have rejected the candidate that it can no longer reach a majority.</summary>
