@@ -50,14 +50,15 @@ internal sealed class NodeDirectories : IDisposable
     /// formats them if none is formatted.
     /// </summary>
     /// <exception cref="BrokerStartException">
-    /// Another process holds a directory, one belongs to another node, or nothing is
-    /// formatted.
+    /// Another process holds a directory, one belongs to another node or to a broker in ZooKeeper mode, or nothing is
+    /// formatted. The directories are then unchanged.
     /// </exception>
     public static NodeDirectories Open(BrokerSettings settings, BrokerHost host, bool formatIfNeeded)
     {
         var node = settings.Node;
         var paths = node.LogDirs.Select(Path.GetFullPath).ToList();
         var metadataDir = Path.GetFullPath(node.MetadataLogDir);
+        RequireNoZooKeeperData(MetaPropertiesEnsemble.Load(host.Files, paths, metadataDir), host.Files);
         var locks = DirectoryLocks.TryTake(host.Files, [.. paths, metadataDir], out var lockError, out var unwritable);
         if (locks is null)
             throw new BrokerStartException(lockError!);
@@ -80,22 +81,18 @@ internal sealed class NodeDirectories : IDisposable
             }
 
             RequireFormattedFor(node, properties, paths, host.Files);
-
-            // Assign missing directory IDs and upgrade old files. A directory that cannot be written is marked as
-            // failed.
-            properties.Complete(host.Files, host.Random);
             RequireUsableDirectory(properties, paths);
 
             return Create(node, host, locks, properties, paths);
         }
         catch (IOException fault)
         {
-            locks.Dispose();
+            locks.Undo();
             throw UnwritableDirectoryError(string.Join(", ", paths.Append(metadataDir).Distinct()), fault);
         }
         catch
         {
-            locks.Dispose();
+            locks.Undo();
             throw;
         }
     }
@@ -106,8 +103,15 @@ internal sealed class NodeDirectories : IDisposable
     {
         var paths = node.LogDirs.Select(Path.GetFullPath).ToList();
         var properties = MetaPropertiesEnsemble.Load(files, paths, Path.GetFullPath(node.MetadataLogDir));
+        RequireNoZooKeeperData(properties, files);
         RequireFormattedFor(node, properties, paths, files);
         RequireUsableDirectory(properties, paths);
+    }
+
+    private static void RequireNoZooKeeperData(MetaPropertiesEnsemble properties, IFileSystem files)
+    {
+        if (ZooKeeperData.WithoutMetadataLog(files, properties) is { } error)
+            throw new BrokerStartException(error);
     }
 
     private static void RequireFormattedFor(
@@ -170,7 +174,11 @@ internal sealed class NodeDirectories : IDisposable
             ProducerLimit = limits[StateKind.ProducerIds],
             ProducerIdleMs = node.Limits.ProducerIdleMs,
         };
-        return new NodeDirectories(locks, properties, paths, context) { Limits = limits };
+        return new NodeDirectories(locks, properties, paths, context)
+        {
+            Limits = limits,
+            MetadataDirectoryId = properties.GetOrPlanMetadataDirectoryId(host.Random),
+        };
     }
 
     private static BrokerStartException UnwritableDirectoryError(string directory, IOException fault)
@@ -182,11 +190,13 @@ internal sealed class NodeDirectories : IDisposable
         return new($"Cannot write to {directory}: {fault.Message.TrimEnd('.')}. {remedy}", fault);
     }
 
-    /// <summary>The id of the directory that holds the metadata log; zero where it has none.</summary>
-    public Uuid MetadataDirectoryId =>
-        _metaProperties.Formatted.GetValueOrDefault(_metaProperties.MetadataLogDir)?.DirectoryId ?? Uuid.Zero;
+    /// <summary>The id of the directory that holds the metadata log.</summary>
+    public required Uuid MetadataDirectoryId { get; init; }
 
-    /// <summary>Opens the metadata log, and the controller service on top of it.</summary>
+    /// <summary>
+    /// Opens the metadata log, and the controller service on top of it. If that log accepts the directories, it assigns
+    /// missing directory IDs and upgrades old meta.properties files.
+    /// </summary>
     /// <param name="settings">The node's settings.</param>
     /// <param name="host">The file system, clock and other services of the host.</param>
     /// <param name="quorumMember">The node's identity and peers in the quorum.</param>
@@ -201,62 +211,80 @@ internal sealed class NodeDirectories : IDisposable
         Action<LeaderHint> leaderChanged
     )
     {
+        var options = new ControllerServiceOptions
+        {
+            Context = _logContext with
+            {
+                Time = host.Time,
+                Reserve = GetOrCreateReserve(_metaProperties.MetadataLogDir, host),
+            },
+            MetadataLogDir = _metaProperties.MetadataLogDir,
+            Settings = ControllerSettingsOf(settings, host),
+            StaticVoters = ControllerServiceOptions.VotersOf(settings.Node),
+            Local = quorumMember.Local,
+            Quorum = quorumMember.Settings,
+            Peers = quorumMember.Peers,
+            Meter = quorumMember.Meter,
+            LeaderChanged = leaderChanged,
+            Random = host.Random,
+            Fault = host.Fault,
+            Loops = host.Loops,
+            Limits = ControllerServiceOptions.LimitsOf(settings.MetadataLog),
+        };
+        ControllerService? service = null;
         try
         {
-            var service = ControllerService.Open(
-                new ControllerServiceOptions
-                {
-                    Context = _logContext with
-                    {
-                        Time = host.Time,
-                        Reserve = GetOrCreateReserve(_metaProperties.MetadataLogDir, host),
-                    },
-                    MetadataLogDir = _metaProperties.MetadataLogDir,
-                    Settings = ControllerSettingsOf(settings, host),
-                    StaticVoters = ControllerServiceOptions.VotersOf(settings.Node),
-                    Local = quorumMember.Local,
-                    Quorum = quorumMember.Settings,
-                    Peers = quorumMember.Peers,
-                    Meter = quorumMember.Meter,
-                    LeaderChanged = leaderChanged,
-                    Random = host.Random,
-                    Fault = host.Fault,
-                    Loops = host.Loops,
-                    Limits = ControllerServiceOptions.LimitsOf(settings.MetadataLog),
-                }
-            );
-            if (CheckForOrphanedData(service, host) is not { } orphaned)
-                return service;
-            // Close the metadata log of the service, which was never started.
-            service.Abandon();
-            throw new BrokerStartException(orphaned);
+            if (
+                new FirstStartCheck(options, _metaProperties).FindError(ReadableLogDirs, _locks.HadAllFiles) is
+                { } error
+            )
+                throw new BrokerStartException(error);
+
+            service = ControllerService.Open(options);
+            RequireNoOrphanedData(service, host.Files);
+            CompleteMetaProperties(host);
+            return service;
         }
-        catch (MalformedMessageException malformed)
+        catch (Exception failure) when (failure is BrokerStartException or MalformedMessageException or IOException)
         {
+            // Close the metadata log of the service, which was never started.
+            service?.Abandon();
+            _locks.Undo();
+            if (failure is not MalformedMessageException)
+                throw;
             throw new BrokerStartException(
-                $"Cannot load the metadata log in {_metaProperties.MetadataLogDir}: {malformed.Message}",
-                malformed
+                $"Cannot load the metadata log in {options.MetadataLogDir}: {failure.Message}",
+                failure
             );
         }
     }
 
+    private List<string> ReadableLogDirs => [.. _logDirPaths.Where(path => !_metaProperties.Failed.ContainsKey(path))];
+
     /// <summary>
-    /// Returns an error message if this node is the only voter and has partition directories that its metadata log does
-    /// not list. Starting would set those partitions aside as strays. Any other node fetches missing metadata from the
+    /// Refuses the start if this node is the only voter and has partition directories that its metadata log does not
+    /// list. Starting would set those partitions aside as strays. Any other node fetches missing metadata from the
     /// quorum, and needs no check.
     /// </summary>
-    private string? CheckForOrphanedData(ControllerService service, BrokerHost host)
+    private void RequireNoOrphanedData(ControllerService service, IFileSystem files)
     {
         if (!service.IsSoleVoter)
-            return null;
-        var readable = _logDirPaths.Where(path => !_metaProperties.Failed.ContainsKey(path));
-        var metadataDir = _metaProperties.MetadataLogDir;
-        var isMetadataLogEmpty = service.IsNew;
-        if (isMetadataLogEmpty)
-            return OrphanedData.PartitionsWithoutMetadata(host.Files, readable, metadataDir);
+            return;
 
-        var logMentionsTopicId = service.IsTold;
-        return OrphanedData.PartitionsOfOtherMetadata(host.Files, readable, metadataDir, logMentionsTopicId);
+        Func<Uuid, bool>? mentionsTopic = service.IsNew ? null : service.IsTold;
+        if (
+            OrphanedData.OfSoleVoter(files, ReadableLogDirs, _metaProperties.MetadataLogDir, mentionsTopic) is { } error
+        )
+            throw new BrokerStartException(error);
+    }
+
+    /// <summary>A directory that cannot be written goes offline, unless the node cannot run without it.</summary>
+    private void CompleteMetaProperties(BrokerHost host)
+    {
+        _metaProperties.Complete(host.Files, host.Random);
+        var failed = _metaProperties.Failed;
+        if (failed.ContainsKey(_metaProperties.MetadataLogDir) || ReadableLogDirs.Count == 0)
+            throw UnwritableDirectoryError(string.Join(", ", failed.Keys), new IOException(failed.Values.Last()));
     }
 
     private ControllerSettings ControllerSettingsOf(BrokerSettings settings, BrokerHost host) =>

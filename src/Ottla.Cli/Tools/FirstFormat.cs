@@ -39,7 +39,7 @@ public static class FirstFormat
         }
     }
 
-    /// <summary>Describes existing data that belongs to another cluster ID or to a ZooKeeper-based broker.</summary>
+    /// <summary>Describes existing data that belongs to another cluster ID.</summary>
     private static IEnumerable<string> DescribeMismatches(
         MetaPropertiesEnsemble existing,
         string existingClusterId,
@@ -49,8 +49,6 @@ public static class FirstFormat
         var directories = string.Join(", ", existing.Formatted.Keys);
         if (existingClusterId != container.ClusterId && container.ClusterIdFrom is not null)
             yield return $"{directories} belongs to cluster {existingClusterId}, so {container.ClusterIdFrom}={container.ClusterId} has no effect. The data is kept.";
-        if (existing.Formatted.Values.Any(static properties => properties.Version == 0))
-            yield return $"{directories} was written by a ZooKeeper-based broker. Its topics are unknown here: their logs are renamed to *-stray and kept.";
     }
 
     /// <summary>Advice for a volume to which the container's user cannot write.</summary>
@@ -61,14 +59,14 @@ public static class FirstFormat
     private static FormatOutcome Format(NodeSettings node, ContainerVariables container, CliContext context)
     {
         var existing = MetaPropertiesEnsemble.Load(context.Files, node.LogDirs, node.MetadataLogDir);
+        if (ZooKeeperData.WithoutMetadataLog(context.Files, existing) is { } zooKeeperError)
+            return new FormatOutcome(Error: zooKeeperError, Lines: []);
+
         if (existing.ClusterId is { } existingClusterId)
         {
             // Data from another image may belong to another user. Check write access now, with the lock file that the
             // node will open.
-            foreach (var directory in existing.Formatted.Keys)
-                context
-                    .Files.Open(Path.Combine(directory, DirectoryLocks.FileName), OpenFor.WritingOrCreating)
-                    .Dispose();
+            RequireWriteAccess(existing.Formatted.Keys, context.Files);
             return new FormatOutcome(
                 Error: null,
                 Lines: [.. DescribeMismatches(existing, existingClusterId, container)]
@@ -104,6 +102,16 @@ public static class FirstFormat
         );
         // Keep only the last line. The earlier ones list records, which is useful only when the tool is run manually.
         return outcome with { Lines = [.. outcome.Lines.TakeLast(1)] };
+    }
+
+    /// <summary>Leaves no new file behind, because the start may still be refused.</summary>
+    /// <exception cref="IOException">A directory cannot be written.</exception>
+    private static void RequireWriteAccess(IEnumerable<string> directories, IFileSystem files)
+    {
+        // The result is null if another process has a directory, which the start reports.
+        DirectoryLocks.TryTake(files, directories, out _, out var unwritable)?.Undo();
+        if (unwritable.Values.FirstOrDefault() is { } fault)
+            throw fault;
     }
 
     /// <summary>

@@ -13,6 +13,7 @@ public sealed class MetaPropertiesEnsemble
     private readonly Dictionary<string, MetaProperties> _formatted = new(StringComparer.Ordinal);
     private readonly List<string> _empty = [];
     private readonly Dictionary<string, string> _failed = new(StringComparer.Ordinal);
+    private Uuid? _plannedMetadataDirectoryId;
 
     private MetaPropertiesEnsemble(string metadataLogDir) => MetadataLogDir = metadataLogDir;
 
@@ -22,6 +23,10 @@ public sealed class MetaPropertiesEnsemble
     public string MetadataLogDir { get; }
 
     public IReadOnlyDictionary<string, MetaProperties> Formatted => _formatted;
+
+    /// <summary>The directories that a broker in ZooKeeper mode has formatted.</summary>
+    internal IEnumerable<string> WithVersionZero =>
+        _formatted.Where(directory => directory.Value.Version == 0).Select(directory => directory.Key);
 
     public IReadOnlyList<string> Empty => _empty;
 
@@ -74,6 +79,13 @@ public sealed class MetaPropertiesEnsemble
     }
 
     /// <summary>
+    /// The ID of the metadata log directory, which must be formatted. If it has none yet, this is the one that
+    /// <see cref="Complete"/> will write.
+    /// </summary>
+    internal Uuid GetOrPlanMetadataDirectoryId(Random random) =>
+        _formatted[MetadataLogDir].DirectoryId ?? (_plannedMetadataDirectoryId ??= NewDirectoryId(random));
+
+    /// <summary>
     /// Assigns missing directory ids and upgrades old files. A directory that cannot be written is marked as failed.
     /// </summary>
     public void Complete(IFileSystem files, Random random)
@@ -82,7 +94,10 @@ public sealed class MetaPropertiesEnsemble
         {
             if (properties.DirectoryId is not null && properties.Version == MetaProperties.CurrentVersion)
                 continue;
-            var id = properties.DirectoryId ?? NewDirectoryId(random);
+            var id =
+                directory == MetadataLogDir
+                    ? GetOrPlanMetadataDirectoryId(random)
+                    : properties.DirectoryId ?? NewDirectoryId(random);
             // A version 0 file may lack the cluster ID or the node ID, which then comes from the other directories.
             var upgraded = new MetaProperties(properties.ClusterId ?? ClusterId, properties.NodeId ?? NodeId, id);
             Rewrite(files, directory, upgraded);

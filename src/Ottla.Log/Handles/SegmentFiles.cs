@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Runtime.Files;
 
 namespace Ottla.Log.Handles;
 
@@ -45,5 +46,20 @@ internal static class SegmentFiles
             return false;
         suffix = name.AsSpan(Digits);
         return true;
+    }
+
+    /// <summary>The sorted base offsets of a directory's log files that are not empty.</summary>
+    /// <exception cref="IOException">The directory cannot be listed.</exception>
+    internal static List<long> NonEmptyBaseOffsets(IFileSystem files, string directory)
+    {
+        List<long> baseOffsets = [];
+        foreach (var entry in files.List(directory))
+        {
+            if (entry.Length > 0 && TryParse(entry.Name, out var offset, out var suffix) && suffix is Log)
+                baseOffsets.Add(offset);
+        }
+
+        baseOffsets.Sort();
+        return baseOffsets;
     }
 }

@@ -66,6 +66,9 @@ public readonly record struct MetadataVersion(short Level) : IComparable<Metadat
     /// <summary>The release to which the level belongs: `4.4`.</summary>
     public string Release => Name.Split('-')[0];
 
+    /// <summary>Whether the level belongs to a release before Kafka 4.0.</summary>
+    internal bool IsOfKafka3 => Level < 22;
+
     /// <summary>Whether controllers register with the active controller (KIP-919).</summary>
     public bool ControllersRegister => Level >= 15;
 

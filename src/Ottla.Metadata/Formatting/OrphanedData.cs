@@ -1,5 +1,3 @@
-using Ottla.Log.Checkpoints;
-using Ottla.Log.Directories;
 using Ottla.Metadata.Log;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -27,7 +25,7 @@ public static class OrphanedData
             var metadataLogPath = Path.Combine(directory, MetadataLog.DirectoryName);
             var isMisplaced =
                 directory != metadataLogDir
-                && ExistsOrDefault(files.DirectoryExists, metadataLogPath, ifUnreadable: false);
+                && TestOrDefault(() => files.DirectoryExists(metadataLogPath), ifUnreadable: false);
             if (!isMisplaced)
                 continue;
             return $"Found unexpected metadata location in data directory {metadataLogPath} (the configured metadata directory is {metadataLogDir}). Nothing was changed. "
@@ -49,9 +47,9 @@ public static class OrphanedData
     {
         foreach (var directory in logDirs)
         {
-            if (!files.DirectoryExists(directory) || FirstPartition(files, directory) is not { } partition)
+            if (StoredPartition.List(files, directory).Find(MayHoldData) is not { } partition)
                 continue;
-            return $"The metadata log in {metadataLogDir} is empty, but {Path.Combine(directory, partition)} holds a partition of an unknown "
+            return $"The metadata log in {metadataLogDir} is empty, but {partition.Directory} holds a partition of an unknown "
                 + "topic. Nothing was changed. Set metadata.log.dir to the metadata's location, or restore it; to discard the data, remove the partition directories.";
         }
 
@@ -77,25 +75,16 @@ public static class OrphanedData
     )
     {
         string? firstUnknownPath = null;
-        foreach (var directory in logDirs)
+        foreach (var partition in logDirs.SelectMany(directory => StoredPartition.List(files, directory)))
         {
-            if (!files.DirectoryExists(directory))
+            var hasTopicIdFile = TestOrDefault(() => partition.HasTopicIdFile, ifUnreadable: false);
+            if (!hasTopicIdFile || partition.ReadTopicId() is not { } topicId)
                 continue;
-            foreach (var partition in PartitionDirectoryNames(files, directory, withUnreadable: false))
-            {
-                var path = Path.Combine(directory, partition);
-                var file = files.ReadAll(
-                    Path.Combine(path, PartitionMetadataFile.FileName),
-                    PartitionMetadataFile.FileBytesMax
-                );
-                if (!PartitionMetadataFile.TryParse(file, out var topicId, out _))
-                    continue;
-                // One known topic proves that the metadata log belongs to this data.
-                var isKnownTopic = isTold(topicId);
-                if (isKnownTopic)
-                    return null;
-                firstUnknownPath ??= path;
-            }
+            // One known topic proves that the metadata log belongs to this data.
+            var isKnownTopic = isTold(topicId);
+            if (isKnownTopic)
+                return null;
+            firstUnknownPath ??= partition.Directory;
         }
 
         return firstUnknownPath is null
@@ -104,46 +93,34 @@ public static class OrphanedData
                 + "data. Nothing was changed. Set metadata.log.dir to the right log, or restore it; to discard the data, remove the partition directories.";
     }
 
-    /// <summary>
-    /// The name of any partition directory, or null. An unreadable one counts, because it may hold data too.
-    /// </summary>
-    private static string? FirstPartition(IFileSystem files, string directory) =>
-        PartitionDirectoryNames(files, directory, withUnreadable: true).FirstOrDefault();
+    /// <summary>Makes the check that fits the metadata log of a node that is the only voter.</summary>
+    /// <param name="files">The disk.</param>
+    /// <param name="logDirs">The log directories.</param>
+    /// <param name="metadataLogDir">For the message.</param>
+    /// <param name="mentionsTopic">Whether the metadata log mentions a topic ID. Null if that log is empty.</param>
+    internal static string? OfSoleVoter(
+        IFileSystem files,
+        IEnumerable<string> logDirs,
+        string metadataLogDir,
+        Func<Uuid, bool>? mentionsTopic
+    ) =>
+        mentionsTopic is null
+            ? PartitionsWithoutMetadata(files, logDirs, metadataLogDir)
+            : PartitionsOfOtherMetadata(files, logDirs, metadataLogDir, mentionsTopic);
+
+    /// <summary>An unreadable partition counts, because it may hold data too.</summary>
+    private static bool MayHoldData(StoredPartition partition) =>
+        TestOrDefault(() => partition.HasTopicIdFile || partition.HasRecords, ifUnreadable: true);
 
     /// <summary>
-    /// Returns the sorted names of the partition directories that have a <c>partition.metadata</c> file, optionally
-    /// with those where that cannot be checked.
-    /// </summary>
-    private static IEnumerable<string> PartitionDirectoryNames(IFileSystem files, string directory, bool withUnreadable)
-    {
-        var names = new List<string>();
-        foreach (var entry in files.List(directory))
-        {
-            if (!entry.IsDirectory || entry.Name == MetadataLog.DirectoryName)
-                continue;
-            if (DirectoryName.TryParse(entry.Name, out var parsed) && parsed.Value.Kind == DirectoryKind.Current)
-                names.Add(entry.Name);
-        }
-
-        names.Sort(StringComparer.Ordinal);
-        return names.Where(name =>
-            ExistsOrDefault(
-                files.FileExists,
-                Path.Combine(directory, name, PartitionMetadataFile.FileName),
-                withUnreadable
-            )
-        );
-    }
-
-    /// <summary>
-    /// Tests whether a path exists, without throwing. An unreadable path must not stop startup: its log directory goes
+    /// Tests a path without throwing. An unreadable path must not stop startup: its log directory goes
     /// offline later, when the logs are loaded.
     /// </summary>
-    private static bool ExistsOrDefault(Func<string, bool> exists, string path, bool ifUnreadable)
+    private static bool TestOrDefault(Func<bool> test, bool ifUnreadable)
     {
         try
         {
-            return exists(path);
+            return test();
         }
         catch (IOException)
         {

@@ -40,6 +40,8 @@ public static class StorageFormatter
         // Invalid options are reported first, as in Kafka's tool.
         if (BuildPlan(request, ensemble, random, out var plan) is { } error)
             return FormatOutcome.Refused(error);
+        if (ZooKeeperData.WithoutMetadataLog(files, ensemble) is { } zooKeeperError)
+            return FormatOutcome.Refused(zooKeeperError);
         if (ensemble.Formatted.Count > 0 && !request.IgnoreFormatted)
         {
             return FormatOutcome.Refused(

@@ -419,7 +419,7 @@ public sealed class ControllerService
     /// Returns an error message if a finalized feature level is unsupported, because this version could then lose
     /// metadata.
     /// </summary>
-    private static string? CheckFeaturesSupported(MetadataImage image)
+    internal static string? CheckFeaturesSupported(MetadataImage image)
     {
         foreach (var feature in image.Features.Finalized())
         {

@@ -1,5 +1,4 @@
 using Ottla.Client.Admin;
-using Ottla.Metadata.Records;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Wire;
@@ -70,8 +69,8 @@ public sealed class StoredStateCheckTests
     public async Task A_stored_config_is_reported_with_the_value_that_will_apply()
     {
         var node = await CheckedNode.Stopped();
-        AppendToMetadataLog(
-            node,
+        StoredMetadata.Append(
+            node.Files,
             TopicConfig("a", "segment.bytes", "524288"),
             TopicConfig("b", "segment.bytes", "524288")
         );
@@ -89,7 +88,7 @@ public sealed class StoredStateCheckTests
     public async Task An_unsupported_feature_is_a_blocker(string name, short level, string rule)
     {
         var node = await CheckedNode.Stopped();
-        AppendToMetadataLog(node, new FeatureLevelRecord { Name = name, FeatureLevel = level });
+        StoredMetadata.Append(node.Files, new FeatureLevelRecord { Name = name, FeatureLevel = level });
 
         var blocker = Assert.Single((await node.Check()).Blockers);
 
@@ -97,14 +96,51 @@ public sealed class StoredStateCheckTests
         Assert.Contains(name, blocker.Text);
     }
 
+    [Theory]
+    [InlineData(20, "Kafka 3.8 runs on node 7")]
+    [InlineData(21, null)]
+    [InlineData(25, null)]
+    [InlineData(27, "Kafka 4.1 runs on node 7")]
+    [InlineData(30, null)]
+    [InlineData(99, "Kafka newer than 4.4 runs on node 7")]
+    public async Task A_node_of_an_untested_Kafka_release_is_a_warning(short newestLevel, string? warning)
+    {
+        var node = await CheckedNode.Stopped();
+        var feature = new RegisterBrokerRecord.BrokerFeature
+        {
+            Name = "metadata.version",
+            MaxSupportedVersion = newestLevel,
+        };
+        StoredMetadata.Append(node.Files, new RegisterBrokerRecord { BrokerId = 7, Features = [feature] });
+
+        var result = await node.Check();
+
+        Assert.Equal(0, result.Status);
+        Assert.Equal(warning, result.Findings.Find(finding => finding.Rule == "untested-release")?.Text.Split(',')[0]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_directory_of_a_ZooKeeper_broker_is_a_blocker(bool hasOtherMetadataLog)
+    {
+        var node = hasOtherMetadataLog ? await CheckedNode.Stopped() : new CheckedNode();
+        node.Files.CreateDirectory("/data/old-0");
+        node.Files.Replace("/data/meta.properties", "version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\n"u8);
+
+        var blocker = Assert.Single((await node.Check()).Blockers);
+
+        Assert.Contains("belongs to a broker in ZooKeeper mode", blocker.Text);
+    }
+
     [Fact]
     public async Task A_migration_from_ZooKeeper_is_a_blocker_until_it_has_ended()
     {
         var node = await CheckedNode.Stopped();
-        AppendToMetadataLog(node, new ZkMigrationStateRecord { ZkMigrationState = 1 });
+        StoredMetadata.Append(node.Files, new ZkMigrationStateRecord { ZkMigrationState = 1 });
         Assert.Equal("zookeeper-migration", Assert.Single((await node.Check()).Blockers).Rule);
 
-        AppendToMetadataLog(node, new ZkMigrationStateRecord { ZkMigrationState = 3 });
+        StoredMetadata.Append(node.Files, new ZkMigrationStateRecord { ZkMigrationState = 3 });
         Assert.Empty((await node.Check()).Blockers);
     }
 
@@ -112,7 +148,7 @@ public sealed class StoredStateCheckTests
     public async Task Tiered_topics_block_a_broker_without_tiered_storage()
     {
         var node = await CheckedNode.Stopped();
-        AppendToMetadataLog(node, TopicConfig("t", "remote.storage.enable", "true"));
+        StoredMetadata.Append(node.Files, TopicConfig("t", "remote.storage.enable", "true"));
 
         Assert.Equal("tiered-topics", Assert.Single((await node.Check()).Blockers).Rule);
     }
@@ -121,7 +157,7 @@ public sealed class StoredStateCheckTests
     public async Task The_metadata_log_may_end_in_a_batch_that_is_being_written()
     {
         var node = await CheckedNode.Stopped();
-        AppendToMetadataLog(node, new ZkMigrationStateRecord { ZkMigrationState = 1 });
+        StoredMetadata.Append(node.Files, new ZkMigrationStateRecord { ZkMigrationState = 1 });
         using (var log = node.Files.Open($"/data/__cluster_metadata-0/{FirstSegment}", OpenFor.Writing))
             log.SetLength(log.Length - 2);
 
@@ -202,7 +238,7 @@ public sealed class StoredStateCheckTests
             Name = "listener.name.ssl.ssl.truststore.location",
             Value = "/stored.jks",
         };
-        AppendToMetadataLog(node, config);
+        StoredMetadata.Append(node.Files, config);
 
         var result = await node.Check(
             """
@@ -223,30 +259,6 @@ public sealed class StoredStateCheckTests
             Name = name,
             Value = value,
         };
-
-    private static void AppendToMetadataLog(CheckedNode node, params object[] records)
-    {
-        const string path = $"/data/__cluster_metadata-0/{FirstSegment}";
-        var stored = node.Files.ReadAll(path, int.MaxValue);
-        var batches = new BatchReader(stored, checkCrc: true);
-        var options = new BatchOptions();
-        while (batches.Next())
-            options = new()
-            {
-                BaseOffset = batches.Header.NextOffset,
-                PartitionLeaderEpoch = batches.Header.PartitionLeaderEpoch,
-            };
-
-        using var batch = new BatchBuilder(options);
-        foreach (var record in records)
-        {
-            using var writer = new MessageWriter();
-            MetadataRecordWriter.Write(writer, new VersionedRecord(record));
-            batch.Append(1, default, writer.WrittenSpan);
-        }
-
-        node.Files.Replace(path, [.. stored, .. batch.Build().Span]);
-    }
 
     private static List<string> Listing(MemoryFileSystem files, string directory) =>
         [

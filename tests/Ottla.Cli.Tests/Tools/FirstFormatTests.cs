@@ -24,7 +24,7 @@ public sealed class FirstFormatTests
     }
 
     [Fact]
-    public void Data_of_another_cluster_is_kept_and_reported()
+    public void Data_of_another_cluster_is_refused_before_any_write()
     {
         Format(("CLUSTER_ID", "MkU3OEVBNTcwNTJENDM2Qk"));
         var again = Format(("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"));
@@ -42,7 +42,8 @@ public sealed class FirstFormatTests
     {
         _files.CreateDirectory(Data);
         _files.Replace($"{Data}/meta.properties", "version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\n"u8);
-        Assert.Contains("written by a ZooKeeper-based broker", Assert.Single(Format().Lines), StringComparison.Ordinal);
+        Assert.Contains("belongs to a broker in ZooKeeper mode", Format().Error, StringComparison.Ordinal);
+        Assert.Single(_files.List(Data));
     }
 
     [Fact]

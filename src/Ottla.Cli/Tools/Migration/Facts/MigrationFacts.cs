@@ -36,6 +36,9 @@ internal sealed class Survey
 {
     public IReadOnlyList<FeatureLevel>? Features { get; set; }
 
+    /// <summary>The highest metadata.version that each node supports, by node ID. It identifies the node's release.</summary>
+    public ConcurrentDictionary<int, short> NewestMetadataVersions { get; } = [];
+
     public IReadOnlyList<string> Topics { get; set; } = [];
 
     public List<StoredConfig>? StoredConfigs { get; set; }
@@ -79,7 +82,10 @@ internal sealed record MigrationFacts(long HeapBytes, IReadOnlyDictionary<string
     /// <summary>The files and folders in the log directories that this user may not write.</summary>
     public List<string> UnwritablePaths { get; } = [];
 
-    /// <summary>Whether the metadata log says that a migration from ZooKeeper has begun and not ended.</summary>
+    /// <summary>Why the metadata log does not belong to the node's directories from ZooKeeper mode, or null.</summary>
+    public string? ZooKeeperDataError { get; set; }
+
+    /// <summary>Whether the metadata log or the controller says that a migration from ZooKeeper is in progress.</summary>
     public bool IsMigratingFromZooKeeper { get; set; }
 
     /// <summary>The established connections to the node's listeners. Null if the system does not list them.</summary>

@@ -23,6 +23,7 @@ internal sealed class ClusterReader(AdminClient admin, MigrationFacts facts)
         await Task.WhenAll(
             scope.Read("feature levels", RequiredPermission.DescribeCluster, () => ReadFeatures(deadline)),
             scope.Read("hidden topics", RequiredPermission.DescribeTopics, () => FindHiddenTopics(deadline)),
+            new ReleaseReader(scope).Read(),
             new ConfigsReader(scope).Read(),
             new UsageReader(scope).Read(),
             new GroupUsageReader(scope).Read(),

@@ -2,6 +2,7 @@ using Ottla.Cli.Tools.Migration.Facts;
 using Ottla.Configuration.Settings;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Control;
+using Ottla.Metadata.Features;
 using Ottla.Metadata.Formatting;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Log;
@@ -55,9 +56,12 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
         }
 
         var node = settings.Node;
-        facts.DiskClusterId = MetaPropertiesEnsemble.Load(files, node.LogDirs, node.MetadataLogDir).ClusterId;
+        var directories = MetaPropertiesEnsemble.Load(files, node.LogDirs, node.MetadataLogDir);
+        facts.DiskClusterId = directories.ClusterId;
         facts.Connections = ConnectionCounter.Count(files, node.Listeners.Select(address => address.Port).ToHashSet());
-        ReadMetadata(node);
+        // The validation of the start has reported the directories of a ZooKeeper broker, which have no metadata log.
+        if (ZooKeeperData.WithoutMetadataLog(files, directories) is null)
+            ReadMetadata(node, directories);
         if (node.IsBroker)
             ReadPartitions(settings, countsProducers, deadline);
     }
@@ -71,14 +75,21 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
         return _log4jFiles.Select(name => Path.Combine(folder, name)).FirstOrDefault(files.FileExists);
     }
 
-    private void ReadMetadata(NodeSettings node)
+    private void ReadMetadata(NodeSettings node, MetaPropertiesEnsemble directories)
     {
         for (var attempt = 1; ; attempt++)
         {
             var reader = new MetadataLogReader(files, node.MetadataLogDir);
             try
             {
-                if (reader.Read() is { } image)
+                var image = reader.Read();
+                facts.ZooKeeperDataError = ZooKeeperData.WithOtherMetadataLog(
+                    files,
+                    directories,
+                    image,
+                    reader.Mentions
+                );
+                if (image is not null)
                     Describe(image);
                 else if (node is { IsController: true, Voters.Count: 1 })
                     facts.MetadataError = OrphanedData.PartitionsWithoutMetadata(
@@ -87,7 +98,8 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
                         node.MetadataLogDir
                     );
 
-                facts.IsMigratingFromZooKeeper = reader.IsMigratingFromZooKeeper;
+                if (reader.IsMigratingFromZooKeeper)
+                    facts.IsMigratingFromZooKeeper = true;
                 return;
             }
             catch (IOException) when (attempt < MetadataAttempts)
@@ -113,6 +125,10 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
     {
         var disk = facts.Disk;
         disk.Features = image.Features.Finalized();
+        foreach (var broker in image.Cluster.Brokers.Values)
+            AddNewestMetadataVersion(broker.Id.Value, broker.Features);
+        foreach (var controller in image.Cluster.Controllers.Values)
+            AddNewestMetadataVersion(controller.Id.Value, controller.Features);
         disk.Topics = [.. image.Topics.ByName.Keys];
         disk.StoredConfigs = [];
         foreach (var (resource, configs) in image.Configs.ByResource)
@@ -124,6 +140,12 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
         var usage = new MetadataUsage(image);
         foreach (var kind in MetadataUsage.Kinds)
             disk.Usage[kind] = new StateUse(usage.BytesOf(kind) / kind.TypicalItemBytes);
+    }
+
+    private void AddNewestMetadataVersion(int node, IEnumerable<NodeFeature> supported)
+    {
+        foreach (var feature in supported.Where(feature => feature.Name == FeatureCatalog.MetadataVersionName))
+            facts.Disk.NewestMetadataVersions[node] = feature.Max;
     }
 
     private void ReadPartitions(BrokerSettings settings, bool countsProducers, CancellationToken deadline)

@@ -19,6 +19,9 @@ internal sealed class BlockerRules(MigrationFacts facts, MigrationReport report)
         foreach (var error in facts.Node?.AllErrors ?? [])
             report.AddBlocker("start-refused", error);
 
+        if (facts.ZooKeeperDataError is { } zooKeeperError)
+            report.AddBlocker("start-refused", zooKeeperError);
+
         if (facts.MetadataError is { } metadataError)
             report.AddBlocker("metadata-unreadable", metadataError);
 

@@ -15,9 +15,6 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
 {
     private const int DetailLinesMax = 20;
 
-    /// <summary>The level of 4.0-IV0.</summary>
-    private const short FirstMetadataVersionOfKafka4 = 22;
-
     public void Apply()
     {
         if (facts.Node is { } node)
@@ -84,7 +81,7 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
         const string futureLimitName = "log.message.timestamp.after.max.ms";
         var features = facts.Disk.Features ?? facts.Cluster.Features ?? [];
         var feature = features.FirstOrDefault(feature => feature.Name == FeatureCatalog.MetadataVersionName);
-        if (feature is null || feature.Level >= FirstMetadataVersionOfKafka4)
+        if (feature is null || !new MetadataVersion(feature.Level).IsOfKafka3)
             return;
 
         var keepsTimestampLimit = facts.ValuesOf(futureLimitName).Any();

@@ -15,6 +15,7 @@ internal static class MigrationRules
         new MonitoringRules(facts, report).Apply();
         new ExtensionRules(facts, report).Apply();
         new ChangeRules(facts, report).Apply();
+        ReleaseRules.Apply(facts, report);
         new CapacityRules(facts, report).Apply();
         ReportOldData(facts, report);
         ReportSkippedChecks(facts, report);

@@ -1,18 +1,20 @@
 using Ottla.Log.Handles;
 using Ottla.Log.Segments;
 using Ottla.Metadata.Image;
-using Ottla.Metadata.Log;
 using Ottla.Metadata.Records;
 using Ottla.Metadata.Snapshots;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.MetadataRecords;
+using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Raft.Voters;
 using Ottla.Runtime.Files;
 
-namespace Ottla.Cli.Tools.Migration.Reading;
+namespace Ottla.Metadata.Log;
 
-/// <summary>Replays the metadata log of a node that may be running, with the decoder that a start uses.</summary>
+/// <summary>
+/// Replays the metadata log of a node that may be running, with the decoder that a start uses. It writes nothing.
+/// </summary>
 /// <remarks>The last batch may be incomplete, because the node is writing it. The replay ends before it.</remarks>
 internal sealed class MetadataLogReader(IFileSystem files, string metadataLogDir) : IRecordSink
 {
@@ -22,8 +24,15 @@ internal sealed class MetadataLogReader(IFileSystem files, string metadataLogDir
 
     private readonly string _directory = Path.Combine(metadataLogDir, MetadataLog.DirectoryName);
     private readonly MetadataReplay _replay = new(new SharedLists());
+    private readonly MentionedTopicCollector _topics = new();
 
     public bool IsMigratingFromZooKeeper { get; private set; }
+
+    /// <summary>The latest voters in the records that were read, or null if they name none.</summary>
+    public IReadOnlyList<Voter>? Voters => _replay.LastVoters;
+
+    /// <summary>Whether the records that were read create or delete the topic.</summary>
+    public bool Mentions(Uuid topicId) => _topics.Ids.Contains(topicId);
 
     /// <summary>Returns null if the node has no metadata log yet. Call it once.</summary>
     /// <exception cref="IOException">A file cannot be read, or the node has just deleted it.</exception>
@@ -43,7 +52,7 @@ internal sealed class MetadataLogReader(IFileSystem files, string metadataLogDir
             _replay.EndSnapshot();
         }
 
-        var baseOffsets = PartitionFiles.List(files, _directory).Segments.Select(file => file.Offset).ToList();
+        var baseOffsets = SegmentFiles.NonEmptyBaseOffsets(files, _directory);
         var snapshotEnd = _replay.End.EndOffset.Value;
         var firstNeeded = Math.Max(0, baseOffsets.FindLastIndex(offset => offset <= snapshotEnd));
         foreach (var baseOffset in baseOffsets.Skip(firstNeeded))
@@ -62,6 +71,7 @@ internal sealed class MetadataLogReader(IFileSystem files, string metadataLogDir
     {
         if (record is ZkMigrationStateRecord migration)
             IsMigratingFromZooKeeper = migration.ZkMigrationState is Migrating or AwaitingMigration;
+        _topics.OnRecord(record);
         _replay.OnRecord(record);
     }
 
