@@ -1,3 +1,5 @@
+using Ottla.Protocol.Batches;
+
 namespace Ottla.Log;
 
 /// <summary>
@@ -115,6 +117,13 @@ public sealed record LogSettings
     /// times the maximum message size, as for recompression.
     /// </summary>
     public int DecompressedBytesMax { get; init; } = 64 << 20;
+
+    /// <summary>
+    /// max.decompressed.message.bytes: a larger record in a compressed batch stops compaction and lookups by time.
+    /// </summary>
+    internal int RecordBytesMax { get; init; } = int.MaxValue;
+
+    internal DecompressionLimits DecompressionLimits => new(DecompressedBytesMax, RecordBytesMax);
 
     /// <summary>
     /// The effective maximum age of a segment. One that stayed active for longer than max.compaction.lag.ms could not

@@ -1,4 +1,5 @@
 using Ottla.Log;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Replication;
@@ -40,6 +41,10 @@ internal static class TimeLookups
         catch (CorruptBatchException)
         {
             return (log.Integrity.ReadError, null);
+        }
+        catch (RecordSizeException)
+        {
+            return (ErrorCode.InvalidRecord, null);
         }
     }
 }

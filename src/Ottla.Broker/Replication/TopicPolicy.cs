@@ -34,7 +34,7 @@ internal sealed class TopicPolicy
         Rules = new BatchRules
         {
             MessageBytesMax = settings.MaxMessageBytes,
-            DecompressedBytesMax = settings.MaxDecompressedMessageBytes,
+            RecordBytesMax = settings.MaxDecompressedMessageBytes,
             KeysRequired = settings.IsCompacted,
             TimestampType = settings.UsesLogAppendTime ? TimestampType.LogAppendTime : TimestampType.CreateTime,
             TimestampBeforeMaxMs = settings.TimestampBeforeMaxMs,
@@ -75,9 +75,8 @@ internal sealed class TopicPolicy
     )
     {
         var isImporting = settings.Import.IsImporting;
-        // The log decompresses a stored batch only up to the lower of two limits: the configured and available memory,
-        // and what the largest allowed batch can expand to.
-        var configuredBytesMax = Math.Min(settings.MaxDecompressedMessageBytes, decompressedBytesMax);
+        // The log decompresses a stored batch only up to the lower of two limits: the available memory, and what the
+        // largest allowed batch can expand to.
         var ratioBytesMax = Math.Max(
             BatchRecords.DecompressedBytesMaxDefault,
             (long)Recompressor.RatioMax * settings.MaxMessageBytes
@@ -114,7 +113,8 @@ internal sealed class TopicPolicy
             MinCleanableDirtyRatio = settings.MinCleanableDirtyRatio,
             MinCompactionLagMs = settings.MinCompactionLagMs,
             MaxCompactionLagMs = settings.MaxCompactionLagMs,
-            DecompressedBytesMax = (int)Math.Min(configuredBytesMax, ratioBytesMax),
+            DecompressedBytesMax = (int)Math.Min(decompressedBytesMax, ratioBytesMax),
+            RecordBytesMax = settings.MaxDecompressedMessageBytes,
             ProducerIdExpirationMs = producerIdExpirationMs,
             UsesReserve = usesReserve,
         };

@@ -2,6 +2,7 @@ using System.Text;
 using Ottla.Broker.Replication;
 using Ottla.Configuration.Settings;
 using Ottla.Protocol.Batches;
+using Ottla.Protocol.Wire;
 using Ottla.Registry;
 using Ottla.Schemas.Values;
 
@@ -51,7 +52,25 @@ internal static class SchemaValidation
         var valueValidator = policy.ValidatesValueSchemas
             ? new FieldValidator(topic.Name, "value", _valueHeader, policy.ValueSubjects, registry, mayParseSchemas)
             : null;
-        using var records = BatchRecords.Open(batch, policy.Rules.DecompressedBytesMax);
+        try
+        {
+            using var records = BatchRecords.Open(batch, policy.Log.DecompressedBytesMax);
+            return FirstViolation(records, keyValidator, valueValidator);
+        }
+        catch (MalformedMessageException tooLarge)
+        {
+            // The batch is valid, so it can only have exceeded the memory for one decompressed batch.
+            var message = $"The schema IDs cannot be validated. {tooLarge.Message} Send smaller batches.";
+            return new SchemaViolation(Index: 0, message, IsUnknownId: false);
+        }
+    }
+
+    private static SchemaViolation? FirstViolation(
+        in BatchRecords records,
+        FieldValidator? keyValidator,
+        FieldValidator? valueValidator
+    )
+    {
         var index = 0;
         foreach (var record in records)
         {

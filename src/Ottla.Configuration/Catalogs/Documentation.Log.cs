@@ -10,7 +10,7 @@ internal static partial class Documentation
         num.recovery.threads.per.data.dir Number of logs per directory that are loaded and recovered in parallel at startup.
         message.max.bytes,max.message.bytes Maximum size of a record batch, after compression.
         ottla.compressed.batch.validation Whether a produced batch is decompressed to validate its records (full), or only its checksum and header are checked (header).
-        max.decompressed.message.bytes Maximum decompressed size of a batch that the broker has to decompress.
+        max.decompressed.message.bytes Maximum size of one record in a compressed batch. A larger record is rejected; if it is already stored, it stops compaction and lookups by time.
         compression.type Compression codec for stored batches. The value producer keeps the producer's codec.
         compression.gzip.level Level used when the broker compresses with gzip: 1 is fastest, 9 is smallest, -1 is gzip's default.
         compression.lz4.level Level used when the broker compresses with lz4: 1 is fastest, 17 is smallest.

@@ -33,7 +33,7 @@ internal sealed class BatchFilter(
     CleanedTransactions transactions,
     LastRecords lastRecords,
     TombstoneRemovalRules removals,
-    int decompressedBytesMax
+    DecompressionLimits limits
 ) : IDisposable
 {
     /// <summary>A reused buffer for the retained records of the current batch.</summary>
@@ -54,7 +54,7 @@ internal sealed class BatchFilter(
         var isAborted = transactions.OnBatchRead(header);
         if (isAborted)
             return DropBatchOrKeepHeader(header, target);
-        using var records = BatchRecords.Open(batch, decompressedBytesMax);
+        using var records = BatchRecords.Open(batch, limits);
         // A message of magic 0 or 1 is rewritten with magic 2 if it changes, so this uses its converted header.
         return FilterRecords(records.Header, batch, records, target);
     }
@@ -77,7 +77,7 @@ internal sealed class BatchFilter(
         // The marker stays for now. The batch is rewritten only if it gets a new delete horizon.
         if (removals.RetainAndGetNewHorizon(header) is not { } newDeleteHorizon)
             return RetainUnchanged(header, batch, target);
-        using var records = BatchRecords.Open(batch, decompressedBytesMax);
+        using var records = BatchRecords.Open(batch, limits);
         return Rewrite(header, records.Encoded, header.RecordCount, header.MaxTimestamp, newDeleteHorizon, target);
     }
 

@@ -259,7 +259,7 @@ internal sealed class CompactionRun : IDisposable
             _transactions,
             _lastRecordsOfProducers,
             _tombstoneRules,
-            _log.Settings.DecompressedBytesMax
+            _log.Settings.DecompressionLimits
         );
     }
 

@@ -12,7 +12,7 @@ internal sealed class KeyScan(
     OffsetMap map,
     CleanedTransactions transactions,
     long firstDirty,
-    int decompressedBytesMax
+    DecompressionLimits limits
 )
 {
     /// <summary>The last offset that the map covers. Later records are not deduplicated.</summary>
@@ -52,7 +52,7 @@ internal sealed class KeyScan(
     {
         if (header.LastOffset.Value < firstDirty)
             return true;
-        using var records = BatchRecords.Open(batch, decompressedBytesMax);
+        using var records = BatchRecords.Open(batch, limits);
         foreach (var record in records)
         {
             if (!record.Key.IsNull && !TryAddKey(record.Key.Span, record.Offset.Value))

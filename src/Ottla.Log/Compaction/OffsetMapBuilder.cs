@@ -28,7 +28,7 @@ internal sealed class OffsetMapBuilder : IDisposable
     public OffsetMapBuilder(LogState log, Segment[] segments, in CleanableRange range, OffsetMap map, int bufferBytes)
     {
         (_log, _segments, _range, _bufferBytes) = (log, segments, range, bufferBytes);
-        _keyScan = new KeyScan(map, _transactions, range.FirstDirty, log.Settings.DecompressedBytesMax);
+        _keyScan = new KeyScan(map, _transactions, range.FirstDirty, log.Settings.DecompressionLimits);
         _segmentIndex = LogState.FloorSegmentIndex(segments, range.FirstDirty);
     }
 

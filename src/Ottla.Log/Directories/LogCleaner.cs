@@ -7,8 +7,8 @@ namespace Ottla.Log.Compaction;
 /// <remarks>
 /// Thread-safe: each cleaner thread gets a different log. A log that is moving to another directory is skipped until
 /// the move completes. A corrupt log is reported once and stays uncleanable until the next startup, because skipping
-/// the corrupt data could resurrect deleted keys. It is retried earlier only if it is repaired or its first segment is
-/// deleted.
+/// the corrupt data could resurrect deleted keys. It is retried earlier only if it is repaired, its first segment is
+/// deleted, or its limit for a record is raised.
 /// <para>
 /// A <see cref="HostedLog"/> is this node's entry for a partition: its current log and log directory (<c>Place</c>),
 /// its writer lock (<c>Writer</c>), and its future replica during a move.
@@ -298,11 +298,17 @@ public sealed class LogCleaner
     /// <summary>Why a log could not be compacted, and where its first segment began at that time.</summary>
     private sealed record CompactionFailure(PartitionLog Log, long FirstSegmentOffset, string Reason)
     {
+        private readonly int _recordBytesMax = Log.Settings.RecordBytesMax;
+
         /// <summary>
         /// Whether this failure still makes the partition's current log uncleanable. The cleaner tries again once the
-        /// first segment has been deleted, because that segment may have held the corrupt batch.
+        /// first segment has been deleted, because that segment may have held the corrupt batch. It also tries
+        /// again if max.decompressed.message.bytes has been raised.
         /// </summary>
         public bool StillAppliesTo(PartitionLog? current) =>
-            current == Log && Log.Settings.Compact && Log.State.Segments[0].BaseOffset == FirstSegmentOffset;
+            current == Log
+            && Log.Settings.Compact
+            && Log.State.Segments[0].BaseOffset == FirstSegmentOffset
+            && Log.Settings.RecordBytesMax <= _recordBytesMax;
     }
 }

@@ -1,4 +1,5 @@
 using Ottla.Log.Directories;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 
@@ -72,11 +73,12 @@ public sealed class LogCleaning : IDisposable
                 _directory.Report(fault, $"compacting {_log.Partition}", _log);
             return 0;
         }
-        catch (Exception corruption) when (corruption is CorruptBatchException or MalformedMessageException)
+        catch (Exception unreadable)
+            when (unreadable is CorruptBatchException or MalformedMessageException or RecordSizeException)
         {
             IsDone = true;
             if (!HasLogChangedConcurrently())
-                _cleaner.MarkUncleanable(_log, corruption.Message);
+                _cleaner.MarkUncleanable(_log, unreadable.Message);
             return 0;
         }
     }

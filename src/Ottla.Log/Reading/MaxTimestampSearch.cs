@@ -10,8 +10,8 @@ namespace Ottla.Log.Reading;
 /// decoded. For the others, the header is enough.
 /// </remarks>
 /// <param name="minOffset">The first offset that is not deleted.</param>
-/// <param name="decompressedBytesMax">The limit for a decoded batch.</param>
-internal sealed class MaxTimestampSearch(long minOffset, int decompressedBytesMax)
+/// <param name="limits">The limits for a decoded batch.</param>
+internal sealed class MaxTimestampSearch(long minOffset, DecompressionLimits limits)
 {
     /// <summary>The largest timestamp so far, and the last offset of the first batch that has it.</summary>
     public MaxTimestampAndOffset? Result { get; private set; }
@@ -34,7 +34,7 @@ internal sealed class MaxTimestampSearch(long minOffset, int decompressedBytesMa
         long? maxMs = null;
         try
         {
-            using var records = BatchRecords.Open(batch, decompressedBytesMax);
+            using var records = BatchRecords.Open(batch, limits);
             foreach (var record in records)
             {
                 if (record.Offset.Value >= minOffset)

@@ -33,7 +33,7 @@ internal static class TimeLookup
         {
             ThrowIfDamaged(log, segment, timestampMs);
             var found = SearchUnlessDeleted(segment, current =>
-                FindInSegment(current, timestampMs, log.LocalLogStartOffset, log.Settings.DecompressedBytesMax)
+                FindInSegment(current, timestampMs, log.LocalLogStartOffset, log.Settings.DecompressionLimits)
             );
             if (found is not null)
                 return found;
@@ -60,7 +60,7 @@ internal static class TimeLookup
             }
 
             var found = SearchUnlessDeleted(segmentWithMax, current =>
-                FindMaxTimestampRecord(current, maxTimestamp, minOffset, log.Settings.DecompressedBytesMax)
+                FindMaxTimestampRecord(current, maxTimestamp, minOffset, log.Settings.DecompressionLimits)
             );
             if (found is not null)
                 return found;
@@ -89,7 +89,7 @@ internal static class TimeLookup
 
             // This is null if the segment was deleted meanwhile, or has only deleted records.
             var segmentMax = SearchUnlessDeleted(segment, current =>
-                MaxTimestampFrom(current, minOffset, log.Settings.DecompressedBytesMax)
+                MaxTimestampFrom(current, minOffset, log.Settings.DecompressionLimits)
             );
             if (segmentMax is null)
                 continue;
@@ -109,12 +109,12 @@ internal static class TimeLookup
     /// Returns the segment's largest timestamp at or after <paramref name="minOffset"/>. The segment is scanned only if
     /// the record with its own largest timestamp is below that offset.
     /// </summary>
-    private static MaxTimestampAndOffset? MaxTimestampFrom(Segment segment, long minOffset, int decompressedBytesMax)
+    private static MaxTimestampAndOffset? MaxTimestampFrom(Segment segment, long minOffset, DecompressionLimits limits)
     {
         var ofWholeSegment = segment.MaxTimestamp;
         var isRetained =
             segment.BaseOffset >= minOffset
-            || FindMaxTimestampRecord(segment, ofWholeSegment, minOffset, decompressedBytesMax) is not null;
+            || FindMaxTimestampRecord(segment, ofWholeSegment, minOffset, limits) is not null;
         if (isRetained)
             return ofWholeSegment;
 
@@ -122,7 +122,7 @@ internal static class TimeLookup
         using var lease = segment.LeaseLogFile();
         if (!segment.TryLocate(lease.File, minOffset, end, out var position, out _))
             return null;
-        var search = new MaxTimestampSearch(minOffset, decompressedBytesMax);
+        var search = new MaxTimestampSearch(minOffset, limits);
         using var scanner = new BatchScanner(lease.File, position, end.Bytes);
         while (scanner.Next())
             search.Add(scanner.Header, scanner.Bytes);
@@ -188,7 +188,7 @@ internal static class TimeLookup
         Segment segment,
         MaxTimestampAndOffset max,
         long minOffset,
-        int decompressedBytesMax
+        DecompressionLimits limits
     )
     {
         // If no record has a timestamp, there is no such batch, and the first one is read.
@@ -204,7 +204,7 @@ internal static class TimeLookup
         if (!scanner.Next())
             throw new CorruptBatchException(segment.Path, position, scanner.StopReason);
         var header = scanner.Header;
-        var found = FirstRecord(header, scanner.Bytes, max.Timestamp, minOffset, decompressedBytesMax);
+        var found = FirstRecord(header, scanner.Bytes, max.Timestamp, minOffset, limits);
         // The broker may have stored a compressed batch without decompressing it. Its header can then claim a maximum
         // timestamp that none of its records has.
         if (found is null && header is { IsCompressed: true, RecordCount: > 0 } && header.BaseOffset.Value >= minOffset)
@@ -216,7 +216,7 @@ internal static class TimeLookup
         Segment segment,
         long timestampMs,
         long minOffset,
-        int decompressedBytesMax
+        DecompressionLimits limits
     )
     {
         var end = segment.End;
@@ -232,7 +232,7 @@ internal static class TimeLookup
         {
             if (scanner.Header.MaxTimestamp < timestampMs || scanner.Header.LastOffset.Value < minOffset)
                 continue;
-            if (FirstRecord(scanner.Header, scanner.Bytes, timestampMs, minOffset, decompressedBytesMax) is { } found)
+            if (FirstRecord(scanner.Header, scanner.Bytes, timestampMs, minOffset, limits) is { } found)
                 return found;
         }
 
@@ -250,12 +250,12 @@ internal static class TimeLookup
         ReadOnlySpan<byte> batch,
         long timestampMs,
         long minOffset,
-        int decompressedBytesMax
+        DecompressionLimits limits
     )
     {
         try
         {
-            return FindInBatch(batch, timestampMs, minOffset, decompressedBytesMax);
+            return FindInBatch(batch, timestampMs, minOffset, limits);
         }
         catch (MalformedMessageException)
         {
@@ -271,10 +271,10 @@ internal static class TimeLookup
         ReadOnlySpan<byte> batch,
         long timestampMs,
         long minOffset,
-        int decompressedBytesMax
+        DecompressionLimits limits
     )
     {
-        using var records = BatchRecords.Open(batch, decompressedBytesMax);
+        using var records = BatchRecords.Open(batch, limits);
         foreach (var record in records)
         {
             if (record.Timestamp >= timestampMs && record.Offset.Value >= minOffset)

@@ -19,6 +19,7 @@ public ref struct BatchRecords
     public const int DecompressedBytesMaxDefault = 64 << 20;
 
     private IDisposable? _buffer;
+    private int _recordBytesMax = int.MaxValue;
 
     private BatchRecords(scoped in BatchHeader header, ReadOnlySpan<byte> encoded, IDisposable? buffer)
     {
@@ -32,7 +33,7 @@ public ref struct BatchRecords
     /// <summary>The records as they are encoded, decompressed.</summary>
     public ReadOnlySpan<byte> Encoded { get; }
 
-    public readonly RecordReader GetEnumerator() => new(Header, Encoded);
+    public readonly RecordReader GetEnumerator() => new(Header, Encoded) { RecordBytesMax = _recordBytesMax };
 
     /// <summary>Opens a complete batch.</summary>
     /// <exception cref="MalformedMessageException">
@@ -58,6 +59,18 @@ public ref struct BatchRecords
         throw new MalformedMessageException(
             $"The batch at offset {header.BaseOffset} cannot be decompressed: {reason}"
         );
+    }
+
+    /// <summary>
+    /// Opens a complete batch. Enumerating it throws <see cref="RecordSizeException"/> at a record above the limit.
+    /// </summary>
+    /// <exception cref="MalformedMessageException">The batch is invalid, or exceeds the limit for a batch.</exception>
+    internal static BatchRecords Open(ReadOnlySpan<byte> batch, DecompressionLimits limits)
+    {
+        var records = Open(batch, limits.BatchBytesMax);
+        if (records.Header.IsCompressed)
+            records._recordBytesMax = limits.RecordBytesMax;
+        return records;
     }
 
     public void Dispose()

@@ -10,8 +10,11 @@ public readonly record struct BatchRules()
     /// <summary>`max.message.bytes`, which limits the size of the whole batch after compression.</summary>
     public int MessageBytesMax { get; init; } = 1_048_588;
 
-    /// <summary>`max.decompressed.message.bytes`.</summary>
+    /// <summary>The decompressed size of the whole batch, which bounds the work of validating it.</summary>
     public int DecompressedBytesMax { get; init; } = 2_147_483_639;
+
+    /// <summary>`max.decompressed.message.bytes`, which limits each record of a compressed batch.</summary>
+    internal int RecordBytesMax { get; init; } = 2_147_483_639;
 
     /// <summary>Whether every record needs a key, as it does if `cleanup.policy` contains `compact`.</summary>
     public bool KeysRequired { get; init; }

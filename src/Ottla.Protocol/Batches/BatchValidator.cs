@@ -126,7 +126,7 @@ public static class BatchValidator
             CodecOutcome.Done => BuildResult(header, rules, nowMs, scanner),
             CodecOutcome.TooLarge => BatchVerdict.Reject(
                 ErrorCode.MessageTooLarge,
-                $"The record batch decompresses to more than {rules.DecompressedBytesMax} bytes (max.decompressed.message.bytes)."
+                $"The record batch decompresses to more than {rules.DecompressedBytesMax} bytes."
             ),
             _ => Invalid($"The records are not valid {header.Compression.ToString().ToLowerInvariant()}."),
         };

@@ -18,7 +18,9 @@ internal static class HeaderOnlyValidation
             return false;
 
         // The header says nothing about the keys or the decompressed size.
-        var limitsDecompressedSize = rules.DecompressedBytesMax < _defaults.DecompressedBytesMax;
+        var limitsDecompressedSize =
+            rules.DecompressedBytesMax < _defaults.DecompressedBytesMax
+            || rules.RecordBytesMax < _defaults.RecordBytesMax;
         if (rules.KeysRequired || limitsDecompressedSize)
             return false;
 

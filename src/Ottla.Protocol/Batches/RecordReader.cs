@@ -37,6 +37,9 @@ public ref struct RecordReader
         _usesLogAppendTime = header.TimestampType == TimestampType.LogAppendTime;
     }
 
+    /// <summary>A larger record throws <see cref="RecordSizeException"/> when it is reached.</summary>
+    internal int RecordBytesMax { get; init; } = int.MaxValue;
+
     public Record Current { get; private set; }
 
     public readonly RecordReader GetEnumerator() => this;
@@ -64,6 +67,8 @@ public ref struct RecordReader
             || length > _records.Length - _position
         )
             throw Malformed("has a record that does not fit");
+        if (length > RecordBytesMax)
+            throw TooLarge(length);
         var body = _records.Slice(_position, length);
         _position += length;
 
@@ -125,6 +130,11 @@ public ref struct RecordReader
         bodyPosition += field.Length;
         return field;
     }
+
+    private readonly RecordSizeException TooLarge(int length) =>
+        new(
+            $"Cannot read the batch at offset {_header.BaseOffset}. {RecordSizeException.Describe(length, RecordBytesMax)}"
+        );
 
     private readonly MalformedMessageException Malformed(string problem) =>
         new($"The batch at offset {_header.BaseOffset} {problem} (after {_recordsRead} of {_count} records).");

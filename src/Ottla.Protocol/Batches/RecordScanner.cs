@@ -10,12 +10,14 @@ internal struct RecordScanner
     private readonly long _minAllowedTimestamp;
     private readonly long _maxAllowedTimestamp;
     private readonly bool _keysRequired;
+    private readonly int _recordBytesMax;
 
     public RecordScanner(in BatchHeader header, in BatchRules rules, long nowMs)
     {
         _recordCount = header.RecordCount;
         _baseTimestamp = header.BaseTimestamp;
         _keysRequired = rules.KeysRequired;
+        _recordBytesMax = header.IsCompressed ? rules.RecordBytesMax : int.MaxValue;
         // The timestamp limits apply only with CreateTime.
         var isCreateTime = rules.TimestampType == TimestampType.CreateTime;
         _minAllowedTimestamp = isCreateTime ? nowMs - rules.TimestampBeforeMaxMs : long.MinValue;
@@ -25,7 +27,7 @@ internal struct RecordScanner
     }
 
     /// <summary>
-    /// Why the records are malformed or do not match the batch header, or null if they are well-formed.
+    /// Why the records are malformed, too large or do not match the batch header, or null if they are well-formed.
     /// </summary>
     public string? FormatError { get; private set; }
 
@@ -52,7 +54,17 @@ internal struct RecordScanner
     {
         for (var index = 0; index < _recordCount; index++)
         {
-            if (!TryScanRecord(ref cursor, out var timestampDelta, out var offsetDelta, out var hasKey))
+            var hasLength = cursor.TryRead(out int length) && length >= 0;
+            if (hasLength && length > _recordBytesMax)
+            {
+                FormatError = RecordSizeException.Describe(length, _recordBytesMax);
+                return;
+            }
+
+            if (
+                !hasLength
+                || !TryScanRecord(ref cursor, length, out var timestampDelta, out var offsetDelta, out var hasKey)
+            )
             {
                 FormatError = $"Record {index} of {_recordCount} exceeds the batch, or its fields exceed the record.";
                 return;
@@ -77,6 +89,7 @@ internal struct RecordScanner
     /// </summary>
     private static bool TryScanRecord<TCursor>(
         ref TCursor cursor,
+        int length,
         out long timestampDelta,
         out int offsetDelta,
         out bool hasKey
@@ -86,8 +99,6 @@ internal struct RecordScanner
         offsetDelta = 0;
         timestampDelta = 0;
         hasKey = false;
-        if (!cursor.TryRead(out int length) || length < 0)
-            return false;
         var end = cursor.Position + length;
         // The record's attributes byte is unused.
         if (!cursor.TrySkip(1))

@@ -85,7 +85,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
         if (found is not null || part.From <= part.Segment.BaseOffset)
             return found;
 
-        var search = new MaxTimestampSearch(part.From, log.Settings.DecompressedBytesMax);
+        var search = new MaxTimestampSearch(part.From, log.Settings.DecompressionLimits);
         await SearchPart(log, part, part.From, AddToSearch, cancellation).ConfigureAwait(false);
         return search.Result is { } max
             ? await FindInPart(log, part, max.Timestamp, cancellation).ConfigureAwait(false)
@@ -121,7 +121,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
         ReadOnlySpan<byte> batches,
         long timestampMs,
         long from,
-        int decompressedBytesMax
+        DecompressionLimits limits
     )
     {
         var batch = new BatchReader(batches);
@@ -130,7 +130,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
             if (batch.Header.MaxTimestamp < timestampMs)
                 continue;
 
-            var found = TimeLookup.FirstRecord(batch.Header, batch.Current, timestampMs, from, decompressedBytesMax);
+            var found = TimeLookup.FirstRecord(batch.Header, batch.Current, timestampMs, from, limits);
             if (found is not null)
                 return found;
         }
@@ -195,7 +195,7 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
         TimestampedOffset? FindRetained(ReadOnlySpan<byte> batches)
         {
             var firstRetainedOffset = Math.Max(part.From, log.LogStartOffset.Value);
-            return FindInBatches(batches, timestampMs, firstRetainedOffset, log.Settings.DecompressedBytesMax);
+            return FindInBatches(batches, timestampMs, firstRetainedOffset, log.Settings.DecompressionLimits);
         }
     }
 
