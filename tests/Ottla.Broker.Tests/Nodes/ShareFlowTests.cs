@@ -232,6 +232,68 @@ public sealed class ShareFlowTests
         Assert.Equal(["v0", ""], await client.Values(letters));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Dead_letters_have_the_contents_of_records_in_both_tiers(bool reachesDeliveryLimit)
+    {
+        var (type, deliveries) = reachesDeliveryLimit ? (AcknowledgeType.Release, 2) : (AcknowledgeType.Reject, 1);
+        var files = new MemoryFileSystem();
+        files.CreateDirectory("/remote");
+        await using var node = await TestNode.Start(
+            files,
+            ("remote.log.storage.system.enable", "true"),
+            ("rsm.config.storage.root", "/remote"),
+            ("rlmm.config.remote.log.metadata.topic.num.partitions", "1"),
+            ("remote.log.manager.task.interval.ms", "50"),
+            ("log.retention.check.interval.ms", "50"),
+            ("log.initial.task.delay.ms", "0"),
+            ("group.share.delivery.count.limit", "2"),
+            ("group.share.max.record.lock.duration.ms", "600000"),
+            ("group.share.record.lock.duration.ms", "600000")
+        );
+        using var client = await node.Connect();
+        var letters = await client.CreateTopic("dlq.jobs", 1, (DeadLetters.EnableConfig, "true"));
+        var topic = await client.CreateTopic(
+            "jobs",
+            1,
+            ("remote.storage.enable", "true"),
+            ("internal.segment.bytes", "1024")
+        );
+        // Each record fills a segment.
+        string[] values = [.. "abc".Select(letter => new string(letter, 700))];
+        foreach (var value in values)
+            await client.Produce(topic, Batch.Of(value));
+        await ShareClient.CreateGroup(
+            client,
+            "g",
+            topic,
+            Earliest,
+            (DeadLetters.TopicConfig, letters.Name),
+            ("errors.deadletterqueue.copy.record.enable", "true")
+        );
+        using var worker = await ShareClient.Connect(node, "g", "a", topic);
+
+        for (var delivery = 1; delivery <= deliveries; delivery++)
+        {
+            await TestWait.Until(
+                () => worker.Fetch(),
+                ranges => ranges.EndsWith($"2x{delivery}", StringComparison.Ordinal)
+            );
+            // The records leave the local log after their last delivery, so no remote block is cached.
+            if (delivery == deliveries)
+            {
+                await client.SetConfig(2, "jobs", "local.retention.bytes", "1");
+                await TestWait.Until(() => !files.FileExists("/data/jobs-0/00000000000000000001.log"));
+            }
+
+            Assert.Equal(ErrorCode.None, await worker.Acknowledge(0, 2, type));
+        }
+
+        await TestWait.Until(() => ShareClient.Offsets(client, "g"), offsets => offsets is [(3, 0)]);
+        Assert.Equal(values, await client.Values(letters));
+    }
+
     [Fact]
     public async Task The_state_topic_is_pruned_and_the_state_survives_a_restart()
     {

@@ -3,7 +3,6 @@ using System.Text;
 using Ottla.Broker.Coordination.ShareState;
 using Ottla.Broker.Shares.InFlight;
 using Ottla.Configuration.Settings;
-using Ottla.Log;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -20,13 +19,13 @@ namespace Ottla.Broker.Shares.DeadLettering;
 /// contents.
 /// </remarks>
 /// <param name="key">The share partition.</param>
-/// <param name="source">Its log.</param>
+/// <param name="source">Reads its log.</param>
 /// <param name="settings">Determines which parts of a record are copied.</param>
 /// <param name="bytesMax">The size limit of the batch.</param>
 /// <param name="nowMs">The timestamp of the letters.</param>
 internal sealed class DeadLetterBatch(
     SharePartitionKey key,
-    PartitionLog source,
+    SourceBatchReader source,
     ShareGroupSettings settings,
     int bytesMax,
     long nowMs
@@ -45,16 +44,13 @@ internal sealed class DeadLetterBatch(
 
     public int Count => _builder.RecordCount;
 
-    /// <summary>The last source offset that this batch covers, or -1 before the first range is added.</summary>
+    /// <summary>This batch covers the ranges up to this source offset. It is -1 before the first range.</summary>
     public long LastProcessedOffset { get; private set; } = -1;
 
     /// <summary>
-    /// Whether a source record is damaged on disk. Its letter must then wait until the broker has repaired the log from
-    /// another replica.
+    /// Adds letters until the batch is full, or until a source batch is unavailable. Only in that case may it process
+    /// no offset at all.
     /// </summary>
-    public bool AwaitsRepair { get; private set; }
-
-    /// <summary>Adds letters until the batch is full. It always processes at least one offset.</summary>
     /// <exception cref="IOException">The source cannot be read.</exception>
     public void Add(IEnumerable<InFlightRange> ranges)
     {
@@ -74,30 +70,21 @@ internal sealed class DeadLetterBatch(
     public void Dispose() => _builder.Dispose();
 
     /// <summary>Adds the letters for the next batch of the source log.</summary>
-    /// <returns>False if the batch of letters is full, or the source awaits a repair.</returns>
+    /// <returns>False if the batch of letters is full, or the source batch is unavailable.</returns>
     private bool AddLettersForNextSourceBatch(in InFlightRange range)
     {
-        // A limit of one byte reads exactly one batch.
-        var slice = source.ReadToEnd(new Offset(LastProcessedOffset + 1), 1, atLeastOneBatch: true);
-        AwaitsRepair = slice.Error == ErrorCode.KafkaStorageError;
-        if (AwaitsRepair)
-            return false;
-        // The offset is no longer in the log, for example because retention has deleted it.
-        if (slice.Error != ErrorCode.None)
+        var (outcome, batch, nextOffset) = source.Read(new Offset(LastProcessedOffset + 1));
+        if (outcome == SourceReadOutcome.Deleted)
             return TryAddWithoutContents(range, LastProcessedOffset + 1);
-        if (slice.Records is { } file)
-        {
-            var bytes = new byte[file.Length];
-            using (file)
-                file.ReadInto(bytes);
-            if (!TryAddLettersForSourceBatch(range, bytes, lastBatchOffset: slice.NextOffset.Value - 1))
-                return false;
-        }
+        if (outcome == SourceReadOutcome.Unavailable)
+            return false;
+        if (batch is not null && !TryAddLettersForSourceBatch(range, batch, lastBatchOffset: nextOffset - 1))
+            return false;
 
         // Skip the offsets of this source batch that got no letter. If the read found nothing more, the rest of the
         // range has no records, so skip all of it.
-        var readHasAdvanced = slice.NextOffset.Value > LastProcessedOffset + 1 || slice.Records is not null;
-        LastProcessedOffset = readHasAdvanced ? Math.Min(range.Last, slice.NextOffset.Value - 1) : range.Last;
+        var readHasAdvanced = nextOffset > LastProcessedOffset + 1 || batch is not null;
+        LastProcessedOffset = readHasAdvanced ? Math.Min(range.Last, nextOffset - 1) : range.Last;
         return true;
     }
 
@@ -161,7 +148,7 @@ internal sealed class DeadLetterBatch(
         RecordHeader[] headers =
         [
             .. originalHeaders,
-            Header(DeadLetters.TopicHeader, source.Partition.Topic),
+            Header(DeadLetters.TopicHeader, source.Topic),
             Header(DeadLetters.PartitionHeader, key.Partition.ToString(CultureInfo.InvariantCulture)),
             Header(DeadLetters.OffsetHeader, offset.ToString(CultureInfo.InvariantCulture)),
             Header(DeadLetters.GroupHeader, key.Group),

@@ -134,7 +134,7 @@ internal sealed partial class DeadLetterWriter(
             return null;
         using var letters = new DeadLetterBatch(
             key,
-            sourceLog,
+            new SourceBatchReader(source, sourceLog),
             groupSettings,
             bytesMax,
             time.GetUtcNow().ToUnixTimeMilliseconds()
@@ -142,7 +142,7 @@ internal sealed partial class DeadLetterWriter(
         try
         {
             letters.Add(ranges);
-            if (letters.AwaitsRepair)
+            if (letters.LastProcessedOffset < ranges[0].First)
                 return null;
             return (letters.Count == 0 ? [] : letters.Build(), letters.Count, letters.LastProcessedOffset);
         }
@@ -169,7 +169,7 @@ internal sealed partial class DeadLetterWriter(
                 new()
                 {
                     Name = name,
-                    NumPartitions = settings.Current.Topics.NumPartitions,
+                    NumPartitions = -1,
                     ReplicationFactor = -1,
                     Configs = [new() { Name = DeadLetters.EnableConfig, Value = "true" }],
                 }
