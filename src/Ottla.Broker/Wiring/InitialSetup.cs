@@ -122,7 +122,7 @@ internal sealed partial class InitialSetup(
         var request = new CreateTopicsRequest.CreatableTopic
         {
             Name = topic.Name,
-            NumPartitions = topic.Partitions > 0 ? topic.Partitions : node.DynamicSettings.Current.Topics.NumPartitions,
+            NumPartitions = topic.Partitions > 0 ? topic.Partitions : -1,
             ReplicationFactor = topic.Replicas,
             Configs = topic.CleanupPolicy is { } policy ? [new() { Name = "cleanup.policy", Value = policy }] : [],
         };

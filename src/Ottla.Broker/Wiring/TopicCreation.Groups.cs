@@ -14,7 +14,9 @@ internal sealed partial class TopicCreation
 {
     private const string ShareStateFactorConfig = "share.coordinator.state.topic.replication.factor";
 
-    /// <summary>Creates a topic that a group needs. A replication factor of -1 means this broker's default.</summary>
+    /// <summary>
+    /// Creates a topic that a group needs. A partition count or replication factor of -1 means that of automatic topics.
+    /// </summary>
     /// <param name="requested">The topic. It is not modified.</param>
     /// <param name="client">
     /// The client that needs the topic; null for the broker itself. It is read only before the first await, because its
@@ -40,7 +42,9 @@ internal sealed partial class TopicCreation
         }
 
         var topic = DefaultTopicSpec(requested.Name);
-        (topic.NumPartitions, topic.Configs) = (requested.NumPartitions, requested.Configs);
+        topic.Configs = requested.Configs;
+        if (requested.NumPartitions != -1)
+            topic.NumPartitions = requested.NumPartitions;
         if (requested.ReplicationFactor != -1)
             topic.ReplicationFactor = requested.ReplicationFactor;
         var requester = client is null

@@ -35,6 +35,7 @@ internal sealed partial class TopicCreation(
     ControllerLink controller,
     DynamicSettings settings,
     PublishedMetadata cluster,
+    Func<bool> isOnlyController,
     TimeProvider time,
     ILogger log,
     Action<Exception> fault
@@ -45,6 +46,11 @@ internal sealed partial class TopicCreation(
     /// </summary>
     private const int InProgressMax = 1_000;
 
+    /// <summary>The partition count or replication factor with which CreateTopics requests the default.</summary>
+    private const int ControllerDefault = -1;
+
+    private const string PartitionsConfig = "num.partitions";
+    private const string FactorConfig = "default.replication.factor";
     private const string OffsetsFactorConfig = "offsets.topic.replication.factor";
     private const string TransactionsFactorConfig = "transaction.state.log.replication.factor";
 
@@ -279,13 +285,12 @@ internal sealed partial class TopicCreation(
         if (rules is null)
             return true;
         // An automatic topic has no configs of its own, so the policy is checked against the broker's defaults.
-        // WithNameAndSize only enables the check of the name, which is passed to ViolationMessage.
-        var policyInput = TopicPolicyInput
-            .OfConfigs(config, EffectiveConfig.None)
-            .WithNameAndSize(
-                config.ValueOf("num.partitions").AsInt(),
-                config.ValueOf("default.replication.factor").AsInt()
-            );
+        var policyInput = TopicPolicyInput.OfConfigs(config, EffectiveConfig.None) with
+        {
+            ChecksName = true,
+            Partitions = KnownDefault(PartitionsConfig),
+            ReplicationFactor = KnownDefault(FactorConfig),
+        };
         if (rules.ViolationMessage(topic, policyInput) is not { } violation)
             return true;
         LogIfRejected(
@@ -337,7 +342,7 @@ internal sealed partial class TopicCreation(
         var property = violatesTopicPolicy ? null : FindConfigToChange(result.ErrorCode, spec.Name);
         var advice = property is null
             ? "Create it manually."
-            : $"Change {property} (now {settings.Current.Config.ValueOf(property).ToText()}), or create it manually.";
+            : $"Change {DescribeConfig(property)}, or create it manually.";
         LogRefused(
             log,
             spec.Name,
@@ -347,6 +352,11 @@ internal sealed partial class TopicCreation(
             suppressed
         );
     }
+
+    private string DescribeConfig(string name) =>
+        name is PartitionsConfig or FactorConfig && KnownDefault(name) is null
+            ? $"{name} on the controllers"
+            : $"{name} (now {settings.Current.Config.ValueOf(name).ToText()})";
 
     /// <summary>
     /// Returns the broker config that has caused the controller to reject a topic, or null if the error points to none.
@@ -360,7 +370,7 @@ internal sealed partial class TopicCreation(
                 TopicNames.ConsumerOffsets => OffsetsFactorConfig,
                 TopicNames.TransactionState => TransactionsFactorConfig,
                 TopicNames.ShareGroupState => ShareStateFactorConfig,
-                _ => "default.replication.factor",
+                _ => FactorConfig,
             };
         }
 
@@ -371,7 +381,7 @@ internal sealed partial class TopicCreation(
                 TopicNames.ConsumerOffsets => "offsets.topic.num.partitions",
                 TopicNames.TransactionState => "transaction.state.log.num.partitions",
                 TopicNames.ShareGroupState => "share.coordinator.state.topic.num.partitions",
-                _ => "num.partitions",
+                _ => PartitionsConfig,
             };
         }
 
@@ -407,16 +417,27 @@ internal sealed partial class TopicCreation(
     );
 
     /// <summary>
-    /// Describes an automatic topic with this broker's defaults, as Apache Kafka does. A separate controller may have
-    /// different defaults, or none.
+    /// Describes an automatic topic. As in Apache Kafka, a default that this broker's config does not set is left to
+    /// the controller.
     /// </summary>
     private CreateTopicsRequest.CreatableTopic DefaultTopicSpec(string topic) =>
         new()
         {
             Name = topic,
-            NumPartitions = settings.Current.Topics.NumPartitions,
-            ReplicationFactor = (short)settings.Current.Topics.DefaultReplicationFactor,
+            NumPartitions = OwnDefault(PartitionsConfig) ?? ControllerDefault,
+            ReplicationFactor = (short)(OwnDefault(FactorConfig) ?? ControllerDefault),
         };
+
+    /// <summary>The value of a default for new topics, or null if this node's config does not set it.</summary>
+    private int? OwnDefault(string name)
+    {
+        var config = settings.Current.Config;
+        return config.Static[name] is null ? null : config.ValueOf(name).AsInt();
+    }
+
+    /// <summary>The value that an automatic topic gets, or null if that depends on another node's config.</summary>
+    private int? KnownDefault(string name) =>
+        OwnDefault(name) ?? (isOnlyController() ? settings.Current.Config.ValueOf(name).AsInt() : null);
 
     /// <summary>
     /// Returns an internal topic's replication factor. An explicit setting is used as is. A node that is the only voter

@@ -14,6 +14,7 @@ internal sealed class TopicFeature(NodeParts node, ControllerLink link) : Broker
             link,
             node.DynamicSettings,
             node.PublishedMetadata,
+            () => node.Controller.IsSoleVoter,
             node.Host.Time,
             node.Logger(nameof(TopicCreation)),
             node.Host.Fault
