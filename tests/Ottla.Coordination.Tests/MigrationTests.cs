@@ -52,6 +52,39 @@ public sealed class MigrationTests
     }
 
     [Fact]
+    public void A_classic_member_rejoins_only_once_there_is_a_new_assignment()
+    {
+        var b = _machine.JoinConsumer("b", group: G);
+        var (a, joined) = _machine.JoinTwice();
+        var generation = joined.Result.GenerationId;
+        Assert.Equal(ErrorCode.None, _machine.Sync(a, generation).Result.ErrorCode);
+        Assert.Equal(ErrorCode.None, _machine.Heartbeat(a, generation));
+        _machine.Advance(1_000);
+        Assert.Equal(ErrorCode.None, _machine.Heartbeat(a, generation));
+
+        _machine.ConsumerHeartbeat("b", b.MemberEpoch, group: G);
+
+        Assert.Equal(ErrorCode.RebalanceInProgress, _machine.Heartbeat(a, generation));
+    }
+
+    [Fact]
+    public void A_classic_member_rejoins_for_a_due_assignment_if_no_other_member_would_compute_it()
+    {
+        var machine = CreateDriver(MigrationPolicy.Upgrade);
+        machine.JoinConsumer("b", group: G);
+        var (a, joined) = machine.JoinTwice();
+        var generation = joined.Result.GenerationId;
+        machine.Sync(a, generation);
+        machine.ConsumerHeartbeat("b", -1, group: G);
+        Assert.Equal(ErrorCode.None, machine.Heartbeat(a, generation));
+
+        machine.Advance(1_000);
+
+        Assert.Equal(ErrorCode.RebalanceInProgress, machine.Heartbeat(a, generation));
+        Assert.True(machine.Join(a).Result.GenerationId > generation);
+    }
+
+    [Fact]
     public void A_classic_member_gives_up_and_takes_partitions_by_joining_again()
     {
         var a = CreateClassicGroup(_machine);

@@ -144,12 +144,15 @@ internal sealed class AssignmentUpdater(GroupTable table)
         if (group.ImageVersionAtLastHashCheck != table.Topics.Version)
             return false;
 
-        var isAssignmentDue = group.AssignmentEpoch < group.GroupEpoch && !IsTooEarlyToAssign(group, nowMs);
-        if (isAssignmentDue)
+        if (IsAssignmentDue(group, nowMs))
             return false;
 
         return group.ResolvedRegexes.Count == 0 || !_regexResolver.IsAnyRegexDue(group, nowMs);
     }
+
+    /// <summary>Whether the target assignment is outdated, and the assignment interval allows a new one.</summary>
+    public bool IsAssignmentDue(ConsumerGroup group, long nowMs) =>
+        group.AssignmentEpoch < group.GroupEpoch && !IsTooEarlyToAssign(group, nowMs);
 
     /// <summary>
     /// Examines all members, and bumps the group epoch and computes a new target assignment if necessary.

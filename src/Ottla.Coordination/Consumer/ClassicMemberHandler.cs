@@ -131,8 +131,8 @@ internal sealed class ClassicMemberHandler(
     }
 
     /// <summary>
-    /// Returns REBALANCE_IN_PROGRESS when the member must rejoin: for a new epoch, to revoke partitions, or to take
-    /// partitions that others have released.
+    /// Returns REBALANCE_IN_PROGRESS when the member must rejoin: for a new assignment, to revoke partitions, or to
+    /// take partitions that others have released.
     /// </summary>
     public void Heartbeat(
         ConsumerGroup group,
@@ -155,13 +155,20 @@ internal sealed class ClassicMemberHandler(
 
         timers.RenewSession(group.Id, member, decision);
 
-        var isBehind = member.Epoch < group.GroupEpoch;
+        var isBehind = member.Epoch < group.AssignmentEpoch || AwaitsClassicJoin(group, decision.NowMs);
         var mustRevokePartitions = member.State == MemberState.UnrevokedPartitions;
         var canTakeReleasedPartitions =
             member.State == MemberState.UnreleasedPartitions && !group.WaitsForUnreleasedPartition(member);
         var mustRejoin = isBehind || mustRevokePartitions || canTakeReleasedPartitions;
         return mustRejoin ? RequireRejoin(group, member, decision) : ErrorCode.None;
     }
+
+    /// <summary>
+    /// Whether a new assignment is due, and the group has no member whose ConsumerGroupHeartbeat would compute it.
+    /// </summary>
+    private bool AwaitsClassicJoin(ConsumerGroup group, long nowMs) =>
+        assignmentUpdater.IsAssignmentDue(group, nowMs)
+        && group.Members.Values.All(member => member.ClassicInfo is not null);
 
     /// <summary>
     /// Validates a JoinGroup request. On success, it returns the sender's existing or new member state and its parsed
@@ -240,8 +247,8 @@ internal sealed class ClassicMemberHandler(
             return ErrorCode.InconsistentGroupProtocol;
         if (request.ProtocolName is { } name && name != member.ClassicInfo!.ProtocolName)
             return ErrorCode.InconsistentGroupProtocol;
-        // A member that must revoke partitions learns here which ones it keeps, even if the group epoch has advanced.
-        var isBehind = group.GroupEpoch > member.Epoch && member.State != MemberState.UnrevokedPartitions;
+        // A member that must revoke partitions learns here which ones it keeps, even if there is a newer assignment.
+        var isBehind = group.AssignmentEpoch > member.Epoch && member.State != MemberState.UnrevokedPartitions;
         return isBehind ? RequireRejoin(group, member, decision) : ErrorCode.None;
     }
 
