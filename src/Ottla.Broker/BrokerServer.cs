@@ -491,7 +491,6 @@ public sealed partial class BrokerServer : IAsyncDisposable
         _clusterMember.JoinAsBroker(
             addresses.BrokerEndpoints,
             broker.Storage.OnlineDirectories,
-            broker.Storage.CordonedDirectories,
             broker.Storage.Logs.EpochAtCleanStop,
             ClusterId,
             OnFatalError

@@ -136,14 +136,12 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
     /// <summary>Creates this node's broker membership. The caller must start it.</summary>
     /// <param name="endpoints">Where clients and other brokers reach it.</param>
     /// <param name="directories">The ids of the log directories that are online.</param>
-    /// <param name="cordoned">The IDs of the online log directories that accept no new replicas.</param>
     /// <param name="epochAtCleanStop">The broker epoch from the clean shutdown marker.</param>
     /// <param name="clusterId">The cluster ID of the directories.</param>
     /// <param name="onFatalError">Stops the node with a message for the user.</param>
     public BrokerMembership JoinAsBroker(
         IReadOnlyList<NodeEndpoint> endpoints,
         IReadOnlyList<Uuid> directories,
-        IReadOnlyList<Uuid> cordoned,
         BrokerEpoch epochAtCleanStop,
         string clusterId,
         Action<string> onFatalError
@@ -169,7 +167,6 @@ internal sealed class ClusterMember : IMetadataSubscriber, IDisposable
                 Rack = _settings.Node.Rack,
             },
             Directories = directories,
-            Cordoned = cordoned,
             HeartbeatTags = [TopicDefaultsTag.Write(_settings.Config.Static)],
             EpochAtCleanStop = epochAtCleanStop,
             HeartbeatIntervalMs = _settings.Registration.HeartbeatIntervalMs,

@@ -4,6 +4,7 @@ using Ottla.Broker.Security;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
+using Ottla.Metadata.Control;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using ConfigResource = Ottla.Metadata.Image.ConfigResource;
@@ -55,6 +56,8 @@ internal sealed class BrokerConfigValidator(PublishedMetadata cluster, DynamicSe
         );
         if (outcome.IsRefused)
             return new(outcome.Error, outcome.Message ?? "");
+        if (CordonRules.Validate(image, resource, changes, outcome.Configs) is { } cordonError)
+            return cordonError;
 
         // For a change to this broker's own configs, also check that the resulting security settings work.
         var after = config.With(config.Cluster, outcome.Configs);

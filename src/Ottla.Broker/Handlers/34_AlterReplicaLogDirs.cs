@@ -13,7 +13,8 @@ namespace Ottla.Broker.Handlers;
 /// <remarks>
 /// v2: flexible. A successful response means that the move has begun; DescribeLogDirs shows the future replica. A
 /// partition that is not hosted here yet gets REPLICA_NOT_AVAILABLE and is later created in the requested directory,
-/// which is how `reassign-partitions` places new replicas.
+/// which is how `reassign-partitions` places new replicas. So is a partition that does not exist yet, which gets
+/// UNKNOWN_TOPIC_OR_PARTITION.
 /// </remarks>
 internal sealed class AlterReplicaLogDirs(LogDirectories directories, PublishedMetadata cluster)
     : IHandler<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse>
@@ -48,11 +49,8 @@ internal sealed class AlterReplicaLogDirs(LogDirectories directories, PublishedM
 
     private ErrorCode Move(TopicPartition partition, string path)
     {
-        // An unknown directory is reported first, by BeginMove.
-        var isKnownDirectory = directories.FindDirectory(path) is not null;
-        if (isKnownDirectory && cluster.Image.Topics.Find(partition) is null)
-            return ErrorCode.UnknownTopicOrPartition;
-
-        return directories.BeginMove(partition, path);
+        var error = directories.BeginMove(partition, path);
+        var isUnknown = error == ErrorCode.ReplicaNotAvailable && cluster.Image.Topics.Find(partition) is null;
+        return isUnknown ? ErrorCode.UnknownTopicOrPartition : error;
     }
 }

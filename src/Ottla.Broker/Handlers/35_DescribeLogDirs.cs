@@ -1,3 +1,4 @@
+using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
 using Ottla.Log.Directories;
 using Ottla.Protocol.Messages;
@@ -12,7 +13,7 @@ namespace Ottla.Broker.Handlers;
 /// KIP-113. v2: flexible. v3: a top-level error. v4: total and usable bytes of the volume (KIP-827). v5: whether a
 /// directory takes new partitions (KIP-1066).
 /// </remarks>
-internal sealed class DescribeLogDirs(LogDirectories directories)
+internal sealed class DescribeLogDirs(LogDirectories directories, PublishedMetadata cluster)
     : IHandler<DescribeLogDirsRequest, DescribeLogDirsResponse>
 {
     public static VersionRange Versions => new(1, 5);
@@ -24,6 +25,7 @@ internal sealed class DescribeLogDirs(LogDirectories directories)
             : request
                 .Topics.SelectMany(topic => topic.Partitions.Select(number => new TopicPartition(topic.Topic, number)))
                 .ToHashSet();
+        var hasCordons = cluster.Image.Features.VersionOrMinimum.HasCordonedDirectories;
         var response = new DescribeLogDirsResponse();
         foreach (var described in directories.Describe())
         {
@@ -33,7 +35,7 @@ internal sealed class DescribeLogDirs(LogDirectories directories)
                 ErrorCode = described.Error,
                 TotalBytes = described.Space.TotalBytes,
                 UsableBytes = described.Space.UsableBytes,
-                IsCordoned = described.Directory.IsCordoned,
+                IsCordoned = hasCordons && described.Directory.IsCordoned,
             };
             var requestedLogs = described.Logs.Where(log => requested is null || requested.Contains(log.Partition));
             foreach (var topic in requestedLogs.GroupBy(log => log.Partition.Topic))

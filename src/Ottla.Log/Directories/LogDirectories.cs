@@ -36,12 +36,6 @@ public sealed class LogDirectories
     private const int PartitionsWithInitialSegmentMax = 128;
 
     /// <summary>
-    /// Bounds <see cref="_preferredDirectories"/> at the partition count of a large node. Some entries are never used,
-    /// because their topics are deleted first.
-    /// </summary>
-    private const int PreferredDirectoriesMax = 100_000;
-
-    /// <summary>
     /// One tick spends at most this long copying logs between directories, so that a shutdown need not wait.
     /// </summary>
     private const long MoveMsPerTickMax = 500;
@@ -60,7 +54,7 @@ public sealed class LogDirectories
     /// <summary>
     /// The directories that AlterReplicaLogDirs requested for partitions that are not on this node yet.
     /// </summary>
-    private readonly SharedTable<TopicPartition, LogDirectory> _preferredDirectories = new();
+    private readonly PreferredDirectories _preferredDirectories = new();
 
     /// <summary>Reads the clean shutdown markers and checks for missing partitions. It opens no log yet.</summary>
     /// <param name="context">
@@ -424,8 +418,8 @@ public sealed class LogDirectories
         if (to.IsCordoned && Find(partition)?.Directory != to)
             return ErrorCode.InvalidReplicaAssignment;
         var error = _mover.Begin(partition, to);
-        if (error == ErrorCode.ReplicaNotAvailable && _preferredDirectories.Count < PreferredDirectoriesMax)
-            _preferredDirectories[partition] = to;
+        if (error == ErrorCode.ReplicaNotAvailable)
+            _preferredDirectories.Set(partition, to);
         return error;
     }
 
@@ -681,17 +675,19 @@ public sealed class LogDirectories
     /// </summary>
     private IEnumerable<LogDirectory> CandidateDirectories(TopicPartition partition, Uuid? wanted, bool isNew)
     {
-        var hasPreferredDirectory = _preferredDirectories.TryRemove(partition, out var preferred);
+        var preferred = _preferredDirectories.Take(partition);
         if (wanted is { } id && FindDirectory(id) is { } wantedDirectory)
             return wantedDirectory.IsOnline ? [wantedDirectory] : [];
         // The log may be in an offline directory, and a new empty one would hide its records.
         if (!isNew && !_directories.All.TrueForAll(d => d.IsOnline))
             return [];
-        if (hasPreferredDirectory && preferred is { IsOnline: true, IsCordoned: false })
+        if (preferred is { IsOnline: true, IsCordoned: false })
             return [preferred];
+        // The partition is already assigned to this node, so it needs a log even if every directory is cordoned.
+        var isAllCordoned = _directories.All.TrueForAll(d => d.IsCordoned || !d.IsOnline);
         // Stalled and full directories sort last.
         return _directories
-            .All.Where(d => d is { IsOnline: true, IsCordoned: false })
+            .All.Where(d => d.IsOnline && (isAllCordoned || !d.IsCordoned))
             .OrderBy(d => _directories.ShouldSkipAsStalled(d) || d.FreeSpace.IsFull)
             .ThenBy(d => d.PartitionCount);
     }

@@ -161,6 +161,10 @@ public sealed class ConfigControl
         if (outcome.IsRefused)
             return new Verdict(outcome.Error, outcome.Message);
 
+        var isBroker = resource.Type == ConfigResourceType.Broker;
+        if (isBroker && CordonRules.Validate(_state.Image, resource, changes, outcome.Configs) is { } cordonError)
+            return new Verdict(cordonError.Error, cordonError.Message);
+
         if (resource.Type == ConfigResourceType.Topic)
         {
             var safetyCheck = CheckInternalTopicSafety(resource.Name, current, outcome.Configs);

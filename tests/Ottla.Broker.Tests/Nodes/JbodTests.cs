@@ -225,6 +225,23 @@ public sealed class JbodTests
         }
     }
 
+    [Fact]
+    public async Task A_topic_is_created_in_the_directory_that_was_requested_before_it_existed()
+    {
+        await using var node = await Start();
+        using var client = await node.Connect();
+        var request = new AlterReplicaLogDirsRequest
+        {
+            Dirs = [new() { Path = "/two", Topics = [new() { Name = "events", Partitions = [0, 1, 2] }] }],
+        };
+        var response = await client.Call<AlterReplicaLogDirsResponse>(request, 2);
+        Assert.All(response.Results[0].Partitions, p => Assert.Equal(ErrorCode.UnknownTopicOrPartition, p.ErrorCode));
+
+        await client.CreateTopic("events", partitions: 3);
+
+        Assert.Equal([0, 1, 2], await PartitionsIn(client, "/two"));
+    }
+
     private Task<TestNode> Start() => TestNode.Start(_files, ("log.dirs", "/one,/two"), ("metadata.log.dir", "/one"));
 
     private static async Task<List<int>> PartitionsIn(WireClient client, string directory, string topic = "events")

@@ -32,7 +32,7 @@ public sealed class CreateAndDeleteTests
     }
 
     [Fact]
-    public void A_cordoned_directory_gets_a_new_log_only_on_explicit_request()
+    public void A_cordoned_directory_gets_a_new_log_only_on_request_or_if_all_are_cordoned()
     {
         var directories = _node.Start();
         foreach (var path in (string[])["/a", "/b"])
@@ -40,7 +40,21 @@ public sealed class CreateAndDeleteTests
         Assert.Equal("/c", _node.Log(directories, 0).Directory.Path);
         Assert.Equal("/a", _node.Log(directories, 1, "/a").Directory.Path);
         directories.FindDirectory("/c")!.IsCordoned = true;
-        Assert.Equal(ErrorCode.KafkaStorageError, directories.GetOrCreate(P(2), Topic, _node.Settings).Error);
+        Assert.Equal("/b", _node.Log(directories, 2).Directory.Path);
+    }
+
+    [Fact]
+    public void Unused_directory_requests_are_forgotten_and_do_not_block_later_ones()
+    {
+        var directories = _node.Start();
+        directories.BeginMove(P(0), "/c");
+        var longName = new string('x', 10_000);
+        for (var number = 0; number < 1_000; number++)
+            directories.BeginMove(new(longName, number), "/c");
+        directories.BeginMove(P(1), "/c");
+
+        Assert.Equal("/a", _node.Log(directories, 0).Directory.Path);
+        Assert.Equal("/c", _node.Log(directories, 1).Directory.Path);
     }
 
     [Fact]

@@ -62,7 +62,9 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
     // What the heartbeats report.
     private Offset _appliedEndOffset = Offset.Zero;
     private readonly List<Uuid> _offlineDirectories = [];
-    private List<Uuid> _cordonedDirectories = [.. settings.Cordoned];
+
+    /// <summary>Null until the broker has applied metadata of a version that has cordons.</summary>
+    private List<Uuid>? _cordonedDirectories;
 
     /// <summary>Whether the broker has loaded its metadata and partitions, and can be unfenced.</summary>
     private bool _isReady;
@@ -239,7 +241,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
         _registrationStartedMs = _lastResponseMs = now;
         _nextRequestMs = now + settings.HeartbeatIntervalMs;
         // The local registration covered everything except offline and cordoned directories.
-        _hasUrgentChange = _offlineDirectories.Count > 0 || _cordonedDirectories.Count > 0;
+        _hasUrgentChange = _offlineDirectories.Count > 0 || _cordonedDirectories is not null;
         _outputs.Add(new LifecycleOutput.EpochAssigned(epoch));
     }
 
@@ -294,7 +296,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
             case ErrorCode.UnsupportedVersion:
                 FailFatally(
                     $"Broker {settings.Id} cannot join: the cluster uses a level of metadata.version or another feature that this version does not "
-                        + "support. Use a version that does; nothing was changed."
+                        + "support. Use a version that does. No records were deleted."
                 );
                 break;
             case ErrorCode.InvalidRegistration:
@@ -487,7 +489,7 @@ internal sealed class BrokerLifecycle(LifecycleSettings settings)
                     WantFence = WantsFence,
                     WantShutDown = _stage == Stage.Stopping,
                     OfflineLogDirs = [.. _offlineDirectories],
-                    CordonedLogDirs = [.. _cordonedDirectories],
+                    CordonedLogDirs = _cordonedDirectories?.ToList(),
                     UnknownTags = tags,
                 }
             )

@@ -13,9 +13,6 @@ internal sealed record LifecycleSettings
     /// <summary>The ids of the log directories that are online at the start.</summary>
     public required IReadOnlyList<Uuid> Directories { get; init; }
 
-    /// <summary>The IDs of the log directories that accept no new replicas.</summary>
-    public IReadOnlyList<Uuid> Cordoned { get; init; } = [];
-
     /// <summary>The broker epoch from the clean shutdown marker, or None if there is no marker.</summary>
     public BrokerEpoch EpochAtCleanStop { get; init; } = BrokerEpoch.None;
 

@@ -29,6 +29,7 @@ internal sealed class StorageFeature : BrokerFeature
     private readonly NodeParts _node;
     private readonly CleanerWorkerPool? _cleaners;
     private volatile MetadataImage _image = MetadataImage.Empty;
+    private bool _hasReportedCordons;
 
     public StorageFeature(NodeParts node)
     {
@@ -62,20 +63,14 @@ internal sealed class StorageFeature : BrokerFeature
     public IReadOnlyList<Uuid> OnlineDirectories =>
         [.. Logs.All.Where(directory => directory.IsOnline).Select(directory => directory.Id)];
 
-    /// <summary>The ids of the online log directories that accept no new replicas.</summary>
-    public IReadOnlyList<Uuid> CordonedDirectories =>
-        [
-            .. Logs
-                .All.Where(directory => directory is { IsOnline: true, IsCordoned: true })
-                .Select(directory => directory.Id),
-        ];
-
     public override IEnumerable<Endpoint> Endpoints() =>
         [
             Serve.With<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, AlterReplicaLogDirs>(
                 new(Logs, _node.PublishedMetadata)
             ),
-            Serve.With<DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirs>(new(Logs)),
+            Serve.With<DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirs>(
+                new(Logs, _node.PublishedMetadata)
+            ),
         ];
 
     public override IEnumerable<IMetricSource> MetricSources() =>
@@ -90,7 +85,18 @@ internal sealed class StorageFeature : BrokerFeature
         Logs.MoveBytesPerSecondMax = settings.Replication.AlterLogDirsMaxBytesPerSecond;
         _cleaners?.Apply(DynamicSettings.GetCleanerOptions(settings, _node.Host.Memory));
         if (Logs.Cordon(settings.Log.CordonedLogDirs))
-            _node.ClusterMember.Membership?.SetCordonedDirectories(CordonedDirectories);
+            ReportCordons(image);
+    }
+
+    /// <summary>Adds the cordoned directories to the heartbeats, if the metadata version has cordons.</summary>
+    private void ReportCordons(MetadataImage image)
+    {
+        if (!image.Features.VersionOrMinimum.HasCordonedDirectories)
+            return;
+
+        var cordoned = Logs.All.Where(directory => directory is { IsOnline: true, IsCordoned: true });
+        _node.ClusterMember.Membership?.SetCordonedDirectories([.. cordoned.Select(directory => directory.Id)]);
+        _hasReportedCordons = true;
     }
 
     /// <summary>
@@ -110,6 +116,8 @@ internal sealed class StorageFeature : BrokerFeature
         if (!delta.Topics.IsEmpty || delta.ClusterChanged || nextProducerId != _image.ProducerIds.NextProducerId)
             Logs.NoteSeenMetadata(new SeenMetadata(image.Provenance.EndOffset.Value, nextProducerId));
         _image = image;
+        if (!_hasReportedCordons)
+            ReportCordons(image);
     }
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta) => Assignments.SendQueued();

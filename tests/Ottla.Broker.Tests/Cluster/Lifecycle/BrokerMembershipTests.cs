@@ -34,7 +34,10 @@ public sealed class BrokerMembershipTests
         broker.MarkReady();
         await broker.Unfenced;
         Assert.False(broker.IsFenced);
+        Assert.Null(_heartbeats[0].CordonedLogDirs);
+        broker.SetCordonedDirectories([new Uuid(1, 1)]);
         await broker.Stop();
+        Assert.Equal(version >= 2 ? 1 : null, _heartbeats[^1].CordonedLogDirs?.Count);
         Assert.True(_heartbeats[^1].WantShutDown);
     }
 
@@ -96,7 +99,6 @@ public sealed class BrokerMembershipTests
         {
             Registration = new BrokerRegistrationRequest { BrokerId = 9, ClusterId = "cluster" },
             Directories = [new Uuid(1, 1)],
-            Cordoned = [new Uuid(1, 1)],
         };
         return new BrokerMembership(
             settings,

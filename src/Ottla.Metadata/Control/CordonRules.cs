@@ -1,0 +1,50 @@
+using Ottla.Configuration.Changes;
+using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
+
+namespace Ottla.Metadata.Control;
+
+/// <summary>Ties changes of `cordoned.log.dirs` to the metadata version that has cordons (KIP-1066).</summary>
+/// <remarks>
+/// Brokers apply it as well as the controller, because a controller of an older Kafka release stores any config.
+/// </remarks>
+internal static class CordonRules
+{
+    private const string ConfigName = "cordoned.log.dirs";
+
+    /// <summary>
+    /// Returns null if the changes are allowed. A cordon that an earlier release has stored at a lower metadata version
+    /// may be kept, reduced or removed.
+    /// </summary>
+    /// <param name="image">The current metadata.</param>
+    /// <param name="broker">The broker whose configs are changed.</param>
+    /// <param name="changes">The requested changes.</param>
+    /// <param name="after">The broker's dynamic configs with these changes.</param>
+    public static ConfigRefusal? Validate(
+        MetadataImage image,
+        ConfigResource broker,
+        IEnumerable<ConfigChange> changes,
+        IReadOnlyDictionary<string, string> after
+    )
+    {
+        var version = image.Features.VersionOrMinimum;
+        if (version.HasCordonedDirectories || !changes.Any(change => change.Name == ConfigName))
+            return null;
+
+        var before = image.Configs.Of(broker);
+        var addsNothing = before.ContainsKey(ConfigName) && !PathsIn(after).Except(PathsIn(before)).Any();
+        if (addsNothing)
+            return null;
+
+        return new ConfigRefusal(
+            ErrorCode.InvalidConfig,
+            $"The {ConfigName} configuration value cannot be set because it requires metadata.version >= 4.3-IV0. "
+                + $"The cluster is at {version.Name}; raise it with ottla features upgrade."
+        );
+    }
+
+    private static string[] PathsIn(IReadOnlyDictionary<string, string> configs) =>
+        configs
+            .GetValueOrDefault(ConfigName, "")
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+}

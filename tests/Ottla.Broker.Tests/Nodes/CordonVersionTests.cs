@@ -1,0 +1,148 @@
+using Ottla.Configuration.Changes;
+using Ottla.Metadata.Formatting;
+using Ottla.Protocol.Messages;
+using Ottla.Protocol.MetadataRecords;
+using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
+using Ottla.TestSupport.Nodes;
+
+namespace Ottla.Broker.Tests.Nodes;
+
+/// <summary>Cordons in a cluster whose metadata.version is 4.2, and so has none.</summary>
+public sealed class CordonVersionTests
+{
+    private const string Cordon = "cordoned.log.dirs";
+    private const sbyte BrokerResource = 4;
+
+    private readonly MemoryFileSystem _files = new();
+
+    public CordonVersionTests()
+    {
+        var request = new FormatRequest
+        {
+            ClusterId = "MkU3OEVBNTcwNTJENDM2Qk",
+            NodeId = new(1),
+            LogDirs = ["/data"],
+            MetadataLogDir = "/data",
+            HasStaticVoters = true,
+            ReleaseVersion = "4.2",
+        };
+        Assert.Null(StorageFormatter.Format(_files, TimeProvider.System, new Random(1), request).Error);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Both_config_APIs_refuse_a_cordon(bool atController)
+    {
+        await using var node = await TestNode.Start(_files);
+        using var client = await WireClient.Connect(atController ? node.ControllerPort : node.Port);
+        var replacement = new AlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = BrokerResource,
+                    ResourceName = "1",
+                    Configs = [new() { Name = Cordon, Value = "*" }],
+                },
+            ],
+        };
+
+        var replaced = await client.Call<AlterConfigsResponse>(replacement, 2);
+
+        Assert.Equal(ErrorCode.InvalidConfig, replaced.Responses[0].ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, await Alter(client, ConfigOperation.Set, "*"));
+        Assert.Equal(ErrorCode.InvalidConfig, await Alter(client, ConfigOperation.Append, "/data"));
+    }
+
+    [Fact]
+    public async Task A_static_cordon_leaves_no_partition_without_a_log_and_is_reported_after_the_upgrade()
+    {
+        await using var node = await TestNode.Start(_files, (Cordon, "*"));
+        using var client = await node.Connect();
+        var topic = await client.CreateTopic("t");
+        Assert.Equal(ErrorCode.None, (await client.Produce(topic, Batch.Of("v"))).ErrorCode);
+        Assert.False(await IsDescribedAsCordoned(client));
+
+        var upgrade = new UpdateFeaturesRequest
+        {
+            FeatureUpdates = [new() { Feature = "metadata.version", MaxVersionLevel = 30 }],
+        };
+        Assert.Equal(ErrorCode.None, (await client.Call<UpdateFeaturesResponse>(upgrade, 2)).ErrorCode);
+
+        var creation = new CreateTopicsRequest
+        {
+            Topics =
+            [
+                new()
+                {
+                    Name = "u",
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                },
+            ],
+            ValidateOnly = true,
+        };
+        await TestWait.Until(
+            () => client.Call<CreateTopicsResponse>(creation, 7),
+            response => response.Topics[0].ErrorCode == ErrorCode.InvalidReplicationFactor
+        );
+        Assert.True(await IsDescribedAsCordoned(client));
+    }
+
+    [Fact]
+    public async Task A_cordon_that_an_earlier_release_has_stored_is_loaded_and_can_be_removed()
+    {
+        await (await TestNode.Start(_files)).DisposeAsync();
+        StoredMetadata.Append(
+            _files,
+            new ConfigRecord
+            {
+                ResourceType = BrokerResource,
+                ResourceName = "1",
+                Name = Cordon,
+                Value = "*",
+            }
+        );
+        await using var node = await TestNode.Start(_files);
+        using var client = await node.Connect();
+        const string metric = "kafka_log_logmanager_cordonedlogdirectorycount";
+        Assert.Equal(1, (await node.Metrics())[metric]);
+        await client.SetConfig(BrokerResource, "1", "log.cleaner.threads", "2");
+
+        Assert.Equal(ErrorCode.None, await Alter(client, ConfigOperation.Delete, value: null));
+
+        await TestWait.Until(node.Metrics, metrics => metrics[metric] == 0);
+        Assert.Equal(ErrorCode.InvalidConfig, await Alter(client, ConfigOperation.Set, "*"));
+    }
+
+    private static async Task<bool> IsDescribedAsCordoned(WireClient client) =>
+        (await client.Call<DescribeLogDirsResponse>(new DescribeLogDirsRequest(), 5)).Results[0].IsCordoned;
+
+    private static async Task<ErrorCode> Alter(WireClient client, ConfigOperation operation, string? value)
+    {
+        var request = new IncrementalAlterConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = BrokerResource,
+                    ResourceName = "1",
+                    Configs =
+                    [
+                        new()
+                        {
+                            Name = Cordon,
+                            ConfigOperation = (sbyte)operation,
+                            Value = value,
+                        },
+                    ],
+                },
+            ],
+        };
+        return (await client.Call<IncrementalAlterConfigsResponse>(request, 1)).Responses[0].ErrorCode;
+    }
+}
