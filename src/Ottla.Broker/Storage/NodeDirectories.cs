@@ -234,10 +234,8 @@ internal sealed class NodeDirectories : IDisposable
         ControllerService? service = null;
         try
         {
-            if (
-                new FirstStartCheck(options, _metaProperties).FindError(ReadableLogDirs, _locks.HadAllFiles) is
-                { } error
-            )
+            var check = new FirstStartCheck(options, _metaProperties);
+            if (check.FindError(ReadableLogDirs, _locks.HadAllFiles) is { } error)
                 throw new BrokerStartException(error);
 
             service = ControllerService.Open(options);
@@ -272,9 +270,8 @@ internal sealed class NodeDirectories : IDisposable
             return;
 
         Func<Uuid, bool>? mentionsTopic = service.IsNew ? null : service.IsTold;
-        if (
-            OrphanedData.OfSoleVoter(files, ReadableLogDirs, _metaProperties.MetadataLogDir, mentionsTopic) is { } error
-        )
+        var error = OrphanedData.OfSoleVoter(files, ReadableLogDirs, _metaProperties.MetadataLogDir, mentionsTopic);
+        if (error is not null)
             throw new BrokerStartException(error);
     }
 

@@ -15,7 +15,8 @@ internal sealed partial class TopicCreation
     private const string ShareStateFactorConfig = "share.coordinator.state.topic.replication.factor";
 
     /// <summary>
-    /// Creates a topic that a group needs. A partition count or replication factor of -1 means that of automatic topics.
+    /// Creates a topic that a group needs. A partition count or replication factor of -1 means that of automatic
+    /// topics.
     /// </summary>
     /// <param name="requested">The topic. It is not modified.</param>
     /// <param name="client">

@@ -49,8 +49,9 @@ public static class OrphanedData
         {
             if (StoredPartition.List(files, directory).Find(MayHoldData) is not { } partition)
                 continue;
-            return $"The metadata log in {metadataLogDir} is empty, but {partition.Directory} holds a partition of an unknown "
-                + "topic. Nothing was changed. Set metadata.log.dir to the metadata's location, or restore it; to discard the data, remove the partition directories.";
+            return $"The metadata log in {metadataLogDir} is empty, but {partition.Directory} holds a partition of "
+                + "an unknown topic. Nothing was changed. Set metadata.log.dir to the metadata's location, or restore "
+                + "it; to discard the data, remove the partition directories.";
         }
 
         return null;

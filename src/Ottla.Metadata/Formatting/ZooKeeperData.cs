@@ -23,7 +23,9 @@ internal static class ZooKeeperData
         "Migrate the cluster to KRaft with Apache Kafka 3.9 first, or start Ottla in empty directories and copy the "
         + "topics with ottla mirror.";
 
-    /// <summary>Returns an error message if the node has such a directory and no metadata log, otherwise null.</summary>
+    /// <summary>
+    /// Returns an error message if the node has such a directory and no metadata log, otherwise null.
+    /// </summary>
     public static string? WithoutMetadataLog(IFileSystem files, MetaPropertiesEnsemble directories)
     {
         var versionZero = directories.WithVersionZero.FirstOrDefault();
@@ -68,7 +70,8 @@ internal static class ZooKeeperData
 
         return Describe(
             Path.GetDirectoryName(partitions[0].Directory)!,
-            $"its meta.properties has version=0, and the metadata log in {directories.MetadataLogDir} has none of its topics"
+            $"its meta.properties has version=0, and the metadata log in {directories.MetadataLogDir} has none "
+                + "of its topics"
         );
 
         bool IsKnown(StoredPartition partition) =>
@@ -78,7 +81,9 @@ internal static class ZooKeeperData
     private static string Describe(string directory, string evidence) =>
         $"{directory} belongs to a broker in ZooKeeper mode: {evidence}. Nothing was changed. {Advice}";
 
-    /// <summary>Recognizes the directory of a cluster without topic IDs after its meta.properties was deleted.</summary>
+    /// <summary>
+    /// Recognizes the directory of a cluster without topic IDs after its meta.properties was deleted.
+    /// </summary>
     private static bool HasRecordsButNoTopicIds(IFileSystem files, string logDir)
     {
         try

@@ -9,7 +9,9 @@ using Ottla.Runtime.Files;
 
 namespace Ottla.Metadata.Service;
 
-/// <summary>Finds the reasons to refuse a start that are in the metadata log, without opening that log for writing.</summary>
+/// <summary>
+/// Finds the reasons to refuse a start that are in the metadata log, without opening that log for writing.
+/// </summary>
 /// <remarks>
 /// Opening a log that Ottla has not used yet creates files and rebuilds indexes, and a refused start must leave the
 /// directories as they were. Later starts skip this check, because it reads the whole log a second time.
@@ -49,11 +51,12 @@ internal sealed class FirstStartCheck(ControllerServiceOptions options, MetaProp
         if (ZooKeeperData.WithOtherMetadataLog(Files, directories, image, reader.Mentions) is { } zooKeeperError)
             return zooKeeperError;
 
-        // A broker's copy of the log may only be behind, but a controller could become active with this one.
-        if (IsController && reader.IsMigratingFromZooKeeper)
+        // A controller could become active with this log, and a broker from ZooKeeper mode could no longer go back.
+        var takesPartInMigration = IsController || directories.WithVersionZero.Any();
+        if (reader.IsMigratingFromZooKeeper && takesPartInMigration)
             return $"The metadata log in {options.MetadataLogDir} belongs to a migration from ZooKeeper that is not "
                 + "finished, and Ottla writes nothing to ZooKeeper. Nothing was changed. Finish the migration with "
-                + "Apache Kafka 3.9 first.";
+                + "Apache Kafka 3.9 while this node runs, and then replace the node.";
 
         if (image is not null && ControllerService.CheckFeaturesSupported(image) is { } featureError)
             return featureError;

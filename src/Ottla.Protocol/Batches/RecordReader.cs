@@ -133,7 +133,8 @@ public ref struct RecordReader
 
     private readonly RecordSizeException TooLarge(int length) =>
         new(
-            $"Cannot read the batch at offset {_header.BaseOffset}. {RecordSizeException.Describe(length, RecordBytesMax)}"
+            $"Cannot read the batch at offset {_header.BaseOffset}. "
+                + RecordSizeException.Describe(length, RecordBytesMax)
         );
 
     private readonly MalformedMessageException Malformed(string problem) =>

@@ -61,6 +61,12 @@ public sealed class RefusedStartTests
         WriteVersionZero(clusterId);
         StoredMetadata.Append(_files, new ZkMigrationStateRecord { ZkMigrationState = 1 });
         await AssertRefused("migration from ZooKeeper that is not finished");
+        await AssertRefused(
+            "migration from ZooKeeper that is not finished",
+            ("process.roles", "broker"),
+            ("listeners", "PLAINTEXT://127.0.0.1:0"),
+            ("controller.quorum.voters", "2@127.0.0.1:9")
+        );
 
         StoredMetadata.Append(_files, new ZkMigrationStateRecord { ZkMigrationState = 3 });
         if (!hasTopicIds)

@@ -1,7 +1,5 @@
 using Ottla.Client.Admin;
-using Ottla.Protocol.Batches;
 using Ottla.Protocol.MetadataRecords;
-using Ottla.Protocol.Wire;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 using Ottla.TestSupport.Tools;

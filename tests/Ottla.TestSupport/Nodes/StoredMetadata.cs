@@ -5,7 +5,9 @@ using Ottla.Runtime.Files;
 
 namespace Ottla.TestSupport.Nodes;
 
-/// <summary>Edits the metadata log of a stopped <see cref="TestNode"/>, as another release could have left it.</summary>
+/// <summary>
+/// Edits the metadata log of a stopped <see cref="TestNode"/>, as another release could have left it.
+/// </summary>
 internal static class StoredMetadata
 {
     public static void Append(IFileSystem files, params object[] records)

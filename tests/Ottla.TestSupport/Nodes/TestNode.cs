@@ -157,7 +157,7 @@ internal sealed class TestNode : IAsyncDisposable
         foreach (var (name, value) in configs)
             all[name] = value;
         // This address is never used, because the node is the only voter.
-        all["controller.quorum.voters"] = $"{all["node.id"]}@127.0.0.1:9";
+        all.TryAdd("controller.quorum.voters", $"{all["node.id"]}@127.0.0.1:9");
         var loaded = BrokerSettings.Load(StaticConfig.Of(all.Select(config => (config.Key, config.Value))));
         Assert.Empty(loaded.Errors);
         return loaded.Settings!;

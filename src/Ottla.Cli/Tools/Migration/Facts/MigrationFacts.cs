@@ -36,7 +36,9 @@ internal sealed class Survey
 {
     public IReadOnlyList<FeatureLevel>? Features { get; set; }
 
-    /// <summary>The highest metadata.version that each node supports, by node ID. It identifies the node's release.</summary>
+    /// <summary>
+    /// The highest metadata.version that each node supports, by node ID. It identifies the node's release.
+    /// </summary>
     public ConcurrentDictionary<int, short> NewestMetadataVersions { get; } = [];
 
     public IReadOnlyList<string> Topics { get; set; } = [];
@@ -85,7 +87,9 @@ internal sealed record MigrationFacts(long HeapBytes, IReadOnlyDictionary<string
     /// <summary>Why the metadata log does not belong to the node's directories from ZooKeeper mode, or null.</summary>
     public string? ZooKeeperDataError { get; set; }
 
-    /// <summary>Whether the metadata log or the controller says that a migration from ZooKeeper is in progress.</summary>
+    /// <summary>
+    /// Whether the metadata log or the controller says that a migration from ZooKeeper is in progress.
+    /// </summary>
     public bool IsMigratingFromZooKeeper { get; set; }
 
     /// <summary>The established connections to the node's listeners. Null if the system does not list them.</summary>

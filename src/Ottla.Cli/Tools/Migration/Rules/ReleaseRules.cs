@@ -19,7 +19,7 @@ internal static class ReleaseRules
             report.AddWarning(
                 FindingKind.Change,
                 "untested-release",
-                $"Kafka {release.Key} runs on {Phrases.Named("node", release)}, and replacing its nodes has not been tested",
+                $"Kafka {release.Key} runs on {Phrases.Named("node", release)}, which is not tested with Ottla",
                 $"Upgrade to a tested release first ({string.Join(", ", _testedReleases)}), try the migration on a "
                     + "test cluster, or copy the cluster with ottla mirror."
             );
