@@ -1,3 +1,4 @@
+using Ottla.Client.Connections;
 using Ottla.Client.Producing.Transactions;
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
@@ -36,6 +37,9 @@ public sealed class BrokerException : Exception
 
     /// <summary>How the connection failed; null if the broker responded.</summary>
     internal LinkFailure? Failure { get; }
+
+    /// <summary>What the request needs and the broker is too old for; null for any other error.</summary>
+    internal KafkaFeature? MissingFeature { get; init; }
 
     /// <summary>Throws unless the code is <see cref="ErrorCode.None"/>.</summary>
     public static void ThrowIf(ErrorCode code, string? message = null)

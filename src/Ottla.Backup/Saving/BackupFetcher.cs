@@ -79,7 +79,7 @@ internal sealed class BackupFetcher(Cluster cluster, int bytesMax) : IDisposable
             cancellation
         );
         return await connection.SendRequestPooled(
-            Apis.Fetch,
+            Apis.FetchOf(request),
             request,
             cancellation,
             FetchMaxWaitMs + cluster.Options.RequestTimeoutMs

@@ -44,6 +44,7 @@ internal sealed class ConsoleConsumer : OptionTool
             Decoding = _options.Formatter.CreateSchemaDecoder(options, settings, context),
         };
         context.Flush();
+        var status = 0;
         try
         {
             await using var consumer = Clients.CreateConsumer(settings, context);
@@ -54,13 +55,14 @@ internal sealed class ConsoleConsumer : OptionTool
         {
             context.Error.WriteLine("Error processing message, terminating consumer process:");
             context.Error.WriteLine(Clients.FormatError(failed));
+            status = Failures.LenientStatus(failed);
         }
 
         context.Flush();
         context.Error.WriteLine($"Processed a total of {printer.Count} messages");
         if (options.Has(_options.SystestEvents))
             context.Out.WriteLine("shutdown_complete");
-        return 0;
+        return status;
     }
 
     /// <summary>Assigns the partition of --partition, or subscribes if <paramref name="start"/> is null.</summary>

@@ -20,6 +20,12 @@ internal static class Failures
     public static string FormatWithExceptionName(ErrorCode code, string? message) =>
         $"{Package}{JavaExceptionName(code)}: {Message(code, message)}";
 
+    /// <summary>
+    /// The exit status of a tool that, like Kafka's, exits with 0 after an error. A cluster that is too old for the
+    /// command is the exception, because nothing was done and no retry will help.
+    /// </summary>
+    public static int LenientStatus(BrokerException failed) => failed.Code == ErrorCode.UnsupportedVersion ? 1 : 0;
+
     public static string Message(BrokerException failed) => Message(failed.Code, ExplicitMessage(failed));
 
     /// <summary>The broker's message, or the default message of the error code.</summary>

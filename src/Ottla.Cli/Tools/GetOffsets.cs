@@ -3,6 +3,8 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Client.Connections;
+using Ottla.Client.Consuming;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools;
@@ -132,8 +134,14 @@ internal sealed class GetOffsets : OptionTool
         if (context.Format != OutputFormat.Kafka)
             table.Write(context);
         var failed = found.Values.Count(offset => offset.Error != ErrorCode.None);
-        if (failed > 0)
-            throw new ToolException($"Could not get the offsets of {failed} of {partitions.Count} partitions.");
+        if (failed == 0)
+            return;
+        var message = $"Could not get the offsets of {failed} of {partitions.Count} partitions.";
+        var isSpecial = time is >= OffsetFinder.EarliestPendingUpload and <= OffsetFinder.MaxTimestamp;
+        if (isSpecial && found.Values.Any(offset => offset.Error == ErrorCode.UnsupportedVersion))
+            message +=
+                $" {KafkaFeature.OfRequest(ApiKey.ListOffsets, OffsetFinder.FirstVersionWith(time)).Requirement}";
+        throw new ToolException(message);
     }
 
     /// <summary>Parses --time. ListOffsets uses negative timestamps for the special offsets.</summary>
@@ -142,10 +150,10 @@ internal sealed class GetOffsets : OptionTool
         {
             "latest" => -1,
             "earliest" => -2,
-            "max-timestamp" => -3,
-            "earliest-local" => -4,
-            "latest-tiered" => -5,
-            "earliest-pending-upload" => -6,
+            "max-timestamp" => OffsetFinder.MaxTimestamp,
+            "earliest-local" => OffsetFinder.EarliestLocal,
+            "latest-tiered" => OffsetFinder.LatestTiered,
+            "earliest-pending-upload" => OffsetFinder.EarliestPendingUpload,
             _ when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var time) =>
                 time,
             _ => throw new ToolException(

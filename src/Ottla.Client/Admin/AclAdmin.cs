@@ -18,6 +18,7 @@ public sealed class AclAdmin
     /// <exception cref="BrokerException">The request was rejected.</exception>
     public async Task<IReadOnlyList<Acl>> List(Acl filter, CancellationToken cancellation = default)
     {
+        await RequireSupport("describeAcls", [filter], cancellation).ConfigureAwait(false);
         var request = new DescribeAclsRequest
         {
             ResourceTypeFilter = (sbyte)filter.Resource.Type,
@@ -51,6 +52,7 @@ public sealed class AclAdmin
     /// <exception cref="BrokerException">At least one item was rejected.</exception>
     public async Task Create(IReadOnlyCollection<Acl> acls, CancellationToken cancellation = default)
     {
+        await RequireSupport("createAcls", acls, cancellation).ConfigureAwait(false);
         var request = new CreateAclsRequest
         {
             Creations =
@@ -88,6 +90,7 @@ public sealed class AclAdmin
         CancellationToken cancellation = default
     )
     {
+        await RequireSupport("deleteAcls", filters, cancellation).ConfigureAwait(false);
         var request = new DeleteAclsRequest
         {
             Filters =
@@ -127,5 +130,22 @@ public sealed class AclAdmin
                     new(acl.Principal, acl.Host, (AclOperation)acl.Operation, (AclPermission)acl.PermissionType)
                 )),
         ];
+    }
+
+    /// <exception cref="BrokerException">The cluster is too old for a resource type or an operation.</exception>
+    private async Task RequireSupport(
+        string operationName,
+        IReadOnlyCollection<Acl> acls,
+        CancellationToken cancellation
+    )
+    {
+        if (acls.Any(IsAboutUser))
+            await _calls.Require(operationName, KafkaFeature.UserAcls, cancellation).ConfigureAwait(false);
+        if (acls.Any(acl => acl.Entry.Operation == AclOperation.TwoPhaseCommit))
+            await _calls.Require(operationName, KafkaFeature.TwoPhaseCommitAcls, cancellation).ConfigureAwait(false);
+
+        static bool IsAboutUser(Acl acl) =>
+            acl.Resource.Type == AclResourceType.User
+            || acl.Entry.Operation is AclOperation.CreateTokens or AclOperation.DescribeTokens;
     }
 }

@@ -13,7 +13,8 @@ namespace Ottla.Client.Admin;
 /// </summary>
 /// <remarks>
 /// Thread-safe. Retriable errors are retried until <see cref="ClientOptions.ApiTimeoutMs"/>. If the client is
-/// bootstrapped from controllers, requests for any broker go to the active controller.
+/// bootstrapped from controllers, requests for any broker go to the active controller. The brokers of a cluster with
+/// ZooKeeper forward nothing, so a request that one rejects with NOT_CONTROLLER is retried at the controller.
 /// </remarks>
 internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform)
 {
@@ -44,10 +45,36 @@ internal sealed class AdminCalls(ClientOptions options, NetworkPlatform platform
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
-        Func<CancellationToken, Task<Connection>> connect = broker is { } id
-            ? token => ConnectToBroker(id, token)
-            : ConnectToAny;
-        return SendWithRetries(operationName, api, request, getError, connect, cancellation, getMessage);
+        var lastError = ErrorCode.None;
+        return SendWithRetries(operationName, api, request, RememberError, Connect, cancellation, getMessage);
+
+        ErrorCode RememberError(TResponse response) => lastError = getError(response);
+
+        Task<Connection> Connect(CancellationToken token)
+        {
+            if (broker is { } id)
+                return ConnectToBroker(id, token);
+            var needsController = lastError == ErrorCode.NotController && !options.ToControllers;
+            // If the controller is unreachable, the next attempt starts at any broker again.
+            lastError = ErrorCode.None;
+            return needsController ? Cluster.ConnectToController(token) : ConnectToAny(token);
+        }
+    }
+
+    /// <summary>Returns the API versions of the node that gets the requests for any broker.</summary>
+    public async Task<PeerVersions> GetVersions(string operationName, CancellationToken cancellation)
+    {
+        var connection = await Cluster
+            .Retry(operationName, options.ApiTimeoutMs, ConnectToAny, cancellation)
+            .ConfigureAwait(false);
+        return connection.Versions;
+    }
+
+    /// <exception cref="BrokerException">The cluster is too old for the feature.</exception>
+    public async Task Require(string operationName, KafkaFeature feature, CancellationToken cancellation)
+    {
+        if (feature.IsMissingFrom(await GetVersions(operationName, cancellation).ConfigureAwait(false)))
+            throw new BrokerException(ErrorCode.UnsupportedVersion, feature.Requirement) { MissingFeature = feature };
     }
 
     /// <summary>Sends a request to a coordinator, which is looked up again if it has moved.</summary>

@@ -141,15 +141,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         CancellationToken cancellation = default
     )
     {
-        var connection = await Cluster
-            .Retry("deleteTopics", options.ApiTimeoutMs, Cluster.ConnectToAny, cancellation)
-            .ConfigureAwait(false);
-        var request = new DeleteTopicsRequest { TimeoutMs = options.RequestTimeoutMs };
-        const int FirstVersionWithTopicsField = 6;
-        if (connection.VersionOf(Apis.DeleteTopics) >= FirstVersionWithTopicsField)
-            request.Topics = [.. names.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name })];
-        else
-            request.TopicNames = [.. names];
+        var request = new DeleteTopicsRequest { TimeoutMs = options.RequestTimeoutMs, TopicNames = [.. names] };
         var response = await _calls
             .Call(
                 "deleteTopics",
@@ -265,7 +257,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
             AllowAutoTopicCreation = false,
         };
         var response = await _calls
-            .Call("describeTopics", Apis.Metadata, request, reply => reply.ErrorCode, cancellation)
+            .Call("describeTopics", Apis.MetadataById, request, reply => reply.ErrorCode, cancellation)
             .ConfigureAwait(false);
         return [.. response.Topics.Select(TopicMessages.ToDescription)];
     }
@@ -327,6 +319,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         CancellationToken cancellation
     )
     {
+        await RequireSupport("describeConfigs", resources, cancellation).ConfigureAwait(false);
         var request = new DescribeConfigsRequest
         {
             IncludeSynonyms = true,
@@ -360,14 +353,13 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         CancellationToken cancellation = default
     )
     {
+        var (api, request) = (Apis.ListConfigResources, new ListConfigResourcesRequest());
+        if (type == ConfigResourceType.ClientMetrics)
+            api = Apis.ListClientMetricsResources;
+        else
+            request.ResourceTypes = [(sbyte)type];
         var response = await _calls
-            .Call(
-                "listConfigResources",
-                Apis.ListConfigResources,
-                new ListConfigResourcesRequest { ResourceTypes = [(sbyte)type] },
-                reply => reply.ErrorCode,
-                cancellation
-            )
+            .Call("listConfigResources", api, request, reply => reply.ErrorCode, cancellation)
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode);
         return [.. response.ConfigResources.Select(r => r.ResourceName).Order(StringComparer.Ordinal)];
@@ -380,6 +372,7 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
         CancellationToken cancellation = default
     )
     {
+        await RequireSupport("incrementalAlterConfigs", [.. changes.Keys], cancellation).ConfigureAwait(false);
         var request = ConfigMessages.Of(changes, validateOnly);
         var response = await _calls
             .Call(
@@ -399,7 +392,8 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     /// -3 for the record with the largest timestamp.
     /// </summary>
     /// <remarks>
-    /// A partition without a leader is retried until the timeout, and then has an error in its result.
+    /// A partition without a leader is retried until the timeout, and then has an error in its result. The partitions
+    /// of a leader that is too old for one of their special timestamps have UNSUPPORTED_VERSION.
     /// </remarks>
     public Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsets(
         IReadOnlyDictionary<TopicPartition, long> timestamps,
@@ -517,6 +511,19 @@ public sealed class AdminClient(ClientOptions options, NetworkPlatform platform)
     /// </summary>
     private static ErrorCode RetryOnlyNotController(ErrorCode error) =>
         error == ErrorCode.NotController ? error : ErrorCode.None;
+
+    /// <exception cref="BrokerException">The cluster is too old for the type of a resource.</exception>
+    private async Task RequireSupport(
+        string operationName,
+        IReadOnlyCollection<ConfigResource> resources,
+        CancellationToken cancellation
+    )
+    {
+        if (resources.Any(resource => resource.Type == ConfigResourceType.Group))
+            await _calls.Require(operationName, KafkaFeature.GroupConfigs, cancellation).ConfigureAwait(false);
+        if (resources.Any(resource => resource.Type == ConfigResourceType.ClientMetrics))
+            await _calls.Require(operationName, KafkaFeature.ClientMetrics, cancellation).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Returns the node that must receive a config change, or null for any. When connected to brokers, that is the

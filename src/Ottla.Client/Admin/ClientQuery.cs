@@ -49,8 +49,8 @@ internal static class ClientQuery
     {
         if (topic is null)
         {
-            var cluster = await admin.Nodes.Describe(includeFenced: true, cancellation).ConfigureAwait(false);
-            return cluster.Nodes.Select(node => node.Id);
+            var brokers = await admin.Nodes.ListKnown(cancellation).ConfigureAwait(false);
+            return brokers.Select(node => node.Id);
         }
 
         var described = (await admin.DescribeTopics([topic], cancellation: cancellation).ConfigureAwait(false))[0];
@@ -79,7 +79,7 @@ internal static class ClientQuery
         catch (BrokerException failure) when (!failure.Code.IsDenial())
         {
             var reason = ServiceEnvelope.WasClosed(failure)
-                ? "It closed the connection, as Apache Kafka does."
+                ? "It closed the connection, as Apache Kafka does. Only Ottla lists its clients."
                 : failure.Message;
             return new([], [$"Broker {broker} did not list its clients. {reason}"]);
         }

@@ -104,7 +104,7 @@ internal sealed class CommittedReplicaReader(AdminCalls calls, TopicPartition pa
         var connection = await calls
             .Cluster.ConnectToNode(broker, ConnectionPurpose.Data, cancellation)
             .ConfigureAwait(false);
-        var response = await connection.SendRequest(Apis.Fetch, request, cancellation).ConfigureAwait(false);
+        var response = await connection.SendRequest(Apis.FetchOf(request), request, cancellation).ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode);
         if (response.Responses is not [{ Partitions: [var data] }])
             return null;

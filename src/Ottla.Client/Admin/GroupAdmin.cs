@@ -31,6 +31,24 @@ public sealed class GroupAdmin
         CancellationToken cancellation = default
     )
     {
+        try
+        {
+            return await ListMatching(states, types, cancellation).ConfigureAwait(false);
+        }
+        catch (BrokerException unsupported) when (unsupported.Code == ErrorCode.UnsupportedVersion && types.Count > 0)
+        {
+            // Before Kafka 3.8, a broker cannot filter by type and reports none, because all its groups are classic.
+            var groups = await ListMatching(states, types: [], cancellation).ConfigureAwait(false);
+            return [.. groups.Where(group => types.Contains(group.KnownType, StringComparer.OrdinalIgnoreCase))];
+        }
+    }
+
+    private async Task<IReadOnlyList<GroupListing>> ListMatching(
+        IReadOnlyCollection<string> states,
+        IReadOnlyCollection<string> types,
+        CancellationToken cancellation
+    )
+    {
         var responses = await _calls
             .CallAllBrokers(
                 "listGroups",
@@ -93,25 +111,12 @@ public sealed class GroupAdmin
         CancellationToken cancellation = default
     )
     {
-        var request = new OffsetFetchRequest
-        {
-            Groups = [new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = groupId, Topics = null }],
-        };
-        var response = await _calls
-            .Call(
-                "listConsumerGroupOffsets",
-                Apis.OffsetFetch,
-                request,
-                reply => reply.Groups.Count > 0 ? reply.Groups[0].ErrorCode : ErrorCode.UnknownServerError,
-                new CoordinatorLocator(_calls.Cluster, groupId),
-                cancellation
-            )
+        var coordinator = new CoordinatorLocator(_calls.Cluster, groupId);
+        var group = await _calls
+            .Cluster.Retry("listConsumerGroupOffsets", _calls.Options.ApiTimeoutMs, Fetch, cancellation)
             .ConfigureAwait(false);
-        if (response.Groups.Count == 0)
-            throw new BrokerException(ErrorCode.UnknownServerError);
-        BrokerException.ThrowIf(response.Groups[0].ErrorCode);
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
-        foreach (var topic in response.Groups[0].Topics)
+        foreach (var topic in group.Topics)
         {
             foreach (var p in topic.Partitions.Where(p => p.CommittedOffset >= 0 && p.ErrorCode == ErrorCode.None))
             {
@@ -123,6 +128,17 @@ public sealed class GroupAdmin
         }
 
         return offsets;
+
+        async Task<OffsetFetchResponse.OffsetFetchResponseGroup> Fetch(CancellationToken token)
+        {
+            var connection = await coordinator.Connect(token).ConfigureAwait(false);
+            _calls.Options.Asking?.Invoke(ApiKey.OffsetFetch, connection.Address);
+            var results = await OffsetFetchMessages.FetchAll(connection, [groupId], token).ConfigureAwait(false);
+            var error = results.Count > 0 ? results[0].ErrorCode : ErrorCode.UnknownServerError;
+            coordinator.InvalidateOnError(error);
+            BrokerException.ThrowIf(error);
+            return results[0];
+        }
     }
 
     /// <summary>Sets the committed offsets of a group that has no members.</summary>

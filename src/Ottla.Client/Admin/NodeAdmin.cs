@@ -48,6 +48,19 @@ public sealed class NodeAdmin
         );
     }
 
+    /// <summary>Returns the brokers, including fenced ones if the cluster can list them (Kafka 4.0).</summary>
+    internal async Task<IReadOnlyList<NodeDescription>> ListKnown(CancellationToken cancellation)
+    {
+        try
+        {
+            return (await Describe(includeFenced: true, cancellation).ConfigureAwait(false)).Nodes;
+        }
+        catch (BrokerException unsupported) when (unsupported.Code == ErrorCode.UnsupportedVersion)
+        {
+            return (await Describe(includeFenced: false, cancellation).ConfigureAwait(false)).Nodes;
+        }
+    }
+
     /// <summary>Returns the IDs of the fenced brokers. Clusters before Kafka 4.0 do not list them.</summary>
     internal async Task<IReadOnlyList<int>> ListFenced(CancellationToken cancellation)
     {

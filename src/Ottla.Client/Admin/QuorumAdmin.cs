@@ -68,6 +68,15 @@ public sealed class QuorumAdmin
         );
     }
 
+    /// <summary>Like <see cref="Describe"/>, but returns null for a cluster with ZooKeeper.</summary>
+    internal async Task<QuorumDescription?> DescribeIfPresent(CancellationToken cancellation)
+    {
+        var versions = await _calls.GetVersions("describeMetadataQuorum", cancellation).ConfigureAwait(false);
+        // A controller sends LeaderAndIsr only to brokers that use ZooKeeper.
+        var usesZooKeeper = versions.Of(ApiKey.LeaderAndIsr) is not null && versions.Of(ApiKey.DescribeQuorum) is null;
+        return usesZooKeeper ? null : await Describe(cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Makes a controller that is already an observer a voter.</summary>
     /// <exception cref="BrokerException">The request was rejected.</exception>
     public async Task AddVoter(

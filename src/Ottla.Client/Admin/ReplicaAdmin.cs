@@ -98,7 +98,7 @@ public sealed class ReplicaAdmin
                 .ToList(),
         };
         var response = await _calls
-            .Call("electLeaders", Apis.ElectLeaders, request, reply => reply.ErrorCode, cancellation)
+            .Call("electLeaders", Apis.ElectLeaders, request, OverallErrorOf, cancellation)
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode);
         var results = new Dictionary<TopicPartition, Result>();
@@ -179,6 +179,9 @@ public sealed class ReplicaAdmin
                 .Call("describeLogDirs", Apis.DescribeLogDirs, request, reply => reply.ErrorCode, cancellation, broker)
                 .ConfigureAwait(false);
             BrokerException.ThrowIf(response.ErrorCode);
+            // Every broker has a log directory. Before Kafka 3.2, a denial is an empty response without an error.
+            if (response.Results.Count == 0)
+                throw new BrokerException(ErrorCode.ClusterAuthorizationFailed);
             described[broker] =
             [
                 .. response.Results.Select(dir => new LogDirDescription(
@@ -242,6 +245,15 @@ public sealed class ReplicaAdmin
         }
 
         return results;
+    }
+
+    /// <summary>With ZooKeeper, a broker that is not the controller reports that for each partition.</summary>
+    private static ErrorCode OverallErrorOf(ElectLeadersResponse response)
+    {
+        if (response.ErrorCode != ErrorCode.None)
+            return response.ErrorCode;
+        var results = response.ReplicaElectionResults.SelectMany(topic => topic.PartitionResult);
+        return AdminCalls.NotControllerOrNone(results.Select(result => result.ErrorCode));
     }
 
     private static List<AlterPartitionReassignmentsRequest.ReassignableTopic> ToReassignableTopics(

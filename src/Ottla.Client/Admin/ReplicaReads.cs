@@ -33,16 +33,13 @@ internal static class ReplicaReads
         var connection = await calls
             .Cluster.ConnectToNode(broker, ConnectionPurpose.Data, cancellation)
             .ConfigureAwait(false);
+        var request = Request(metadata, from, bytesMax, waitMs);
+        var api = Apis.FetchOf(request);
         var response = await connection
-            .SendRequest(
-                Apis.Fetch,
-                Request(metadata, from, bytesMax, waitMs),
-                cancellation,
-                waitMs + calls.Options.RequestTimeoutMs
-            )
+            .SendRequest(api, request, cancellation, waitMs + calls.Options.RequestTimeoutMs)
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode);
-        var isById = connection.VersionOf(Apis.Fetch) >= FirstVersionWithIds;
+        var isById = connection.VersionOf(api) >= FirstVersionWithIds;
         var reads = new Dictionary<TopicPartition, ReplicaRead>();
         foreach (var topic in response.Responses)
         {

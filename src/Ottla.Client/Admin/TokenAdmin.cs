@@ -48,8 +48,6 @@ public sealed class TokenAdmin
     {
         var request = new CreateDelegationTokenRequest
         {
-            OwnerPrincipalType = owner?.Type,
-            OwnerPrincipalName = owner?.Name,
             MaxLifetimeMs = lifeMs,
             Renewers =
             [
@@ -60,15 +58,24 @@ public sealed class TokenAdmin
                 }),
             ],
         };
+        var api = Apis.CreateOwnDelegationToken;
+        if (owner is { } principal)
+        {
+            api = Apis.CreateDelegationToken;
+            request.OwnerPrincipalType = principal.Type;
+            request.OwnerPrincipalName = principal.Name;
+        }
+
         var created = await _calls
-            .Call("createDelegationToken", Apis.CreateDelegationToken, request, reply => reply.ErrorCode, cancellation)
+            .Call("createDelegationToken", api, request, reply => reply.ErrorCode, cancellation)
             .ConfigureAwait(false);
         BrokerException.ThrowIf(created.ErrorCode);
+        var tokenOwner = new Principal(created.PrincipalType, created.PrincipalName);
         return new DelegationToken(
             created.TokenId,
             created.Hmac,
-            new Principal(created.PrincipalType, created.PrincipalName),
-            new Principal(created.TokenRequesterPrincipalType, created.TokenRequesterPrincipalName),
+            tokenOwner,
+            RequesterOf(tokenOwner, new(created.TokenRequesterPrincipalType, created.TokenRequesterPrincipalName)),
             renewers,
             created.IssueTimestampMs,
             created.ExpiryTimestampMs,
@@ -135,18 +142,25 @@ public sealed class TokenAdmin
             )
             .ConfigureAwait(false);
         BrokerException.ThrowIf(response.ErrorCode);
-        return
-        [
-            .. response.Tokens.Select(t => new DelegationToken(
-                t.TokenId,
-                t.Hmac,
-                new Principal(t.PrincipalType, t.PrincipalName),
-                new Principal(t.TokenRequesterPrincipalType, t.TokenRequesterPrincipalName),
-                [.. t.Renewers.Select(r => new Principal(r.PrincipalType, r.PrincipalName))],
-                t.IssueTimestamp,
-                t.ExpiryTimestamp,
-                t.MaxTimestamp
-            )),
-        ];
+        return [.. response.Tokens.Select(ToToken)];
     }
+
+    private static DelegationToken ToToken(DescribeDelegationTokenResponse.DescribedDelegationToken token)
+    {
+        var owner = new Principal(token.PrincipalType, token.PrincipalName);
+        return new DelegationToken(
+            token.TokenId,
+            token.Hmac,
+            owner,
+            RequesterOf(owner, new(token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)),
+            [.. token.Renewers.Select(renewer => new Principal(renewer.PrincipalType, renewer.PrincipalName))],
+            token.IssueTimestamp,
+            token.ExpiryTimestamp,
+            token.MaxTimestamp
+        );
+    }
+
+    /// <summary>Versions before 3 report no requester, because users can create tokens only for themselves.</summary>
+    private static Principal RequesterOf(Principal owner, Principal reported) =>
+        reported.Type.Length == 0 ? owner : reported;
 }

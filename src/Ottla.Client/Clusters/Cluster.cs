@@ -130,6 +130,22 @@ internal sealed class Cluster(ClientOptions options, NetworkPlatform platform, s
         throw failure!;
     }
 
+    /// <summary>
+    /// A connection to the broker that fresh metadata names as the controller, or to any broker if it names none.
+    /// <see cref="ConnectToAny"/> then prefers that broker.
+    /// </summary>
+    /// <exception cref="BrokerException">It cannot be reached.</exception>
+    public async Task<Connection> ConnectToController(CancellationToken cancellation)
+    {
+        var metadata = await Refresh([], autoCreate: false, cancellation).ConfigureAwait(false);
+        if (!metadata.Brokers.TryGetValue(metadata.ControllerId, out var controller))
+            return await ConnectToAny(cancellation).ConfigureAwait(false);
+        var link = GetOrCreateLink(controller.Id, controller.Address, ConnectionPurpose.Control);
+        var connection = await Open(link, cancellation).ConfigureAwait(false);
+        _lastUsedLink = link;
+        return connection;
+    }
+
     /// <summary>A connection to one broker.</summary>
     /// <exception cref="BrokerException">It is not known or cannot be reached.</exception>
     public async Task<Connection> ConnectToNode(int id, ConnectionPurpose purpose, CancellationToken cancellation)

@@ -7,7 +7,11 @@ namespace Ottla.Client.Admin;
 /// A listed group. Its state and type, such as <c>Stable</c> and <c>classic</c>, are empty if the broker is too old to
 /// report them.
 /// </summary>
-public sealed record GroupListing(string Id, string ProtocolType, string State, string Type);
+public sealed record GroupListing(string Id, string ProtocolType, string State, string Type)
+{
+    /// <summary>The type, also for a broker that reports none because it has only classic groups.</summary>
+    internal string KnownType => Type.Length == 0 ? "classic" : Type;
+}
 
 /// <summary>A member of a described group.</summary>
 /// <param name="Epoch">Null for members of the classic protocol, which have none.</param>

@@ -1,5 +1,6 @@
 using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Connections;
 
@@ -10,6 +11,9 @@ namespace Ottla.Client.Connections;
 internal static class Apis
 {
     public static Api<MetadataRequest, MetadataResponse> Metadata => field ??= new(13);
+
+    /// <summary>Versions 10 and 11 have the field for a topic ID, but brokers do not use it.</summary>
+    public static Api<MetadataRequest, MetadataResponse> MetadataById => field ??= new(13, min: 12);
     public static Api<ProduceRequest, ProduceResponse> Produce => field ??= new(13);
 
     /// <summary>
@@ -29,7 +33,8 @@ internal static class Apis
     /// <summary>For transaction version 1, in which ending a transaction does not bump the producer epoch.</summary>
     public static Api<EndTxnRequest, EndTxnResponse> EndTxnTransactionV1 => field ??= new(4);
     public static Api<InitProducerIdRequest, InitProducerIdResponse> InitProducerId => field ??= new(5);
-    public static Api<FetchRequest, FetchResponse> Fetch => field ??= new(17);
+    private static Api<FetchRequest, FetchResponse> Fetch => field ??= new(17);
+    private static Api<FetchRequest, FetchResponse> FetchByName => field ??= new(12);
     public static Api<ListOffsetsRequest, ListOffsetsResponse> ListOffsets => field ??= new(11);
     public static Api<FindCoordinatorRequest, FindCoordinatorResponse> FindCoordinator => field ??= new(5);
     public static Api<JoinGroupRequest, JoinGroupResponse> JoinGroup => field ??= new(9);
@@ -42,7 +47,9 @@ internal static class Apis
     public static Api<OffsetCommitRequest, OffsetCommitResponse> OffsetCommitById => field ??= new(10);
     public static Api<OffsetFetchRequest, OffsetFetchResponse> OffsetFetch => field ??= new(9);
     public static Api<CreateTopicsRequest, CreateTopicsResponse> CreateTopics => field ??= new(7);
-    public static Api<DeleteTopicsRequest, DeleteTopicsResponse> DeleteTopics => field ??= new(6);
+
+    /// <summary>Version 6 adds only topic IDs, and has another field for the names.</summary>
+    public static Api<DeleteTopicsRequest, DeleteTopicsResponse> DeleteTopics => field ??= new(5);
     public static Api<CreatePartitionsRequest, CreatePartitionsResponse> CreatePartitions => field ??= new(3);
     public static Api<DescribeConfigsRequest, DescribeConfigsResponse> DescribeConfigs => field ??= new(4);
     public static Api<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> IncrementalAlterConfigs =>
@@ -62,6 +69,10 @@ internal static class Apis
     public static Api<DeleteGroupsRequest, DeleteGroupsResponse> DeleteGroups => field ??= new(3);
     public static Api<OffsetDeleteRequest, OffsetDeleteResponse> OffsetDelete => field ??= new(0);
     public static Api<ListConfigResourcesRequest, ListConfigResourcesResponse> ListConfigResources => field ??= new(1);
+
+    /// <summary>Version 0 lists client metrics subscriptions, and is all that Kafka 3.7 to 4.0 have.</summary>
+    public static Api<ListConfigResourcesRequest, ListConfigResourcesResponse> ListClientMetricsResources =>
+        field ??= new(0);
     public static Api<DescribeClientQuotasRequest, DescribeClientQuotasResponse> DescribeClientQuotas =>
         field ??= new(1);
     public static Api<AlterClientQuotasRequest, AlterClientQuotasResponse> AlterClientQuotas => field ??= new(1);
@@ -96,6 +107,10 @@ internal static class Apis
     public static Api<DeleteAclsRequest, DeleteAclsResponse> DeleteAcls => field ??= new(3);
     public static Api<CreateDelegationTokenRequest, CreateDelegationTokenResponse> CreateDelegationToken =>
         field ??= new(3);
+
+    /// <summary>Version 3 adds only the owner, for a token of another user.</summary>
+    public static Api<CreateDelegationTokenRequest, CreateDelegationTokenResponse> CreateOwnDelegationToken =>
+        field ??= new(2);
     public static Api<RenewDelegationTokenRequest, RenewDelegationTokenResponse> RenewDelegationToken =>
         field ??= new(2);
     public static Api<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse> ExpireDelegationToken =>
@@ -123,4 +138,14 @@ internal static class Apis
     public static Api<GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse> GetTelemetrySubscriptions =>
         field ??= new(0);
     public static Api<PushTelemetryRequest, PushTelemetryResponse> PushTelemetry => field ??= new(0);
+
+    /// <summary>
+    /// Fetch for these topics. From version 13 on, it names topics only by their IDs, and a broker offers that even if
+    /// its topics have none, as is the case below <c>inter.broker.protocol.version</c> 2.8.
+    /// </summary>
+    public static Api<FetchRequest, FetchResponse> FetchOf(IEnumerable<Uuid> topicIds) =>
+        topicIds.Contains(Uuid.Zero) ? FetchByName : Fetch;
+
+    public static Api<FetchRequest, FetchResponse> FetchOf(FetchRequest request) =>
+        FetchOf(request.Topics.Select(topic => topic.TopicId));
 }

@@ -79,7 +79,7 @@ internal static class BrokerCalls
     {
         cancellation.ThrowIfCancellationRequested();
         var response = await connection.Send(api, request, timeoutMs, cancellation).ConfigureAwait(false);
-        return response.HasMessage ? response : throw new BrokerException(response.Error);
+        return response.HasMessage ? response : throw ToException(response.Error, connection, api, request);
     }
 
     /// <summary>Sends a request that has no response (Produce with acks=0).</summary>
@@ -94,6 +94,41 @@ internal static class BrokerCalls
         where TResponse : IResponse<TResponse>
     {
         if (await connection.SendOneWay(api, request, cancellation).ConfigureAwait(false) is { } error)
-            throw new BrokerException(error);
+            throw ToException(error, connection, api, request);
+    }
+
+    /// <summary>Names the Kafka release that a request needs, if it has failed because the broker is older.</summary>
+    private static BrokerException ToException<TRequest, TResponse>(
+        LinkError error,
+        Connection connection,
+        Api<TRequest, TResponse> api,
+        TRequest request
+    )
+        where TRequest : IRequest<TRequest>
+        where TResponse : IResponse<TResponse>
+    {
+        if (error.Failure != LinkFailure.UnsupportedVersion)
+            return new(error);
+        var version = api.Versions.Min;
+        while (version < api.Versions.Max && !CanCarry(version, request))
+            version++;
+        var feature = KafkaFeature.OfRequest(api.Key, version);
+        return feature.IsMissingFrom(connection.Versions)
+            ? new(error with { Text = $"{feature.Requirement} {error.Text}" }) { MissingFeature = feature }
+            : new(error);
+    }
+
+    private static bool CanCarry(short version, IMessage request)
+    {
+        using var writer = new MessageWriter();
+        try
+        {
+            request.Write(writer, version);
+            return true;
+        }
+        catch (UnsupportedVersionException)
+        {
+            return false;
+        }
     }
 }

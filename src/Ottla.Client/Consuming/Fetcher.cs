@@ -186,11 +186,12 @@ internal sealed class Fetcher(Cluster cluster, ConsumerOptions options, Consumer
         try
         {
             var connection = await cluster.ConnectToNode(broker, ConnectionPurpose.Data, closed).ConfigureAwait(false);
-            var version = connection.VersionOf(Apis.Fetch);
+            var api = Apis.FetchOf(states.Select(state => metadata.Topic(state.Partition.Topic)!.Id));
+            var version = connection.VersionOf(api);
             var startedAt = cluster.Platform.Time.GetTimestamp();
             var timeoutMs = options.FetchMaxWaitMs + cluster.Options.RequestTimeoutMs;
             var pooledResponse = await connection
-                .SendRequestPooled(Apis.Fetch, BuildRequest(states, metadata, version), closed, timeoutMs)
+                .SendRequestPooled(api, BuildRequest(states, metadata, version), closed, timeoutMs)
                 .ConfigureAwait(false);
             var response = pooledResponse.Message;
             var latency = cluster.Platform.Time.GetElapsedTime(startedAt);

@@ -1,5 +1,6 @@
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
+using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -13,6 +14,11 @@ public readonly record struct FoundOffset(ErrorCode Error, Offset Offset, long T
 /// </summary>
 internal static class OffsetFinder
 {
+    public const long MaxTimestamp = -3;
+    public const long EarliestLocal = -4;
+    public const long LatestTiered = -5;
+    public const long EarliestPendingUpload = -6;
+
     /// <summary>
     /// Sends one request to each leader, without retries. A partition whose leader is missing or unreachable is
     /// returned with an error.
@@ -52,7 +58,9 @@ internal static class OffsetFinder
                 TimeoutMs = cluster.Options.RequestTimeoutMs,
                 Topics = BuildRequestTopics(partitions, timestamps, metadata),
             };
-            var response = await leader.SendRequest(Apis.ListOffsets, request, cancellation).ConfigureAwait(false);
+            var firstVersion = partitions.Max(partition => FirstVersionWith(timestamps[partition]));
+            var api = new Api<ListOffsetsRequest, ListOffsetsResponse>(Apis.ListOffsets.Versions.Max, firstVersion);
+            var response = await leader.SendRequest(api, request, cancellation).ConfigureAwait(false);
             return response.Topics.SelectMany(topic =>
                 topic.Partitions.Select(p => new PartitionResult<FoundOffset>(
                     new TopicPartition(topic.Name, p.PartitionIndex),
@@ -60,6 +68,21 @@ internal static class OffsetFinder
                     new FoundOffset(p.ErrorCode, new Offset(p.Offset), p.Timestamp, new LeaderEpoch(p.LeaderEpoch))
                 ))
             );
+        };
+
+    /// <summary>
+    /// The first version of ListOffsets that knows a special timestamp. An older broker takes it for a time before
+    /// 1970, and returns the first offset.
+    /// </summary>
+    public static short FirstVersionWith(long timestamp) =>
+        timestamp switch
+        {
+            MaxTimestamp => 7,
+            EarliestLocal => 8,
+            LatestTiered => 9,
+            // A broker with version 11 also rejects the lower numbers, which have no meaning yet.
+            <= EarliestPendingUpload => 11,
+            _ => Apis.ListOffsets.Versions.Min,
         };
 
     public static Dictionary<TopicPartition, FoundOffset> ToFoundOffsets(

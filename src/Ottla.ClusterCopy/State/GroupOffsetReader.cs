@@ -23,7 +23,6 @@ internal sealed class GroupOffsetReader
         max: 5,
         min: 4
     );
-    private static readonly Api<OffsetFetchRequest, OffsetFetchResponse> _batchedOffsetFetch = new(max: 9, min: 8);
 
     private readonly Cluster _cluster;
 
@@ -145,24 +144,13 @@ internal sealed class GroupOffsetReader
             .ConnectToNode(node, ConnectionPurpose.Coordination, cancellation)
             .ConfigureAwait(false);
         foreach (var chunk in groups.Chunk(GroupsPerRequest))
-        {
-            var supportsBatching = coordinator.VersionOf(_batchedOffsetFetch) >= 0;
-            if (supportsBatching)
-                await FetchGroupsInOneRequest(coordinator, chunk, cancellation).ConfigureAwait(false);
-            else
-                await Task.WhenAll(chunk.Select(group => FetchSingleGroup(coordinator, group, cancellation)))
-                    .ConfigureAwait(false);
-        }
+            await FetchOffsets(coordinator, chunk, cancellation).ConfigureAwait(false);
     }
 
-    private async Task FetchGroupsInOneRequest(Connection coordinator, string[] groups, CancellationToken cancellation)
+    private async Task FetchOffsets(Connection coordinator, string[] groups, CancellationToken cancellation)
     {
-        var request = new OffsetFetchRequest();
-        // A null topic list requests all of the group's offsets.
-        foreach (var group in groups)
-            request.Groups.Add(new() { GroupId = group, Topics = null });
-        var response = await coordinator.SendRequest(_batchedOffsetFetch, request, cancellation).ConfigureAwait(false);
-        foreach (var group in response.Groups)
+        var results = await OffsetFetchMessages.FetchAll(coordinator, groups, cancellation).ConfigureAwait(false);
+        foreach (var group in results)
         {
             var offsets =
                 from topic in @group.Topics
@@ -175,24 +163,6 @@ internal sealed class GroupOffsetReader
                 );
             SetResult(group.GroupId, group.ErrorCode, offsets);
         }
-    }
-
-    /// <summary>Before Kafka 3.0, a request names one group.</summary>
-    private async Task FetchSingleGroup(Connection coordinator, string group, CancellationToken cancellation)
-    {
-        var response = await coordinator
-            .SendRequest(Apis.OffsetFetch, new() { GroupId = group, Topics = null }, cancellation)
-            .ConfigureAwait(false);
-        var offsets =
-            from topic in response.Topics
-            from partition in topic.Partitions
-            select OffsetOf(
-                new TopicPartition(topic.Name, partition.PartitionIndex),
-                partition.CommittedOffset,
-                partition.CommittedLeaderEpoch,
-                partition.Metadata
-            );
-        SetResult(group, response.ErrorCode, offsets);
     }
 
     private void SetResult(string group, ErrorCode error, IEnumerable<GroupOffset> offsets)

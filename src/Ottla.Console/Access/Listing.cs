@@ -36,7 +36,7 @@ internal static class Listing
         }
         catch (BrokerException refused) when (refused.Code is ErrorCode.UnsupportedVersion)
         {
-            return new Listing<T>([], 0, "This cluster's brokers do not support this API.");
+            return new Listing<T>([], 0, refused.Message);
         }
     }
 }

@@ -266,7 +266,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
 
     private static ListedGroup WithoutLag(GroupListing group, DiagnosisResult? diagnosis)
     {
-        var row = new GroupRow(group.Id, group.State, group.Type, Lag: null, Topics: [])
+        var row = new GroupRow(group.Id, group.State, group.KnownType, Lag: null, Topics: [])
         {
             WaitingMs = GroupStatus.Of(group.Id, diagnosis).Oldest?.WaitingMs,
         };
@@ -292,7 +292,7 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
         var assigned = status.AssignedTopics.Where(name => MatchesFilter(name, topicFilter));
         var topics = offsets.Select(offset => offset.Key.Topic).Union(assigned).Order(StringComparer.Ordinal);
 
-        var row = new GroupRow(group.Id, group.State, group.Type, lag, [.. topics])
+        var row = new GroupRow(group.Id, group.State, group.KnownType, lag, [.. topics])
         {
             WaitingMs = status.Oldest?.WaitingMs,
         };

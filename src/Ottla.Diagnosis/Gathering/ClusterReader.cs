@@ -81,7 +81,8 @@ internal sealed class ClusterReader(ReadScope scope)
     private async Task ReadQuorum()
     {
         var sentMs = scope.Platform.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        var quorum = await Admin.Quorum.Describe(scope.Deadline);
+        if (await Admin.Quorum.DescribeIfPresent(scope.Deadline) is not { } quorum)
+            return;
         var receivedMs = scope.Platform.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
         // The leader reports its current time as its own last fetch time. If the clocks agree, that time lies between

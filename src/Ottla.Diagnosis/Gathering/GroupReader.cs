@@ -106,14 +106,15 @@ internal sealed class GroupReader(ReadScope scope, int broker, RecentDenials den
 
     private async Task ReadOffsets(GroupListing[] listings, OffsetSample sample)
     {
-        // A null topic list requests all of the group's offsets.
-        var request = new OffsetFetchRequest();
-        foreach (var listing in listings)
-            request.Groups.Add(new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = listing.Id, Topics = null });
-        var response = await scope.Send(broker, Apis.OffsetFetch, request);
+        var coordinator = await scope.Connect(broker);
+        var results = await OffsetFetchMessages.FetchAll(
+            coordinator,
+            listings.Select(listing => listing.Id),
+            scope.Deadline
+        );
 
         var states = listings.ToDictionary(listing => listing.Id, listing => listing.State);
-        foreach (var result in response.Groups)
+        foreach (var result in results)
         {
             if (result.ErrorCode == ErrorCode.None)
                 sample.Groups[result.GroupId] = new GroupSample(

@@ -45,12 +45,15 @@ internal sealed record ReadScope(AdminClient Admin, ClusterSnapshot Cluster, Can
     public void SkipCheckAsDenied(string checkName, string permission) =>
         SkipCheck(checkName, $"this user lacks {permission}");
 
+    public Task<Connection> Connect(int broker) =>
+        Admin.Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Control, Deadline);
+
     /// <summary>Sends one request to a broker, without retries.</summary>
     public async Task<TResponse> Send<TRequest, TResponse>(int broker, Api<TRequest, TResponse> api, TRequest request)
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse>
     {
-        var connection = await Admin.Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Control, Deadline);
+        var connection = await Connect(broker);
         return await connection.SendRequest(api, request, Deadline);
     }
 

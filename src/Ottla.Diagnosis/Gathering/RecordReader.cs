@@ -143,7 +143,7 @@ internal sealed class RecordReader(ReadScope scope)
             ConnectionPurpose.Data,
             scope.Deadline
         );
-        var response = await connection.SendRequest(Apis.Fetch, request, scope.Deadline);
+        var response = await connection.SendRequest(Apis.FetchOf(request), request, scope.Deadline);
         if (response.Responses is not [{ Partitions: [{ ErrorCode: ErrorCode.None } fetched] }])
             return null;
 

@@ -29,9 +29,6 @@ internal sealed class TopicReader(ReadScope scope)
     /// </summary>
     private const long FirstRecordTimestamp = 0;
 
-    /// <summary>The ListOffsets sentinel for the record with the largest timestamp (KIP-734).</summary>
-    private const long MaxTimestamp = -3;
-
     private static readonly string[] _configNames =
     [
         .. TopicPolicyInput.ConfigNames.Union([
@@ -177,7 +174,7 @@ internal sealed class TopicReader(ReadScope scope)
     {
         var offsets = new OffsetReader(scope, leader);
         var oldest = await offsets.ListOffsets(partitions, FirstRecordTimestamp);
-        var newest = await offsets.ListOffsets(partitions, MaxTimestamp);
+        var newest = await offsets.ListOffsets(partitions, OffsetFinder.MaxTimestamp);
         foreach (var partition in partitions)
             Cluster.LogSamples[partition.Topic] = new LogSample(
                 partition,

@@ -30,6 +30,7 @@ internal sealed record SkippedCheck(string CheckName, string Reason, bool IsFail
         failure switch
         {
             BrokerException denied when denied.Code.IsDenial() => $"this user lacks {permission}",
+            BrokerException { MissingFeature: { } feature } => $"it needs {feature.FirstRelease}",
             BrokerException { Code: ErrorCode.UnsupportedVersion } => "the brokers are too old to report it",
             OperationCanceledException => "the cluster did not respond in time",
             _ => $"a request failed: {failure.Message.TrimEnd('.')}",

@@ -173,7 +173,7 @@ internal sealed class ConsumerGroups : OptionTool
         {
             var row = new List<string> { group.Id };
             if (withType)
-                row.Add(GroupFilter.Capitalize(group.Type));
+                row.Add(GroupFilter.Capitalize(group.KnownType));
             if (withState)
                 row.Add(group.State);
             table.Add([.. row]);

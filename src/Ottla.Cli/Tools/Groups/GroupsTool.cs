@@ -67,7 +67,7 @@ internal sealed class GroupsTool : OptionTool
             var table = new Table(("GROUP", 20), ("TYPE", 20), ("PROTOCOL", 20));
             var allGroups = await admin.Groups.List([], [], context.Cancelled);
             foreach (var group in allGroups.Where(g => MatchesFilter(g, requestedType, options)))
-                table.Add(group.Id, GroupFilter.Capitalize(group.Type), group.ProtocolType);
+                table.Add(group.Id, GroupFilter.Capitalize(group.KnownType), group.ProtocolType);
             table.Write(context);
             return 0;
         }
@@ -81,9 +81,9 @@ internal sealed class GroupsTool : OptionTool
 
     private bool MatchesFilter(GroupListing group, string? requestedType, ParsedOptions options)
     {
-        var groupType = group.Type.ToLowerInvariant();
-        // Older brokers report no group type, and a group that only commits offsets has no protocol type.
-        var isClassicConsumerGroup = groupType is ("classic" or "") && group.ProtocolType is (Consumer or "");
+        var groupType = group.KnownType.ToLowerInvariant();
+        // A group that only commits offsets has no protocol type.
+        var isClassicConsumerGroup = groupType == "classic" && group.ProtocolType is (Consumer or "");
         if (options.Has(_consumer))
             return groupType == Consumer || isClassicConsumerGroup;
         if (options.Has(_share))

@@ -2,6 +2,7 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Client.Connections;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Groups;
@@ -50,6 +51,9 @@ internal sealed class StreamsGroups : OptionTool
                 context,
                 timeoutMs: options.Long(_groupOptions.Timeout)
             );
+            // Some actions use the APIs of consumer groups, which an older cluster would apply to a consumer group.
+            if (!options.Has(_groupOptions.List))
+                await admin.Calls.Require("describeStreamsGroups", KafkaFeature.StreamsGroups, context.Cancelled);
             if (options.Has(_groupOptions.List))
                 await _lister.Print(admin, options, _groupOptions.State, context);
             else if (options.Has(_groupOptions.Describe))

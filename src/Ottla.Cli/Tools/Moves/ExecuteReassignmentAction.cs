@@ -1,5 +1,6 @@
 using Ottla.Cli.Options;
 using Ottla.Client.Admin;
+using Ottla.Client.Connections;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Moves;
@@ -32,6 +33,13 @@ internal sealed class ExecuteReassignmentAction(AdminClient admin, ReplicationTh
         if (inProgress.Count > 0 && !isAdditional)
             throw new ExistingReassignmentException();
         await CheckBrokersExist(plan);
+        // The request itself would fail only after the throttles are set.
+        if (!allowsReplicationFactorChange)
+            await admin.Calls.Require(
+                "alterPartitionReassignments",
+                KafkaFeature.FixedReplicationFactor,
+                context.Cancelled
+            );
 
         var current = await CurrentReplicas.Of(
             admin,
@@ -53,8 +61,8 @@ internal sealed class ExecuteReassignmentAction(AdminClient admin, ReplicationTh
 
     private async Task CheckBrokersExist(ReassignmentPlan plan)
     {
-        var cluster = await admin.Nodes.Describe(includeFenced: true, context.Cancelled);
-        var knownBrokers = cluster.Nodes.Select(node => node.Id).ToHashSet();
+        var brokers = await admin.Nodes.ListKnown(context.Cancelled);
+        var knownBrokers = brokers.Select(node => node.Id).ToHashSet();
         foreach (var broker in plan.TargetReplicas.Values.SelectMany(replicas => replicas))
         {
             if (!knownBrokers.Contains(broker))

@@ -76,6 +76,7 @@ internal sealed class ConsoleShareConsumer : OptionTool
             CommitsRecords = true,
             Decoding = _formatter.CreateSchemaDecoder(options, settings, context),
         };
+        var status = 0;
         try
         {
             await using var consumer = Clients.CreateShareConsumer(settings, context);
@@ -87,13 +88,14 @@ internal sealed class ConsoleShareConsumer : OptionTool
         {
             context.Error.WriteLine("Error processing message, terminating consumer process:");
             context.Error.WriteLine(Failures.FormatWithExceptionName(failed));
+            status = Failures.LenientStatus(failed);
         }
 
         context.Flush();
         context.Error.WriteLine($"Processed a total of {printer.Count} messages");
         if (options.Has(_systestEvents))
             context.Out.WriteLine("shutdown_complete");
-        return 0;
+        return status;
     }
 
     private async Task ConsumeAndPrint(

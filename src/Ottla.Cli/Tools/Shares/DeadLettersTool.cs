@@ -1,6 +1,7 @@
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Client.Connections;
 using Ottla.Protocol.Batches;
 
 namespace Ottla.Cli.Tools.Shares;
@@ -98,6 +99,13 @@ internal sealed class DeadLettersTool : OptionTool
             var result = await admin.DeadLetters.Redrive(group, redriveOptions, context.Cancelled);
             PrintResult(result, topic.Name, group, redriveOptions.IsDryRun, context);
             return result.Skipped == 0 ? 0 : 1;
+        }
+        catch (BrokerException tooOld) when (tooOld.MissingFeature == KafkaFeature.GroupConfigs)
+        {
+            throw new ToolException(
+                "The dead-letter topic of a share group needs Kafka 4.4 or later. "
+                    + "For a hosted .NET consumer, pass its DeadLetterTopic as --topic."
+            );
         }
         catch (BrokerException failed)
         {

@@ -69,9 +69,10 @@ internal static class SafeToRemove
     /// </summary>
     private static async Task<List<int>> RemovedVoters(AdminClient admin, int firstId, CliContext context)
     {
-        var voters = (await admin.Quorum.Describe(context.Cancelled)).Voters.Select(voter => voter.Id);
-        var cluster = await admin.Nodes.Describe(includeFenced: true, context.Cancelled);
-        var brokers = cluster.Nodes.Select(broker => broker.Id);
+        if (await admin.Quorum.DescribeIfPresent(context.Cancelled) is not { } quorum)
+            return [];
+        var voters = quorum.Voters.Select(voter => voter.Id);
+        var brokers = (await admin.Nodes.ListKnown(context.Cancelled)).Select(broker => broker.Id);
         return [.. voters.Intersect(brokers).Where(id => id >= firstId).Order()];
     }
 }

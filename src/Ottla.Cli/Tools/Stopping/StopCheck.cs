@@ -13,7 +13,7 @@ namespace Ottla.Cli.Tools.Stopping;
 /// <remarks>
 /// There are three partial checks: the quorum must keep a majority, each partition must keep min.insync.replicas, and
 /// the node must have no hidden topics, which are those that the user may not describe. A check returns null if it
-/// finds no risk.
+/// finds no risk. A cluster with ZooKeeper has no quorum to check.
 /// </remarks>
 /// <param name="countedAsDown">The nodes that must not be relied on, even if they are in sync.</param>
 internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAsDown, CliContext context)
@@ -27,8 +27,8 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
     /// <exception cref="ToolException">The cluster does not know the node.</exception>
     public async Task<List<StopRisk>> FindRisks()
     {
-        var quorum = await admin.Quorum.Describe(context.Cancelled);
-        var quorumRisk = await FindQuorumRisk(quorum);
+        var quorum = await admin.Quorum.DescribeIfPresent(context.Cancelled);
+        var quorumRisk = quorum is null ? null : await FindQuorumRisk(quorum);
         var brokers = (await admin.DescribeCluster(context.Cancelled)).Brokers.Keys.ToList();
         var responses = await Task.WhenAll(brokers.Select(FetchBrokerReport));
         var reports = responses.OfType<BrokerReport>().ToList();
@@ -39,7 +39,9 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
             .Topics.Values.Where(topic => topic.Partitions.Any(partition => partition.Replicas.Contains(node)))
             .ToList();
         var isBroker = brokers.Contains(node) || topics.Count > 0;
-        if (!isBroker && !quorum.Voters.Concat(quorum.Observers).Any(replica => replica.Id == node))
+        var isInQuorum =
+            quorum is not null && quorum.Voters.Concat(quorum.Observers).Any(replica => replica.Id == node);
+        if (!isBroker && !isInQuorum)
             throw new ToolException($"Node {node} is neither a running broker nor a member of the quorum. Check --id.");
         var storedTopics = reports.Find(report => report.Broker == node)?.StoredTopics;
         var hiddenTopicRisk = await FindHiddenTopicRisk(cluster, storedTopics, isBroker);

@@ -269,7 +269,7 @@ internal sealed class ConsumerMembership : IMembership
         var response = await connection.SendRequest(Apis.ConsumerGroupHeartbeat, request, closed).ConfigureAwait(false);
         BrokerException.ThrowIf(
             response.ErrorCode,
-            $"Group {_groupId}: {response.ErrorMessage ?? response.ErrorCode.ProtocolName()}"
+            $"Group {_groupId}: {response.ErrorMessage ?? DefaultMessageOf(response.ErrorCode)}"
         );
         lock (_lock)
         {
@@ -295,6 +295,13 @@ internal sealed class ConsumerMembership : IMembership
             return response.HeartbeatIntervalMs;
         }
     }
+
+    /// <summary>Kafka 3.7 to 3.9 list the API, but reject it without a message, as does Kafka 4 if it is off.</summary>
+    private static string DefaultMessageOf(ErrorCode error) =>
+        error == ErrorCode.UnsupportedVersion
+            ? $"{KafkaFeature.ConsumerProtocol.Requirement} Enable its feature group.version there, "
+                + "or use group.protocol=classic."
+            : error.ProtocolName();
 
     private ConsumerGroupHeartbeatRequest BuildHeartbeat()
     {

@@ -59,7 +59,7 @@ internal sealed class FormatReader(ClusterScope scope)
         var request = ReplicaReads.Request(scope.Metadata, from, bytesMax: 1, waitMs: 0);
         var leader = scope.Metadata.Partition(partition)!.Leader;
         var connection = await scope.Admin.Calls.Cluster.ConnectToNode(leader, ConnectionPurpose.Data, scope.Deadline);
-        var response = await connection.SendRequest(Apis.Fetch, request, scope.Deadline);
+        var response = await connection.SendRequest(Apis.FetchOf(request), request, scope.Deadline);
         return response.Responses is [{ Partitions: [var fetched] }] ? fetched : null;
     }
 }
