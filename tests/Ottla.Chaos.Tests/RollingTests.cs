@@ -21,6 +21,14 @@ public sealed class RollingTests(ITestOutputHelper output)
         await AssertRoundTrip("Apache Kafka", "--migrate", "--kafka", kafka);
     }
 
+    [Fact, Trait("Category", "OlderKafka")]
+    public async Task A_cluster_migrates_from_Kafka_3_9_and_back_under_load()
+    {
+        var kafka = Environment.GetEnvironmentVariable("OTTLA_KAFKA_39");
+        Assert.SkipWhen(string.IsNullOrEmpty(kafka), "Set OTTLA_KAFKA_39 to the folder of Apache Kafka 3.9.");
+        await AssertRoundTrip("Apache Kafka", "--migrate", "--kafka-3", "--kafka", kafka);
+    }
+
     [Fact, Trait("Category", "Upgrade")]
     public async Task A_cluster_is_upgraded_from_the_previous_release_and_rolled_back_under_load()
     {

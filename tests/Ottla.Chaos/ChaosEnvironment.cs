@@ -20,6 +20,8 @@ internal sealed class ChaosEnvironment(ITransport transport, int seed) : ITestEn
 
     public Random Random { get; } = new(seed);
 
+    public bool HasKafka4Protocols { get; init; } = true;
+
     public ITransport Transport => transport;
 
     public TimeSpan Now => TimeProvider.System.GetElapsedTime(_begunAt);
@@ -40,6 +42,9 @@ internal sealed class ChaosEnvironment(ITransport transport, int seed) : ITestEn
 
     /// <summary>The latest injected faults.</summary>
     public IReadOnlyCollection<string> Faults => _faults;
+
+    /// <summary>Chooses the group protocol of an external client.</summary>
+    public bool ChoosesClassicProtocol() => !HasKafka4Protocols || Random.Next(2) == 0;
 
     public Task Delay(long ms) => Task.Delay(TimeSpan.FromMilliseconds(ms));
 

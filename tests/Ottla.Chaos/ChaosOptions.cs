@@ -12,6 +12,7 @@ internal sealed record ChaosOptions
           --kafka DIR      where Apache Kafka lies: its Java clients write and read beside ours and librdkafka
           --kafka-nodes N  so many of the nodes are Apache Kafka's (0)
           --migrate        instead of faults: starts on Apache Kafka, moves each node to Ottla, and back; needs --kafka
+          --kafka-3        the clients use only the group and transaction protocols of Kafka 3
           --upgrade-from PATH  instead of faults: starts on this release of Ottla, upgrades each node, and rolls back
           --small-disks    each node of Ottla has a file system of its own, which is full now and then; needs the right to mount
           --round SECONDS  of faults between two judgements (60)
@@ -35,6 +36,8 @@ internal sealed record ChaosOptions
     public int KafkaNodes { get; private init; }
 
     public bool IsMigration { get; private init; }
+
+    public bool IsForKafka3 { get; private init; }
 
     /// <summary>The executable of the release that a rolling upgrade starts from.</summary>
     public string? PreviousProgram { get; private init; }
@@ -64,6 +67,12 @@ internal sealed record ChaosOptions
             if (args[at] == "--migrate")
             {
                 options = options with { IsMigration = true };
+                continue;
+            }
+
+            if (args[at] == "--kafka-3")
+            {
+                options = options with { IsForKafka3 = true };
                 continue;
             }
 

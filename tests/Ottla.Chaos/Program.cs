@@ -28,7 +28,7 @@ var directory = Directory.CreateTempSubdirectory("ottla-chaos-").FullName;
 
 // A socket poller would run continuations on threads outside the pool.
 using var transport = new OsTransport(polls: false);
-var environment = new ChaosEnvironment(transport, options.Seed);
+var environment = new ChaosEnvironment(transport, options.Seed) { HasKafka4Protocols = !options.IsForKafka3 };
 using var cluster = new ChaosCluster(environment, directory, options, NodeProgram.Ottla(program));
 var run = new Run(environment, cluster, options);
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

@@ -15,6 +15,9 @@ internal interface ITestEnvironment
     /// <summary>The run's seeded random generator.</summary>
     Random Random { get; }
 
+    /// <summary>False if the cluster lacks the consumer group protocol and transaction version 2.</summary>
+    bool HasKafka4Protocols => true;
+
     Task Delay(long ms);
 
     /// <summary>Pauses a client that has nothing to write. The environment may lengthen or shorten the pause.</summary>

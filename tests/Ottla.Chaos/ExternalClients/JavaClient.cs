@@ -19,13 +19,22 @@ internal sealed class JavaClient(
 
     protected override async Task Write()
     {
-        // By default, the tool disables retries and therefore idempotence.
+        // By default, the tool disables retries and therefore idempotence. Kafka 3 has no --command-config.
         var properties = Path.Combine(folder, "producer.properties");
         await File.WriteAllTextAsync(properties, $"retries={int.MaxValue}\nenable.idempotence=true\n")
             .ConfigureAwait(false);
         await Follow(
                 "verifiable-producer",
-                ["--throughput", "20", "--value-prefix", "1", "--repeating-keys", "16", "--command-config", properties],
+                [
+                    "--throughput",
+                    "20",
+                    "--value-prefix",
+                    "1",
+                    "--repeating-keys",
+                    "16",
+                    "--producer.config",
+                    properties,
+                ],
                 () => IsToWrite
             )
             .ConfigureAwait(false);
@@ -39,7 +48,7 @@ internal sealed class JavaClient(
                 Group,
                 "--verbose",
                 "--group-protocol",
-                World.Random.Next(2) == 0 ? "classic" : "consumer",
+                World.ChoosesClassicProtocol() ? "classic" : "consumer",
                 "--enable-autocommit",
             ],
             () => IsToRead

@@ -75,7 +75,7 @@ internal sealed class LibrdkafkaClient(
             AutoOffsetReset = AutoOffsetReset.Earliest,
             CheckCrcs = true,
             Debug = "consumer,cgrp",
-            GroupProtocol = World.Random.Next(2) == 0 ? GroupProtocol.Classic : GroupProtocol.Consumer,
+            GroupProtocol = World.ChoosesClassicProtocol() ? GroupProtocol.Classic : GroupProtocol.Consumer,
         };
         // This log helps to investigate a violation. librdkafka's own threads write to it.
         using var log = TextWriter.Synchronized(File.CreateText(Path.Combine(folder, "librdkafka-consumer.log")));

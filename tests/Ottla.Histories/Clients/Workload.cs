@@ -76,9 +76,13 @@ internal sealed class Workload
         _abandoned = new AbandonedTransaction(
             environment,
             new(copies, environment.Random.Next(Copied)),
-            environment.Random.Next(2) == 0 ? TransactionKind.Old : TransactionKind.Newest
+            !environment.HasKafka4Protocols || environment.Random.Next(2) == 0
+                ? TransactionKind.Old
+                : TransactionKind.Newest
         );
-        var protocols = _protocolsOfGroup[environment.Random.Next(_protocolsOfGroup.Length)];
+        var protocols = environment.HasKafka4Protocols
+            ? _protocolsOfGroup[environment.Random.Next(_protocolsOfGroup.Length)]
+            : [GroupProtocol.Classic];
         _members =
         [
             .. Enumerable
