@@ -1,4 +1,3 @@
-using Ottla.Client.Connections;
 using Ottla.Client.Producing.Transactions;
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;

@@ -3,7 +3,6 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
-using Ottla.Client.Connections;
 using Ottla.Client.Consuming;
 using Ottla.Protocol.Primitives;
 

@@ -2,7 +2,6 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
-using Ottla.Client.Connections;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Groups;

@@ -1,6 +1,6 @@
 using Ottla.Cli.Options;
+using Ottla.Client;
 using Ottla.Client.Admin;
-using Ottla.Client.Connections;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Moves;

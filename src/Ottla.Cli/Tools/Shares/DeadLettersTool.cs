@@ -1,7 +1,6 @@
 using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
-using Ottla.Client.Connections;
 using Ottla.Protocol.Batches;
 
 namespace Ottla.Cli.Tools.Shares;

@@ -1,7 +1,7 @@
 using Ottla.Network.Connections;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Client.Connections;
+namespace Ottla.Client;
 
 /// <summary>Something that older releases of Kafka lack, and the API version that came with it.</summary>
 /// <remarks>A broker does not report its release, so its API versions are the only evidence.</remarks>
