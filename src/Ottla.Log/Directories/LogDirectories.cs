@@ -2,7 +2,6 @@ using Ottla.Log.Checkpoints;
 using Ottla.Log.Compaction;
 using Ottla.Log.Durability;
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Loops;
 using Ottla.Runtime.Platform;

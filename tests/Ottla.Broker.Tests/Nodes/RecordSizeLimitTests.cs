@@ -37,6 +37,20 @@ public sealed class RecordSizeLimitTests
     }
 
     [Fact]
+    public async Task Schema_validation_does_not_decompress_a_batch_beyond_the_memory_for_one_batch()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await node.Connect();
+        var topic = await client.CreateTopic("t", 1, ("confluent.value.schema.validation", "true"));
+        var batch = Batch.Of(_gzip, [.. Enumerable.Repeat(new string('x', 1 << 20), 65)]);
+
+        var refused = await client.Produce(topic, batch);
+
+        Assert.Equal(ErrorCode.InvalidRecord, refused.ErrorCode);
+        Assert.Contains("Send smaller batches", refused.ErrorMessage);
+    }
+
+    [Fact]
     public async Task A_lookup_by_time_fails_only_if_it_reaches_a_record_above_the_limit()
     {
         await using var node = await TestNode.Start();

@@ -39,7 +39,7 @@ internal sealed class Survey
     /// <summary>
     /// The highest metadata.version that each node supports, by node ID. It identifies the node's release.
     /// </summary>
-    public ConcurrentDictionary<int, short> NewestMetadataVersions { get; } = [];
+    public Dictionary<int, short> NewestMetadataVersions { get; } = [];
 
     public IReadOnlyList<string> Topics { get; set; } = [];
 

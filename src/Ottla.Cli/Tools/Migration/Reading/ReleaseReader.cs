@@ -35,7 +35,9 @@ internal sealed class ReleaseReader(ClusterScope scope)
         if (metadataVersion is not { Supported: { } supported, Finalized: > 0 })
             return;
 
-        scope.Facts.Cluster.NewestMetadataVersions[broker] = supported.Max;
+        var newestVersions = scope.Facts.Cluster.NewestMetadataVersions;
+        lock (newestVersions)
+            newestVersions[broker] = supported.Max;
         _finalizedLevel = metadataVersion.Finalized;
     }
 
