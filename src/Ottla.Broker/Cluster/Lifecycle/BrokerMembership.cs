@@ -24,6 +24,7 @@ internal sealed partial class BrokerMembership : IDisposable
     /// </summary>
     private const int RequestTimeoutMs = 10_000;
 
+    private const short FirstRegistrationVersionWithLevelZero = 4;
     private const short FirstVersionWithOfflineDirectories = 1;
     private const short FirstVersionWithCordonedDirectories = 2;
 
@@ -218,7 +219,7 @@ internal sealed partial class BrokerMembership : IDisposable
     private Task SendRegistration(BrokerRegistrationRequest request) =>
         SendAndPostResult(
             NodeApis.BrokerRegistration,
-            _ => request,
+            version => RemoveUnsupportedFeatures(request, version),
             response => response.ErrorCode,
             response => new LifecycleInput.RegistrationResponded(
                 response.ErrorCode,
@@ -292,6 +293,26 @@ internal sealed partial class BrokerMembership : IDisposable
         if (version < FirstVersionWithOfflineDirectories)
             request.OfflineLogDirs = [];
         return request;
+    }
+
+    /// <summary>Controllers before Kafka 3.9 reject a feature whose range starts at level 0.</summary>
+    private static BrokerRegistrationRequest RemoveUnsupportedFeatures(BrokerRegistrationRequest request, short version)
+    {
+        if (version >= FirstRegistrationVersionWithLevelZero)
+            return request;
+
+        // A retry may reach a newer controller, so the original request must stay complete.
+        return new BrokerRegistrationRequest
+        {
+            BrokerId = request.BrokerId,
+            ClusterId = request.ClusterId,
+            IncarnationId = request.IncarnationId,
+            Listeners = request.Listeners,
+            Features = request.Features.FindAll(feature => feature.MinSupportedVersion > 0),
+            Rack = request.Rack,
+            LogDirs = request.LogDirs,
+            PreviousBrokerEpoch = request.PreviousBrokerEpoch,
+        };
     }
 
     private void SetTimer(long at, long now)

@@ -41,6 +41,41 @@ public sealed class BrokerMembershipTests
         Assert.True(_heartbeats[^1].WantShutDown);
     }
 
+    [Theory]
+    [InlineData(3, "metadata.version")]
+    [InlineData(4, "metadata.version", "group.version")]
+    public async Task Features_that_start_at_level_zero_are_registered_only_from_version_4(
+        short version,
+        params string[] expected
+    )
+    {
+        string[] registered = [];
+        var controllers = new ScriptedControllers(
+            (_, header, body) =>
+            {
+                if (header.ApiKey != ApiKey.BrokerRegistration)
+                    return new BrokerHeartbeatResponse();
+                var reader = new MessageReader(body);
+                registered =
+                [
+                    .. BrokerRegistrationRequest
+                        .Read(ref reader, header.ApiVersion)
+                        .Features.Select(feature => feature.Name),
+                ];
+                return new BrokerRegistrationResponse { BrokerEpoch = 100 };
+            }
+        )
+        {
+            SupportedVersions = key =>
+                key == ApiKey.BrokerRegistration ? new VersionRange(0, version) : ApiMessages.Find(key)!.StableVersions,
+        };
+        using var broker = Broker(controllers, _ => Assert.Fail("it must not end"));
+        broker.Start();
+        _active.Set(ScriptedControllers.LocationOf(2));
+        await broker.Registered.WaitAsync(TestWait.Timeout);
+        Assert.Equal(expected, registered);
+    }
+
     [Fact]
     public async Task A_broker_that_can_not_join_ends_with_a_message()
     {
@@ -97,7 +132,21 @@ public sealed class BrokerMembershipTests
     {
         var settings = new LifecycleSettings
         {
-            Registration = new BrokerRegistrationRequest { BrokerId = 9, ClusterId = "cluster" },
+            Registration = new BrokerRegistrationRequest
+            {
+                BrokerId = 9,
+                ClusterId = "cluster",
+                Features =
+                [
+                    new()
+                    {
+                        Name = "metadata.version",
+                        MinSupportedVersion = 7,
+                        MaxSupportedVersion = 33,
+                    },
+                    new() { Name = "group.version", MaxSupportedVersion = 1 },
+                ],
+            },
             Directories = [new Uuid(1, 1)],
         };
         return new BrokerMembership(
