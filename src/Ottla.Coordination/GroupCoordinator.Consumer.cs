@@ -59,7 +59,8 @@ public sealed partial class GroupCoordinator
 
     private Task<ConsumerGroupDescribeResponse.DescribedGroup> DescribeConsumerGroup(string groupId, Caller context)
     {
-        if (!settings.IsConsumerProtocolEnabled)
+        var cannotExist = groupId.Length == 0 && !settings.AllowsNewConsumerGroups();
+        if (!settings.IsConsumerProtocolEnabled || cannotExist)
             return Task.FromResult(ErrorResult(ErrorCode.UnsupportedVersion));
         return groupId.Length == 0
             ? Task.FromResult(ErrorResult(ErrorCode.InvalidGroupId))

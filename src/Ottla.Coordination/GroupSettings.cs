@@ -71,6 +71,9 @@ public sealed record GroupSettings
     /// </summary>
     public Func<string, GroupOverrides?> Overrides { get; init; } = static _ => null;
 
+    /// <summary>Whether the cluster's <c>group.version</c> allows new consumer groups at the moment.</summary>
+    internal Func<bool> AllowsNewConsumerGroups { get; init; } = static () => true;
+
     /// <summary>The current settings of a share group, by its ID.</summary>
     internal Func<string, ShareGroupSettings> ShareSettingsOf { get; init; } = static _ => new();
 

@@ -24,21 +24,14 @@ internal sealed class DescribeCluster(
 
     public ValueTask<DescribeClusterResponse?> Handle(DescribeClusterRequest request, RequestContext context)
     {
+        if (CheckEndpointType(request, context.ApiVersion) is { } refusal)
+            return new(refusal);
+
         var response = new DescribeClusterResponse
         {
             ClusterId = cluster.ClusterId,
-            EndpointType = isControllerListener ? Controllers : Brokers,
+            EndpointType = request.EndpointType,
         };
-        if (request.EndpointType != response.EndpointType)
-        {
-            response.ErrorCode = request.EndpointType is Brokers or Controllers
-                ? ErrorCode.MismatchedEndpointType
-                : ErrorCode.UnsupportedEndpointType;
-            response.ErrorMessage = isControllerListener
-                ? "This is a controller listener: use --bootstrap-controller (bootstrap.controllers), or connect to a broker listener"
-                : "This is a broker listener: use --bootstrap-server (bootstrap.servers), or connect to a controller listener";
-            return new(response);
-        }
 
         // A controller listener reports the quorum leader. A broker reports itself, because every broker forwards
         // controller requests.
@@ -60,6 +53,34 @@ internal sealed class DescribeCluster(
         context.Allows(Operation.Describe, ResourceType.Cluster)
             ? context.AuthorizedOperationsOn(ResourceType.Cluster)
             : 0;
+
+    /// <summary>Returns the error response if this listener cannot list the requested kind of node.</summary>
+    private DescribeClusterResponse? CheckEndpointType(DescribeClusterRequest request, short version)
+    {
+        // Java's admin client would take an empty list of controllers for a temporary state, and wait.
+        if (isControllerListener && cluster.Image.Features.MetadataVersion is { ControllersRegister: false } level)
+            return new()
+            {
+                ErrorCode = ErrorCode.UnsupportedVersion,
+                ErrorMessage =
+                    $"Direct access to controllers needs metadata.version 3.7 or later, and the cluster has {level}. "
+                    + "Use --bootstrap-server (bootstrap.servers), or raise the level with ottla features upgrade.",
+            };
+        if (request.EndpointType == (isControllerListener ? Controllers : Brokers))
+            return null;
+
+        var error = request.EndpointType is Brokers or Controllers
+            ? ErrorCode.MismatchedEndpointType
+            : ErrorCode.UnsupportedEndpointType;
+        return new()
+        {
+            // Version 0 has neither of these errors.
+            ErrorCode = version == 0 ? ErrorCode.InvalidRequest : error,
+            ErrorMessage = isControllerListener
+                ? "This is a controller listener: use --bootstrap-controller (bootstrap.controllers), or connect to a broker listener"
+                : "This is a broker listener: use --bootstrap-server (bootstrap.servers), or connect to a controller listener",
+        };
+    }
 
     private void AddBrokers(DescribeClusterResponse response, DescribeClusterRequest request, string listener)
     {

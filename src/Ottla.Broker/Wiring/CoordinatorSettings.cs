@@ -4,6 +4,7 @@ using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Consumer;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Settings;
+using Ottla.Metadata.Features;
 using Ottla.Metadata.Image;
 using ConfigResourceType = Ottla.Configuration.Effective.ConfigResourceType;
 
@@ -26,6 +27,7 @@ internal static class CoordinatorSettings
             OffsetsRetentionMs = settings.Offsets.RetentionMs,
             OffsetsRetentionCheckIntervalMs = settings.Offsets.RetentionCheckIntervalMs,
             IsConsumerProtocolEnabled = settings.ConsumerGroups.IsEnabled,
+            AllowsNewConsumerGroups = () => cluster.Image.Features.Level(FeatureCatalog.GroupVersionName) > 0,
             ConsumerSessionTimeoutMs = settings.ConsumerGroups.SessionTimeoutMs,
             ConsumerHeartbeatIntervalMs = settings.ConsumerGroups.HeartbeatIntervalMs,
             ConsumerMaxSize = settings.ConsumerGroups.MaxSize,

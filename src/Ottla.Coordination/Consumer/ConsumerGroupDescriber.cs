@@ -21,6 +21,14 @@ internal sealed class ConsumerGroupDescriber(GroupTable table)
     {
         if (table.TryGet<ConsumerGroup>(groupId, out var group))
             return Describe(group);
+        if (ConsumerProtocolGate.Check(table, groupId) is { Error: not ErrorCode.None } refusal)
+            return new()
+            {
+                GroupId = groupId,
+                ErrorCode = refusal.Error,
+                ErrorMessage = refusal.Reason,
+            };
+
         return new()
         {
             GroupId = groupId,

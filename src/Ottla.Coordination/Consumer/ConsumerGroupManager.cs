@@ -56,7 +56,9 @@ internal sealed class ConsumerGroupManager
         Decision decision
     )
     {
-        var status = ConsumerHeartbeatValidator.Check(request, caller.ApiVersion, _table.Settings.ConsumerAssignors);
+        var status = ConsumerProtocolGate.Check(_table, request.GroupId);
+        if (status.Error == ErrorCode.None)
+            status = ConsumerHeartbeatValidator.Check(request, caller.ApiVersion, _table.Settings.ConsumerAssignors);
         if (status.Error == ErrorCode.None)
         {
             var isLeaving = request.MemberEpoch is ConsumerMember.LeaveEpoch or ConsumerMember.LeaveStaticEpoch;

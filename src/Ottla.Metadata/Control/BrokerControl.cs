@@ -137,14 +137,15 @@ public sealed class BrokerControl
         // Migration from ZooKeeper is not supported. Kafka rejects it with the same error code.
         if (request.IsMigratingZkBroker)
             return new Verdict(ErrorCode.BrokerIdNotRegistered);
-        if (_state.Version.HasDirectories && request.LogDirs.Count == 0)
-            return new Verdict(ErrorCode.InvalidRegistration);
-        if (!AreValidDirectoryIds(request.LogDirs) || HasDirectoryOfAnotherBroker(request))
+        if (_state.Version.HasDirectories && !HasValidDirectories(request))
             return new Verdict(ErrorCode.InvalidRegistration);
         if (!request.Features.Exists(feature => feature.Name == FeatureCatalog.MetadataVersionName))
             return new Verdict(ErrorCode.InvalidRegistration);
         return SupportsFinalizedFeatures(request) ? Verdict.Ok : new Verdict(ErrorCode.UnsupportedVersion);
     }
+
+    private bool HasValidDirectories(BrokerRegistrationRequest request) =>
+        request.LogDirs.Count > 0 && AreValidDirectoryIds(request.LogDirs) && !HasDirectoryOfAnotherBroker(request);
 
     /// <summary>Adds the RegisterBrokerRecord for a request.</summary>
     /// <param name="request">The broker's registration request.</param>

@@ -78,7 +78,7 @@ public sealed class FeatureControl
     /// <summary>Raises or lowers features, all of them or none (KIP-584).</summary>
     public MetadataDecision<UpdateFeaturesResponse> UpdateFeatures(UpdateFeaturesRequest request, short version)
     {
-        var response = new UpdateFeaturesResponse();
+        var response = new UpdateFeaturesResponse { ErrorMessage = null };
         var records = new List<VersionedRecord>();
         var updates = LastUpdateOfEachFeature(request);
         var requestedLevels = updates.ToDictionary(
@@ -88,9 +88,7 @@ public sealed class FeatureControl
         );
         foreach (var update in updates)
         {
-            // Version 0 has only the AllowDowngrade flag instead of an upgrade type.
-            var legacyUpgradeType = update.AllowDowngrade ? SafeDowngrade : Upgrade;
-            var upgradeType = version == 0 ? legacyUpgradeType : update.UpgradeType;
+            var upgradeType = version == 0 ? UpgradeTypeOfVersion0(update) : update.UpgradeType;
             var result = UpdateFeature(update.Feature, update.MaxVersionLevel, upgradeType, requestedLevels, records);
             if (result.IsOk)
                 continue;
@@ -104,7 +102,7 @@ public sealed class FeatureControl
         {
             response.Results =
             [
-                .. updates.Select(update => new UpdateFeaturesResponse.UpdatableFeatureResult
+                .. request.FeatureUpdates.Select(update => new UpdateFeaturesResponse.UpdatableFeatureResult
                 {
                     Feature = update.Feature,
                 }),
@@ -114,6 +112,13 @@ public sealed class FeatureControl
         return request.ValidateOnly
             ? MetadataDecision.WithoutRecords(response)
             : MetadataDecision.Of(records, response);
+    }
+
+    /// <summary>Version 0 has no upgrade type. Its flag allows a downgrade, but does not demand one.</summary>
+    private sbyte UpgradeTypeOfVersion0(UpdateFeaturesRequest.FeatureUpdateKey update)
+    {
+        var isLower = update.MaxVersionLevel < _state.Image.Features.Level(update.Feature);
+        return update.AllowDowngrade && isLower ? SafeDowngrade : Upgrade;
     }
 
     /// <summary>If a feature is listed twice, the last update wins, as in Kafka.</summary>
@@ -151,6 +156,8 @@ public sealed class FeatureControl
                 level,
                 "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
             );
+        if (level > currentLevel && upgradeType != Upgrade)
+            return InvalidUpdate(name, level, "Can't downgrade to a newer version.");
         return CheckAllNodesSupport(name, level);
     }
 
@@ -229,20 +236,16 @@ public sealed class FeatureControl
     private Verdict UpdateMetadataVersion(short level, sbyte upgradeType, List<VersionedRecord> records)
     {
         var currentLevel = _state.Version.Level;
-        if (level < currentLevel)
+        if (_state.Version.LosesRecordsAt(new MetadataVersion(level)))
         {
-            var messagePrefix = $"Unsupported metadata.version downgrade from {currentLevel} to {level}. ";
-            if (upgradeType == UnsafeDowngrade)
-                return new Verdict(
-                    ErrorCode.InvalidUpdateVersion,
-                    messagePrefix + "Unsafe metadata downgrade is not supported in this version."
-                );
-            if (_state.Version.LosesRecordsAt(new MetadataVersion(level)))
-                return new Verdict(
-                    ErrorCode.InvalidUpdateVersion,
-                    messagePrefix
-                        + "Refusing to perform the requested downgrade because it might delete metadata information."
-                );
+            var reason =
+                upgradeType == UnsafeDowngrade
+                    ? "Unsafe metadata downgrade is not supported in this version."
+                    : "Refusing to perform the requested downgrade because it might delete metadata information.";
+            return new Verdict(
+                ErrorCode.InvalidUpdateVersion,
+                $"Unsupported metadata.version downgrade from {currentLevel} to {level}. {reason}"
+            );
         }
 
         if (level != currentLevel)

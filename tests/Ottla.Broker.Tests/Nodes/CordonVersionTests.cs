@@ -1,5 +1,4 @@
 using Ottla.Configuration.Changes;
-using Ottla.Metadata.Formatting;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;
@@ -14,21 +13,7 @@ public sealed class CordonVersionTests
     private const string Cordon = "cordoned.log.dirs";
     private const sbyte BrokerResource = 4;
 
-    private readonly MemoryFileSystem _files = new();
-
-    public CordonVersionTests()
-    {
-        var request = new FormatRequest
-        {
-            ClusterId = "MkU3OEVBNTcwNTJENDM2Qk",
-            NodeId = new(1),
-            LogDirs = ["/data"],
-            MetadataLogDir = "/data",
-            HasStaticVoters = true,
-            ReleaseVersion = "4.2",
-        };
-        Assert.Null(StorageFormatter.Format(_files, TimeProvider.System, new Random(1), request).Error);
-    }
+    private readonly MemoryFileSystem _files = FormattedDisk.Of("4.2");
 
     [Theory]
     [InlineData(false)]

@@ -94,6 +94,10 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
     private Advice? AdviceForGroupError() =>
         incident.Error switch
         {
+            ErrorCode.UnsupportedVersion when incident.Action == nameof(ApiKey.ConsumerGroupHeartbeat) => new Advice(
+                Cause: null,
+                "Set group.protocol=classic in the client, or enable the consumer protocol as the broker's message says."
+            ),
             ErrorCode.InconsistentGroupProtocol => new Advice(
                 "The client has no assignor or protocol in common with the group's members.",
                 "Give all members a common partition.assignment.strategy, or give this client its own group.id."
