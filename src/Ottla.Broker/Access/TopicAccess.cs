@@ -2,6 +2,7 @@ using Ottla.Broker.Fetching;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
 using Ottla.Configuration.Effective;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Security.Authorization;
@@ -81,14 +82,12 @@ internal static class TopicAccess
     }
 
     /// <summary>
-    /// Requires Write on the transactional ID, if there is one. The handler checks Write on each topic.
+    /// Requires Write on the transactional ID if a batch is transactional. The handler checks Write on each topic.
     /// </summary>
     private static ValueTask<HandlerResult> Produce(Endpoint endpoint, RequestContext context)
     {
         var request = (ProduceRequest)context.Request!;
-        var isAuthorized =
-            request.TransactionalId is null
-            || context.Authorize(Operation.Write, ResourceType.TransactionalId, request.TransactionalId);
+        var isAuthorized = !HasTransactionalBatch(request) || MayUseTransactionalId(request, context);
         if (isAuthorized)
             return endpoint.Run(context);
         if (request.Acks == 0)
@@ -96,6 +95,17 @@ internal static class TopicAccess
 
         return Deny(endpoint, context, ErrorCode.TransactionalIdAuthorizationFailed);
     }
+
+    private static bool MayUseTransactionalId(ProduceRequest request, RequestContext context) =>
+        request.TransactionalId is { } id && context.Authorize(Operation.Write, ResourceType.TransactionalId, id);
+
+    /// <summary>Only a partition's first batch is read, because validation refuses any further one.</summary>
+    private static bool HasTransactionalBatch(ProduceRequest request) =>
+        request.TopicData.Exists(static topic =>
+            topic.PartitionData.Exists(static partition =>
+                BatchHeader.TryRead(partition.Records.Memory.Span, out var header) && header.IsTransactional
+            )
+        );
 
     /// <summary>
     /// Whether the request comes from a broker (a consumer's replica ID is -1). A broker requests log start and end

@@ -73,6 +73,8 @@ internal sealed class FetchPlan
             }
         }
 
+        if (entries.Count > 1)
+            RepeatedPartitions.RemoveFrom(entries);
         return new(entries, session: null, isIncremental: false);
     }
 

@@ -26,7 +26,8 @@ namespace Ottla.Broker.Handlers;
 /// to recognize the duplicates.
 /// </para>
 /// <para>
-/// v3: record batches of magic 2. v5: the log start offset. v8: the invalid records (KIP-467). v9: flexible. v10:
+/// v3: record batches of magic 2. v5: the log start offset. v7: zstd (KIP-110).
+/// v8: the invalid records (KIP-467). v9: flexible. v10:
 /// leader hints (KIP-951). v11: TRANSACTION_ABORTABLE. v12: the broker adds the partition to the producer's transaction
 /// (KIP-890). v13: topic IDs (KIP-516).
 /// </para>

@@ -37,6 +37,7 @@ namespace Ottla.Broker.Handlers;
 /// A consumer over its quota gets an immediate response without records, and retries after the throttle time (KIP-219).
 /// </para>
 /// <para>
+/// v6: KAFKA_STORAGE_ERROR.
 /// v7: sessions (KIP-227). v9: the client's current leader epoch (KIP-320). v11: the rack, for fetching from the
 /// nearest replica (KIP-392). v12: flexible, and the last fetched epoch (KIP-595). v13: topic IDs (KIP-516). v15: the
 /// replica ID moves to a tagged field (KIP-903). v16: the endpoints of new leaders (KIP-951). v17: the follower's
@@ -55,6 +56,8 @@ internal sealed class Fetch(
     /// system notices. No real client waits this long in one request.
     /// </summary>
     private const int WaitMsMax = 10 * 60_000;
+
+    private const short FirstVersionWithStorageError = 6;
 
     /// <summary>
     /// How long a follower's fetch keeps waiting for records after the high watermark has advanced. Responding with
@@ -212,6 +215,11 @@ internal sealed class Fetch(
             if (topic is null || topic.Topic != entry.Key.Topic || topic.TopicId != entry.Key.TopicId)
                 topic = AddTopic(response, entry.Key, context.Arena);
 
+            // An older consumer does not know this error, and would not look for the partition's new leader.
+            var isStorageError = partitionResponse.ErrorCode == ErrorCode.KafkaStorageError;
+            if (isStorageError && context.ApiVersion < FirstVersionWithStorageError)
+                partitionResponse.ErrorCode = ErrorCode.NotLeaderOrFollower;
+
             var isLeadershipError =
                 partitionResponse.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch;
             if (isLeadershipError && context.ApiVersion >= 16)
@@ -302,7 +310,16 @@ internal sealed class Fetch(
         RequestContext context
     )
     {
-        var found = finder.LeaderOf(key.Topic, key.TopicId, UsesTopicIds(context), key.Partition, context.ListenerName);
+        // A client with a stale leader epoch needs the current one, also if this broker is the leader.
+        var includesSelf = partitionResponse.ErrorCode == ErrorCode.FencedLeaderEpoch;
+        var found = finder.LeaderOf(
+            key.Topic,
+            key.TopicId,
+            UsesTopicIds(context),
+            key.Partition,
+            context.ListenerName,
+            includesSelf
+        );
         if (found is not { } leader)
             return;
         partitionResponse.CurrentLeader.LeaderId = leader.Leader;

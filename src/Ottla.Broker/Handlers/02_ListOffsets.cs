@@ -42,24 +42,25 @@ internal sealed class ListOffsets(PartitionFinder finder, LogSummaryReader summa
     {
         var response = new ListOffsetsResponse();
         List<Task>? pending = null;
-        foreach (var topic in request.Topics)
+        foreach (var topic in request.Topics.GroupBy(static topic => topic.Name))
         {
-            var topicResponse = new ListOffsetsResponse.ListOffsetsTopicResponse { Name = topic.Name };
-            var duplicates = FindDuplicatePartitions(topic);
-            foreach (var requested in topic.Partitions)
+            var topicResponse = new ListOffsetsResponse.ListOffsetsTopicResponse { Name = topic.Key };
+            var partitions = topic.SelectMany(static entry => entry.Partitions);
+            foreach (var entries in partitions.GroupBy(static partition => partition.PartitionIndex))
             {
                 var partitionResponse = new ListOffsetsResponse.ListOffsetsPartitionResponse
                 {
-                    PartitionIndex = requested.PartitionIndex,
+                    PartitionIndex = entries.Key,
                 };
                 topicResponse.Partitions.Add(partitionResponse);
-                if (duplicates.Contains(requested.PartitionIndex))
+                // The response could not show which result belongs to which entry.
+                if (entries.Count() > 1)
                 {
                     partitionResponse.ErrorCode = ErrorCode.InvalidRequest;
                     continue;
                 }
 
-                var lookup = FillResponse(partitionResponse, topic.Name, requested, request, context);
+                var lookup = FillResponse(partitionResponse, topic.Key, entries.First(), request, context);
                 if (!lookup.IsCompletedSuccessfully)
                     (pending ??= []).Add(lookup);
             }
@@ -70,19 +71,6 @@ internal sealed class ListOffsets(PartitionFinder finder, LogSummaryReader summa
         if (pending is not null)
             await Task.WhenAll(pending).ConfigureAwait(false);
         return response;
-    }
-
-    /// <summary>Returns the partitions that the request lists more than once. All their entries are rejected.</summary>
-    private static HashSet<int> FindDuplicatePartitions(ListOffsetsRequest.ListOffsetsTopic topic)
-    {
-        var (seen, duplicates) = (new HashSet<int>(), new HashSet<int>());
-        foreach (var requested in topic.Partitions)
-        {
-            if (!seen.Add(requested.PartitionIndex))
-                duplicates.Add(requested.PartitionIndex);
-        }
-
-        return duplicates;
     }
 
     private async Task FillResponse(

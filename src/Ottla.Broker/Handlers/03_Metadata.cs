@@ -19,14 +19,17 @@ namespace Ottla.Broker.Handlers;
 /// The controller ID is this node's, because every broker of a KRaft cluster forwards controller requests.
 /// </para>
 /// <para>
-/// v0: an empty list means all topics. From v1, null means all and an empty list means none. v4: the client controls
-/// automatic topic creation. v8: authorized operations (KIP-430). v10: topic IDs. v12: lookup by topic ID (KIP-516).
+/// v0: an empty list means all topics, and only replicas on listed brokers are shown. From v1, null means all and an
+/// empty list means none. v4: the client controls automatic topic creation.
+/// v8: authorized operations (KIP-430). v10: topic IDs. v12: lookup by topic ID (KIP-516).
 /// v13: a top-level error, for rebootstrapping (KIP-1102).
 /// </para>
 /// </remarks>
 internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creation)
     : IHandler<MetadataRequest, MetadataResponse>
 {
+    private const short FirstVersionWithLookupById = 12;
+
     public static VersionRange Versions => new(0, 13);
 
     public ValueTask<MetadataResponse?> Handle(MetadataRequest request, RequestContext context)
@@ -34,6 +37,11 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         // If a faulty disk keeps this broker's metadata out of date, close the connection, so that the client uses
         // another broker.
         cluster.ThrowIfStale();
+        if (context.ApiVersion < FirstVersionWithLookupById && request.Topics?.Exists(IsNotByName) == true)
+            return new(
+                (MetadataResponse?)ErrorResponses.ForRequest(request, context.ApiVersion, ErrorCode.InvalidRequest)
+            );
+
         var image = cluster.Image;
         var response = new MetadataResponse { ClusterId = cluster.ClusterId, ControllerId = cluster.Self.Value };
         foreach (var (broker, endpoint) in cluster.BrokersForMetadata(context.ListenerName))
@@ -60,8 +68,7 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         }
         else
         {
-            foreach (var requested in request.Topics!)
-                response.Topics.Add(DescribeOrAutoCreateTopic(requested, image, request, context));
+            response.Topics.AddRange(DescribeListedTopics(image, request, context));
         }
 
         if (request.IncludeClusterAuthorizedOperations)
@@ -69,37 +76,57 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         return new(response);
     }
 
-    /// <summary>
-    /// Describes a topic that the request lists by name or ID. For an unknown name, it may also start the automatic
-    /// creation.
-    /// </summary>
-    private MetadataResponse.MetadataResponseTopic DescribeOrAutoCreateTopic(
-        MetadataRequest.MetadataRequestTopic requested,
+    private static bool IsNotByName(MetadataRequest.MetadataRequestTopic topic) =>
+        topic.Name is null || !topic.TopicId.IsZero;
+
+    /// <summary>Describes each topic once. As in Kafka, a request that has any topic ID is served only by ID.</summary>
+    private IEnumerable<MetadataResponse.MetadataResponseTopic> DescribeListedTopics(
         MetadataImage image,
         MetadataRequest request,
         RequestContext context
     )
     {
-        if (requested.Name is null && context.ApiVersion < 12)
-            return new()
-            {
-                ErrorCode = ErrorCode.InvalidRequest,
-                Name = "",
-                TopicId = requested.TopicId,
-            };
-        // Look up by ID. From v12, an ID takes precedence over a name.
-        if (requested.Name is null || (context.ApiVersion >= 12 && !requested.TopicId.IsZero))
-            return DescribeTopicById(requested, image, request, context);
+        var topics = request.Topics!;
+        if (topics.Exists(IsNotByName))
+        {
+            var ids = topics.Where(IsNotByName).Select(static topic => topic.TopicId);
+            return ids.Distinct().Select(id => DescribeTopicById(id, image, request, context));
+        }
 
-        if (!context.Authorize(Operation.Describe, ResourceType.Topic, requested.Name))
-            return Denied(requested.Name);
-        if (image.Topics.Find(requested.Name) is { } topic)
+        var names = topics.Select(static topic => topic.Name!);
+        return names.Distinct().Select(name => DescribeOrAutoCreateTopic(name, image, request, context));
+    }
+
+    /// <summary>Describes a topic by its name. For an unknown name, it may also start the automatic creation.</summary>
+    private MetadataResponse.MetadataResponseTopic DescribeOrAutoCreateTopic(
+        string name,
+        MetadataImage image,
+        MetadataRequest request,
+        RequestContext context
+    )
+    {
+        if (!context.Authorize(Operation.Describe, ResourceType.Topic, name))
+            return Denied(name);
+        if (image.Topics.Find(name) is { } topic)
             return DescribeTopic(topic, image, request, context);
-        if (TopicName.WhyInvalid(requested.Name) is not null)
-            return new() { ErrorCode = ErrorCode.InvalidTopicException, Name = requested.Name };
+
+        var missing = DescribeMissingTopic(name, request, context);
+        if (request.IncludeTopicAuthorizedOperations && missing.ErrorCode != ErrorCode.TopicAuthorizationFailed)
+            missing.TopicAuthorizedOperations = context.AuthorizedOperationsOn(ResourceType.Topic, name);
+        return missing;
+    }
+
+    private MetadataResponse.MetadataResponseTopic DescribeMissingTopic(
+        string name,
+        MetadataRequest request,
+        RequestContext context
+    )
+    {
+        if (TopicName.WhyInvalid(name) is not null)
+            return new() { ErrorCode = ErrorCode.InvalidTopicException, Name = name };
 
         var clientAllowsCreation = context.ApiVersion < 4 || request.AllowAutoTopicCreation;
-        return clientAllowsCreation ? AutoCreateIfAllowed(requested.Name, context) : UnknownTopic(requested.Name);
+        return clientAllowsCreation ? AutoCreateIfAllowed(name, context) : UnknownTopic(name);
     }
 
     /// <summary>Starts to create a missing topic if that is allowed, and returns the result for the client.</summary>
@@ -131,13 +158,13 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         };
 
     private static MetadataResponse.MetadataResponseTopic DescribeTopicById(
-        MetadataRequest.MetadataRequestTopic requested,
+        Uuid id,
         MetadataImage image,
         MetadataRequest request,
         RequestContext context
     )
     {
-        var topic = image.Topics.Find(requested.TopicId);
+        var topic = image.Topics.Find(id);
         if (topic is not null && context.Authorize(Operation.Describe, ResourceType.Topic, topic.Name))
             return DescribeTopic(topic, image, request, context);
 
@@ -146,7 +173,7 @@ internal sealed class Metadata(PublishedMetadata cluster, ITopicCreation creatio
         {
             ErrorCode = error,
             Name = null,
-            TopicId = requested.TopicId,
+            TopicId = id,
         };
     }
 

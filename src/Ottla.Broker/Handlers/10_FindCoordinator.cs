@@ -31,6 +31,7 @@ internal sealed class FindCoordinator(
     private const sbyte GroupKeyType = 0;
     private const sbyte TransactionKeyType = 1;
     private const sbyte ShareKeyType = 2;
+    private const short FirstVersionWithShareKeys = 6;
 
     public static VersionRange Versions => new(0, 6);
 
@@ -39,7 +40,7 @@ internal sealed class FindCoordinator(
         // If a faulty disk keeps this broker's metadata out of date, close the connection, so that the client uses
         // another broker.
         cluster.ThrowIfStale();
-        if (StateTopicOf(request.KeyType) is { } topic && cluster.Image.Topics.Find(topic) is null)
+        if (StateTopicOf(request.KeyType, context.ApiVersion) is { } topic && cluster.Image.Topics.Find(topic) is null)
             await creation.EnsureInternal(topic).ConfigureAwait(false);
         var response = new FindCoordinatorResponse();
         if (context.ApiVersion >= 4)
@@ -65,7 +66,7 @@ internal sealed class FindCoordinator(
     /// </summary>
     private FindCoordinatorResponse.Coordinator Find(string key, sbyte keyType, RequestContext context)
     {
-        if (StateTopicOf(keyType) is not { } topic)
+        if (StateTopicOf(keyType, context.ApiVersion) is not { } topic)
             return NoCoordinator(key, ErrorCode.InvalidRequest, $"Unknown coordinator type {keyType}");
         var image = cluster.Image;
         if (keyType == ShareKeyType && !SharePartitionKey.IsValidText(key))
@@ -96,12 +97,12 @@ internal sealed class FindCoordinator(
         };
     }
 
-    private static string? StateTopicOf(sbyte keyType) =>
+    private static string? StateTopicOf(sbyte keyType, short version) =>
         keyType switch
         {
             GroupKeyType => TopicNames.ConsumerOffsets,
             TransactionKeyType => TopicNames.TransactionState,
-            ShareKeyType => TopicNames.ShareGroupState,
+            ShareKeyType when version >= FirstVersionWithShareKeys => TopicNames.ShareGroupState,
             _ => null,
         };
 

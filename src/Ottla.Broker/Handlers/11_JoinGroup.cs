@@ -27,15 +27,18 @@ internal sealed class JoinGroup(GroupCoordinator groups) : IHandler<JoinGroupReq
             protocol.Metadata = protocol.Metadata.ToArray();
         context.ReleaseFrame();
         return context.AwaitOrFallback<JoinGroupResponse?>(Join(request, context.ToCoordinatorCaller()), () =>
-            CanceledResponse(request, context)
+            ErrorResponse(ErrorCode.NotCoordinator, request.MemberId, context.ApiVersion)
         );
     }
 
-    private static JoinGroupResponse CanceledResponse(JoinGroupRequest request, RequestContext context)
+    public static JoinGroupResponse Refuse(JoinGroupRequest request, short version, ErrorCode error) =>
+        ErrorResponse(error, memberId: "", version);
+
+    private static JoinGroupResponse ErrorResponse(ErrorCode error, string memberId, short version)
     {
-        var response = ClassicResponses.JoinError(ErrorCode.NotCoordinator, request.MemberId);
+        var response = ClassicResponses.JoinError(error, memberId);
         // The protocol name is nullable only from v7.
-        if (context.ApiVersion < 7)
+        if (version < 7)
             response.ProtocolName ??= "";
         return response;
     }

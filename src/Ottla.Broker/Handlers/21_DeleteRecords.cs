@@ -29,11 +29,13 @@ internal sealed class DeleteRecords(PartitionFinder finder, LogDirectories logs,
     {
         var response = new DeleteRecordsResponse();
         var pending = new List<PendingDeletion>();
-        foreach (var topic in request.Topics)
+        foreach (var topic in request.Topics.GroupBy(static topic => topic.Name))
         {
-            var topicResult = new DeleteRecordsResponse.DeleteRecordsTopicResult { Name = topic.Name };
-            foreach (var requested in topic.Partitions)
-                topicResult.Partitions.Add(DeleteOnLeader(topic.Name, requested, pending));
+            var topicResult = new DeleteRecordsResponse.DeleteRecordsTopicResult { Name = topic.Key };
+            var partitions = topic.SelectMany(static entry => entry.Partitions);
+            // As in Kafka, only the last offset of a partition that is listed twice applies.
+            foreach (var entries in partitions.GroupBy(static partition => partition.PartitionIndex))
+                topicResult.Partitions.Add(DeleteOnLeader(topic.Key, entries.Last(), pending));
             response.Topics.Add(topicResult);
         }
 

@@ -27,6 +27,9 @@ internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId
 
     public static VersionRange Versions => new(0, 5);
 
+    public static InitProducerIdResponse Refuse(InitProducerIdRequest request, short version, ErrorCode error) =>
+        ErrorResponse(error);
+
     public async ValueTask<InitProducerIdResponse?> Handle(InitProducerIdRequest request, RequestContext context)
     {
         // Count new producers, so that diagnostics can find an application that keeps creating them. A producer that

@@ -28,23 +28,29 @@ internal sealed class AlterReplicaLogDirs(LogDirectories directories, PublishedM
 
     private AlterReplicaLogDirsResponse Move(AlterReplicaLogDirsRequest request)
     {
-        var results = new SortedDictionary<string, AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult>(
-            StringComparer.Ordinal
-        );
+        // As in Kafka, a partition that is listed twice goes to the last directory.
+        var paths = new Dictionary<TopicPartition, string>();
         foreach (var directory in request.Dirs)
         {
             foreach (var topic in directory.Topics)
             {
-                if (!results.TryGetValue(topic.Name, out var result))
-                    results.Add(topic.Name, result = new() { TopicName = topic.Name });
                 foreach (var number in topic.Partitions)
-                    result.Partitions.Add(
-                        new() { PartitionIndex = number, ErrorCode = Move(new(topic.Name, number), directory.Path) }
-                    );
+                    paths[new(topic.Name, number)] = directory.Path;
             }
         }
 
-        return new AlterReplicaLogDirsResponse { Results = [.. results.Values] };
+        var response = new AlterReplicaLogDirsResponse();
+        foreach (var topic in paths.GroupBy(move => move.Key.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal))
+        {
+            var result = new AlterReplicaLogDirsResponse.AlterReplicaLogDirTopicResult { TopicName = topic.Key };
+            foreach (var (partition, path) in topic)
+                result.Partitions.Add(
+                    new() { PartitionIndex = partition.Partition, ErrorCode = Move(partition, path) }
+                );
+            response.Results.Add(result);
+        }
+
+        return response;
     }
 
     private ErrorCode Move(TopicPartition partition, string path)

@@ -13,6 +13,18 @@ internal sealed class DescribeClientQuotas(PublishedMetadata cluster)
 {
     public static VersionRange Versions => new(0, 1);
 
+    public static DescribeClientQuotasResponse Refuse(
+        DescribeClientQuotasRequest request,
+        short version,
+        ErrorCode error
+    ) =>
+        new()
+        {
+            ErrorCode = error,
+            ErrorMessage = error.UsualMessage(),
+            Entries = null,
+        };
+
     public ValueTask<DescribeClientQuotasResponse?> Handle(
         DescribeClientQuotasRequest request,
         RequestContext context

@@ -1,5 +1,6 @@
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
+using Ottla.Metadata.Control;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -30,11 +31,14 @@ internal sealed class DescribeProducers(PartitionFinder finder)
         return new(response);
     }
 
+    private ErrorCode NotHostedError(string topic, int number) =>
+        TopicName.WhyInvalid(topic) is null ? finder.GetNotHostedError(topic, number) : ErrorCode.InvalidTopicException;
+
     private DescribeProducersResponse.PartitionResponse Describe(string topic, int number)
     {
         var response = new DescribeProducersResponse.PartitionResponse { PartitionIndex = number };
         var partition = finder.Find(topic, number);
-        response.ErrorCode = partition is null ? finder.GetNotHostedError(topic, number) : ErrorCode.None;
+        response.ErrorCode = partition is null ? NotHostedError(topic, number) : ErrorCode.None;
         response.ErrorMessage = response.ErrorCode.UsualMessage();
         if (response.ErrorCode != ErrorCode.None)
             return response;

@@ -61,7 +61,7 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
             if (image.Topics.Find(name) is not { } topic)
             {
                 if (hasTopicList)
-                    response.Topics.Add(UnknownTopicResult(name));
+                    response.Topics.Add(UnknownTopicResult(name, context));
                 continue;
             }
 
@@ -108,7 +108,8 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
     ) => new() { Name = name, ErrorCode = ErrorCode.InvalidRequest };
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic UnknownTopicResult(
-        string name
+        string name,
+        RequestContext context
     ) =>
         new()
         {
@@ -116,6 +117,7 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
             ErrorCode = TopicName.WhyInvalid(name) is null
                 ? ErrorCode.UnknownTopicOrPartition
                 : ErrorCode.InvalidTopicException,
+            TopicAuthorizedOperations = context.AuthorizedOperationsOn(ResourceType.Topic, name),
         };
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic DescribeTopic(
@@ -137,17 +139,22 @@ internal sealed class DescribeTopicPartitions(PublishedMetadata cluster, int par
         {
             if (topic.Partition(number) is not { } partition)
                 continue;
+
+            var hasReachableLeader = PartitionDescriptions.HasListener(nodes, partition.Leader, context.ListenerName);
+            var offlineReplicas = partition.Replicas.Where(replica =>
+                PartitionDescriptions.IsOffline(nodes, partition, replica, context.ListenerName)
+            );
             described.Partitions.Add(
                 new()
                 {
                     PartitionIndex = number,
-                    LeaderId = partition.Leader,
+                    LeaderId = hasReachableLeader ? partition.Leader : PartitionRegistration.NoLeader,
                     LeaderEpoch = partition.LeaderEpoch.Value,
                     ReplicaNodes = [.. partition.Replicas],
                     IsrNodes = [.. partition.Isr],
                     EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
                     LastKnownElr = [.. partition.LastKnownElr],
-                    OfflineReplicas = [.. partition.Replicas.Where(replica => !nodes.CanServe(partition, replica))],
+                    OfflineReplicas = [.. offlineReplicas],
                 }
             );
         }

@@ -26,6 +26,13 @@ internal sealed class PartitionDescriptions(TopicImage topic, ClusterImage clust
         }
     }
 
+    /// <summary>For a client, a replica is also offline if its broker lacks the client's listener.</summary>
+    public static bool IsOffline(ClusterImage cluster, PartitionRegistration partition, int replica, string listener) =>
+        !cluster.CanServe(partition, replica) || !HasListener(cluster, replica, listener);
+
+    public static bool HasListener(ClusterImage cluster, int broker, string listener) =>
+        cluster.Broker(new BrokerId(broker))?.Endpoint(listener) is not null;
+
     public IEnumerator<Description> GetEnumerator()
     {
         var description = new Description();
@@ -54,19 +61,33 @@ internal sealed class PartitionDescriptions(TopicImage topic, ClusterImage clust
         foreach (var replica in partition.Replicas)
         {
             description.ReplicaNodes.Add(replica);
-            if (!cluster.CanServe(partition, replica))
+            if (IsOffline(cluster, partition, replica, listener))
                 description.OfflineReplicas.Add(replica);
         }
 
         foreach (var replica in partition.Isr)
             description.IsrNodes.Add(replica);
+        if (version == 0)
+            RemoveUnlistedBrokers(description);
     }
+
+    /// <summary>A client of version 0 expects to find every replica among the response's brokers.</summary>
+    private void RemoveUnlistedBrokers(Description description)
+    {
+        var removedCount = description.ReplicaNodes.RemoveAll(IsUnlisted) + description.IsrNodes.RemoveAll(IsUnlisted);
+        if (removedCount > 0 && description.ErrorCode == ErrorCode.None)
+            description.ErrorCode = ErrorCode.ReplicaNotAvailable;
+    }
+
+    private bool IsUnlisted(int broker) =>
+        cluster.Broker(new BrokerId(broker)) is not { Fenced: false } registration
+        || registration.Endpoint(listener) is null;
 
     private ErrorCode ErrorOf(PartitionRegistration partition)
     {
         if (!partition.HasLeader)
             return ErrorCode.LeaderNotAvailable;
-        if (cluster.Broker(new BrokerId(partition.Leader))?.Endpoint(listener) is not null)
+        if (HasListener(cluster, partition.Leader, listener))
             return ErrorCode.None;
 
         return version >= FirstVersionWithListenerNotFound ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;

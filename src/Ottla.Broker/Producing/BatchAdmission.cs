@@ -1,6 +1,7 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication;
+using Ottla.Protocol.Batches;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Security.Authorization;
@@ -18,6 +19,7 @@ internal readonly struct BatchAdmission
     public const short AllAcks = -1;
 
     private const short LeaderAcks = 1;
+    private const short FirstVersionWithZstd = 7;
     private const short FirstVersionWithTopicIds = 13;
 
     private readonly PartitionFinder _finder;
@@ -50,7 +52,7 @@ internal readonly struct BatchAdmission
     {
         var partition = _hostedTopic?.Find(data.Index);
         var prepared = default(PreparedBatch);
-        var refusal = CheckDestination(partition, data.Index);
+        var refusal = CheckDestination(partition, data.Index) ?? CheckCodec(data.Records.Memory.Span);
         if (refusal is null)
         {
             // CheckDestination refuses a partition that is not hosted here, so neither the topic nor the partition is
@@ -102,6 +104,15 @@ internal readonly struct BatchAdmission
         // A topic is read-only while a cluster mirror or a restore fills it.
         var import = _hostedTopic.Policy.Import;
         return import.IsImporting ? ProduceResults.Error(ErrorCode.PolicyViolation, import.WhyReadOnly(name)) : null;
+    }
+
+    private PartitionResponse? CheckCodec(ReadOnlySpan<byte> batch)
+    {
+        if (_context.ApiVersion >= FirstVersionWithZstd)
+            return null;
+
+        var isZstd = BatchHeader.TryRead(batch, out var header) && header.Compression == CompressionType.Zstd;
+        return isZstd ? ProduceResults.Error(ErrorCode.UnsupportedCompressionType) : null;
     }
 
     /// <summary>

@@ -69,14 +69,24 @@ internal sealed class PartitionFinder(
         GetNotHostedError(name, Uuid.Zero, byId: false, partition);
 
     /// <summary>
-    /// Returns the current leader according to the metadata, or null if the partition is unknown or led by this broker.
+    /// Returns the current leader according to the metadata, or null if the partition is unknown.
     /// </summary>
-    public CurrentLeader? LeaderOf(string name, Uuid id, bool byId, int partition, string listener)
+    /// <param name="includesSelf">
+    /// Whether this broker can be the result. A client that was refused here would otherwise come back at once.
+    /// </param>
+    public CurrentLeader? LeaderOf(
+        string name,
+        Uuid id,
+        bool byId,
+        int partition,
+        string listener,
+        bool includesSelf = false
+    )
     {
         var image = cluster.Image;
         if (FindTopicInImage(name, id, byId)?.Partition(partition) is not { } registration)
             return null;
-        if (registration.Leader == cluster.Self.Value)
+        if (registration.Leader == cluster.Self.Value && !includesSelf)
             return null;
         var leader = registration.HasLeader ? image.Cluster.Broker(new(registration.Leader)) : null;
         return new(registration.Leader, registration.LeaderEpoch, leader?.Endpoint(listener), leader?.Rack);

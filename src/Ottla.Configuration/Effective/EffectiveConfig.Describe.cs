@@ -104,10 +104,21 @@ public sealed partial class EffectiveConfig
         );
     }
 
+    /// <summary>As in Kafka, an internal config is described if the group or the broker sets it.</summary>
     public IReadOnlyList<ConfigEntry> DescribeGroup(
         IReadOnlyDictionary<string, string> ofGroup,
         IReadOnlyCollection<string>? names = null
-    ) => DescribeRequested(DescribableNames(GroupConfigs.Catalog, ofGroup), names, name => GroupEntry(name, ofGroup));
+    )
+    {
+        var describableNames = new List<string>();
+        foreach (var definition in GroupConfigs.Catalog.All)
+        {
+            if (!definition.IsInternal || GroupEntry(definition.Name, ofGroup).Source != ConfigSource.Default)
+                describableNames.Add(definition.Name);
+        }
+
+        return DescribeRequested(describableNames, names, name => GroupEntry(name, ofGroup));
+    }
 
     private ConfigEntry GroupEntry(string name, IReadOnlyDictionary<string, string> overrides)
     {

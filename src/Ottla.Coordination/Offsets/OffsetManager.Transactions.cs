@@ -13,6 +13,9 @@ internal sealed partial class OffsetManager
     /// <summary>The first version of TxnOffsetCommit that names topics by id.</summary>
     private const short TopicIdTxnCommitVersion = 6;
 
+    /// <summary>The first version of TxnOffsetCommit that has GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.</summary>
+    private const short ExactErrorsTxnCommitVersion = 6;
+
     /// <summary>
     /// The first OffsetCommit version that supports member epochs. Every TxnOffsetCommit version is validated like it.
     /// </summary>
@@ -48,8 +51,9 @@ internal sealed partial class OffsetManager
             foreach (var partition in topic.Partitions)
             {
                 var partitionError = topicInfo is null ? topicError : CommitIfPartitionExists(topicInfo, partition);
-                // Producers recognize a stale member only by ILLEGAL_GENERATION, and treat any other error as fatal.
-                if (partitionError == ErrorCode.StaleMemberEpoch)
+                // Older producers recognize a stale member only by ILLEGAL_GENERATION, and treat other errors as fatal.
+                var isStaleMember = partitionError is ErrorCode.StaleMemberEpoch or ErrorCode.GroupIdNotFound;
+                if (isStaleMember && version < ExactErrorsTxnCommitVersion)
                     partitionError = ErrorCode.IllegalGeneration;
                 topicResponse.Partitions.Add(
                     new() { PartitionIndex = partition.PartitionIndex, ErrorCode = partitionError }
@@ -107,7 +111,7 @@ internal sealed partial class OffsetManager
         // If the group does not exist, only a client without a generation or epoch may commit. Its commit creates the
         // group.
         if (!table.TryGet<Group>(request.GroupId, out var group))
-            return request.GenerationIdOrMemberEpoch < 0 ? CommitValidation.Accepted : ErrorCode.IllegalGeneration;
+            return request.GenerationIdOrMemberEpoch < 0 ? CommitValidation.Accepted : ErrorCode.GroupIdNotFound;
         // A share group has no committed offsets, so it always goes through the validation, which rejects the commit.
         if (!claimsMembership && group.Kind != GroupKind.Share)
             return CommitValidation.Accepted;
@@ -117,11 +121,6 @@ internal sealed partial class OffsetManager
             request.GenerationIdOrMemberEpoch,
             MemberEpochCommitVersion
         );
-        return validation.Error switch
-        {
-            ErrorCode.RebalanceInProgress => CommitValidation.Accepted,
-            ErrorCode.GroupIdNotFound => ErrorCode.IllegalGeneration,
-            _ => validation,
-        };
+        return validation.Error == ErrorCode.RebalanceInProgress ? CommitValidation.Accepted : validation;
     }
 }

@@ -21,46 +21,44 @@ public sealed class QuotaControl
     internal QuotaControl(ControlState state) => _state = state;
 
     /// <summary>
-    /// Sets and removes quotas, independently for each entity. An entity that is listed more than once gets one result,
-    /// that of its last entry.
+    /// Sets and removes quotas, independently for each entity. An entity that is listed more than once is rejected.
     /// </summary>
     public MetadataDecision<AlterClientQuotasResponse> AlterClientQuotas(AlterClientQuotasRequest request)
     {
         var records = new List<VersionedRecord>();
         var response = new AlterClientQuotasResponse();
-        var entriesByEntity = new Dictionary<QuotaEntity, AlterClientQuotasResponse.EntryData>();
-        foreach (var entry in request.Entries)
+        foreach (var entries in request.Entries.GroupBy(EntityOf))
         {
             var recordsBefore = records.Count;
-            var result = AlterQuotas(entry, records);
+            var result =
+                entries.Count() > 1
+                    ? new Verdict(ErrorCode.InvalidRequest, "Each entity must appear at most once.")
+                    : AlterQuotas(entries.First(), records);
             // Discard the records that a rejected entry has already added.
             if (!result.IsOk)
                 records.RemoveRange(recordsBefore, records.Count - recordsBefore);
-            var entity = new QuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName)));
-            if (!entriesByEntity.TryGetValue(entity, out var responseEntry))
+            var parts = entries.Key.Parts.Select(part => new AlterClientQuotasResponse.EntityData
             {
-                responseEntry = new AlterClientQuotasResponse.EntryData
+                EntityType = part.Type,
+                EntityName = part.Name,
+            });
+            response.Entries.Add(
+                new()
                 {
-                    Entity =
-                    [
-                        .. entity.Parts.Select(part => new AlterClientQuotasResponse.EntityData
-                        {
-                            EntityType = part.Type,
-                            EntityName = part.Name,
-                        }),
-                    ],
-                };
-                entriesByEntity.Add(entity, responseEntry);
-                response.Entries.Add(responseEntry);
-            }
-
-            (responseEntry.ErrorCode, responseEntry.ErrorMessage) = (result.Code, result.Message);
+                    Entity = [.. parts],
+                    ErrorCode = result.Code,
+                    ErrorMessage = result.Message,
+                }
+            );
         }
 
         return request.ValidateOnly
             ? MetadataDecision.WithoutRecords(response)
             : MetadataDecision.Of(records, response);
     }
+
+    private static QuotaEntity EntityOf(AlterClientQuotasRequest.EntryData entry) =>
+        new(entry.Entity.Select(part => (part.EntityType, part.EntityName)));
 
     private Verdict AlterQuotas(AlterClientQuotasRequest.EntryData entry, List<VersionedRecord> records)
     {
@@ -70,12 +68,16 @@ public sealed class QuotaControl
         var catalog = entry.Entity.Exists(part => part.EntityType == "ip")
             ? QuotaConfigs.OfIps
             : QuotaConfigs.OfClients;
-        var entity = new QuotaEntity(entry.Entity.Select(part => (part.EntityType, part.EntityName)));
+        var entity = EntityOf(entry);
         var current = _state.Image.Quotas.Of(entity);
         // A null value removes the quota.
         var changes = new SortedDictionary<string, double?>(StringComparer.Ordinal);
         foreach (var op in entry.Ops)
-            changes[op.Key] = op.Remove ? null : op.Value;
+        {
+            if (!changes.TryAdd(op.Key, op.Remove ? null : op.Value))
+                return new(ErrorCode.InvalidRequest, $"Duplicate quota key {Quote.Of(op.Key)}");
+        }
+
         foreach (var (key, value) in changes)
         {
             if (value is { } limit)

@@ -271,15 +271,25 @@ public sealed class TopicControl
 
         var quotaCharge = _state.MutationQuotas.BeginRequest(isStrict: version >= 5);
         var duplicates = Duplicates.Find(requested);
-        var seenTopicIds = new HashSet<Uuid>();
+        var listed = requested.ToHashSet();
         foreach (var topic in requested.Distinct())
         {
             var found = topic.Name is null ? _state.Image.Topics.Find(topic.Id) : _state.Image.Topics.Find(topic.Name);
             var verdict = ValidateDeletion(topic, duplicates.Contains(topic), found);
+            // A topic that is listed once by name and once by ID is kept, and gets one result.
+            var isListedBothWays =
+                verdict.IsOk && listed.Contains(new(found!.Name, Uuid.Zero)) && listed.Contains(new(null, found.Id));
+            if (isListedBothWays && topic.Name is null)
+                continue;
+            if (isListedBothWays)
+                verdict = new Verdict(
+                    ErrorCode.InvalidRequest,
+                    "The provided topic name maps to an ID that was already supplied."
+                );
             if (verdict.IsOk)
-                verdict = DeleteExistingTopic(found!, seenTopicIds, quotaCharge, records);
-            // A deleted or throttled topic is reported with both its name and its ID. Other errors echo the request.
-            var isResolved = verdict.IsOk || verdict.Code == ErrorCode.ThrottlingQuotaExceeded;
+                verdict = DeleteExistingTopic(found!, quotaCharge, records);
+            // These results have both the topic's name and its ID. Other errors echo the request.
+            var isResolved = verdict.IsOk || isListedBothWays || verdict.Code == ErrorCode.ThrottlingQuotaExceeded;
             response.Responses.Add(
                 new DeleteTopicsResponse.DeletableTopicResult
                 {
@@ -297,24 +307,11 @@ public sealed class TopicControl
         return MetadataDecision.NonAtomic(records, response);
     }
 
-    private Verdict DeleteExistingTopic(
-        TopicImage topic,
-        HashSet<Uuid> seenTopicIds,
-        MutationCharge quotaCharge,
-        List<VersionedRecord> records
-    )
+    private Verdict DeleteExistingTopic(TopicImage topic, MutationCharge quotaCharge, List<VersionedRecord> records)
     {
         var protectionCheck = CheckDeletionProtection(topic.Name);
         if (!protectionCheck.IsOk)
             return protectionCheck;
-
-        // A request can list the same topic once by name and once by ID.
-        var isFirstInRequest = seenTopicIds.Add(topic.Id);
-        if (!isFirstInRequest)
-            return new Verdict(
-                ErrorCode.InvalidRequest,
-                "The provided topic name maps to an ID that was already supplied."
-            );
 
         var quotaCheck = quotaCharge.ChargePartitions(topic.PartitionCount);
         if (quotaCheck.IsOk)

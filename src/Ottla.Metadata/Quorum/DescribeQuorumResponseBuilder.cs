@@ -1,9 +1,9 @@
-using Ottla.Metadata.Image;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.Conversion;
 using Ottla.Raft.Leading;
 using Ottla.Raft.Messages;
+using Ottla.Raft.Voters;
 
 namespace Ottla.Metadata.Quorum;
 
@@ -13,7 +13,7 @@ internal static class DescribeQuorumResponseBuilder
     /// <param name="request">The requested partitions. Only the metadata partition exists.</param>
     /// <param name="description">The leader's view of the quorum, or null if this node is not the leader.</param>
     /// <param name="leader">The leader known to this node.</param>
-    /// <param name="image">Provides the controllers' endpoints.</param>
+    /// <param name="voters">Provides the endpoints.</param>
     /// <param name="unixOffsetMs">
     /// The milliseconds to add to a time of the quorum's monotonic clock to get Unix time.
     /// </param>
@@ -21,7 +21,7 @@ internal static class DescribeQuorumResponseBuilder
         DescribeQuorumRequest request,
         QuorumDescription? description,
         LeaderHint leader,
-        MetadataImage image,
+        VoterSet voters,
         long unixOffsetMs
     )
     {
@@ -34,15 +34,18 @@ internal static class DescribeQuorumResponseBuilder
             response.Topics.Add(new() { TopicName = topic.TopicName, Partitions = [.. partitions] });
         }
 
-        foreach (var controller in image.Cluster.Controllers.Values)
+        if (response.Topics is not [{ Partitions: [{ ErrorCode: ErrorCode.None }] }])
+            return response;
+
+        foreach (var voter in voters.Voters)
         {
             response.Nodes.Add(
                 new DescribeQuorumResponse.Node
                 {
-                    NodeId = controller.Id.Value,
+                    NodeId = voter.Id.Value,
                     Listeners =
                     [
-                        .. controller.Endpoints.Select(e => new DescribeQuorumResponse.Listener
+                        .. voter.Endpoints.Select(e => new DescribeQuorumResponse.Listener
                         {
                             Name = e.Listener,
                             Host = e.Host,
@@ -63,7 +66,7 @@ internal static class DescribeQuorumResponseBuilder
             if (description is null)
                 return NotLeader(leader);
 
-            var votersHaveDirectories = image.Features.KRaftVersion > 0;
+            var votersHaveDirectories = voters.KRaftVersion > 0;
             return ToPartitionData(description, leader, votersHaveDirectories, unixOffsetMs);
         }
     }

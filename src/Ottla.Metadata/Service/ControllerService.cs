@@ -410,7 +410,7 @@ public sealed class ControllerService
                 request,
                 _quorum.Node.Describe(_quorum.NowMs()),
                 _quorum.Node.Hint,
-                Image,
+                _quorum.Node.Voters,
                 unixOffsetMs
             );
         });

@@ -39,6 +39,15 @@ public sealed class JbodTests
                     (await client.Produce(topic, Batch.Of("lost"), partition: i)).ErrorCode
                 );
             await TestWait.Until(() => Leaderless(client), found => found.SequenceEqual(affected));
+            // Fetch has KAFKA_STORAGE_ERROR only from version 6.
+            Assert.Equal(
+                ErrorCode.NotLeaderOrFollower,
+                (await client.Fetch(topic, 0, affected[0], version: 5)).ErrorCode
+            );
+            Assert.Equal(
+                ErrorCode.KafkaStorageError,
+                (await client.Fetch(topic, 0, affected[0], version: 6)).ErrorCode
+            );
             foreach (var i in affected)
                 Assert.Equal(
                     ErrorCode.KafkaStorageError,

@@ -219,7 +219,7 @@ public sealed class ResponseDetailsTests
         };
         var response = await client.Call<ListOffsetsResponse>(request, 11);
         Assert.Equal(
-            [(0, ErrorCode.InvalidRequest), (1, ErrorCode.None), (0, ErrorCode.InvalidRequest)],
+            [(0, ErrorCode.InvalidRequest), (1, ErrorCode.None)],
             response.Topics[0].Partitions.Select(partition => (partition.PartitionIndex, partition.ErrorCode))
         );
     }
