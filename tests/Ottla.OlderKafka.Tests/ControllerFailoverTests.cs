@@ -1,3 +1,4 @@
+using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.OlderKafka.Tests;
@@ -11,9 +12,13 @@ public sealed class ControllerFailoverTests(ZooKeeper28Cluster cluster) : IClass
         cluster.SkipIfMissing();
         var cancellation = TestContext.Current.CancellationToken;
         await cluster.CreateTopic("before");
-        await cluster.Kill((await cluster.Admin.DescribeCluster(cancellation)).ControllerId);
+        var controller = (await cluster.Admin.DescribeCluster(cancellation)).ControllerId;
+        await cluster.Kill(controller);
 
-        var created = await cluster.Admin.CreateTopics([new("after")], cancellation: cancellation);
+        // Left to itself, a new controller can still place the replica on the dead broker, and then waits for it.
+        var survivor = controller == 1 ? 2 : 1;
+        var topic = new NewTopic("after") { Assignment = [[survivor]] };
+        var created = await cluster.Admin.CreateTopics([topic], cancellation: cancellation);
 
         Assert.Equal(ErrorCode.None, created[0].Error);
     }
