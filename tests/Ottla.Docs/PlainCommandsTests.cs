@@ -19,6 +19,8 @@ public sealed partial class PlainCommandsTests
         "dotnet add package Ottla.Testing",
         "ottla NAME",
         "dotnet test tests/Ottla.Chaos.Tests --filter migrates_from_Apache_Kafka",
+        "dotnet test tests/Ottla.OlderKafka.Tests --filter Category=OlderKafka",
+        "dotnet test tests/Ottla.Chaos.Tests --filter Category=OlderKafka",
         // RaceTests runs the built program with these arguments.
         "dotnet run --project tests/Ottla.Races -- partition 1 1000",
         "chown -R 1000 FOLDER",

@@ -17,7 +17,13 @@ public sealed class ControllerFailoverTests(ZooKeeper28Cluster cluster) : IClass
 
         // Left to itself, a new controller can still place the replica on the dead broker, and then waits for it.
         var survivor = controller == 1 ? 2 : 1;
-        var topic = new NewTopic("after") { Assignment = [[survivor]] };
+        var topic = new NewTopic("after")
+        {
+            Assignment =
+            [
+                [survivor],
+            ],
+        };
         var created = await cluster.Admin.CreateTopics([topic], cancellation: cancellation);
 
         Assert.Equal(ErrorCode.None, created[0].Error);

@@ -111,11 +111,11 @@ public sealed class OlderBrokerTests : IDisposable
 
         public ValueTask<IByteStream> Connect(string host, int port, CancellationToken cancellation) =>
             new ScriptedPeer(
-                (header, _) => ScriptedPeer.Frame(header, Respond(port, header.ApiKey), header.ApiVersion)
+                (header, _) => ScriptedPeer.Frame(header, Respond(port, header), header.ApiVersion)
             ).Connect(host, port, cancellation);
 
-        private IMessage Respond(int broker, ApiKey api) =>
-            api switch
+        private IMessage Respond(int broker, RequestHeader header) =>
+            header.ApiKey switch
             {
                 ApiKey.ApiVersions => new ApiVersionsResponse
                 {
@@ -140,6 +140,7 @@ public sealed class OlderBrokerTests : IDisposable
                     Host = "scripted",
                     Port = 1,
                 },
+                ApiKey.Fetch when header.ApiVersion >= 13 => new FetchResponse { ErrorCode = ErrorCode.UnknownTopicId },
                 ApiKey.Fetch => new FetchResponse
                 {
                     Responses = [new() { Topic = "t", Partitions = [new() { HighWatermark = 7 }] }],
