@@ -47,7 +47,7 @@ public sealed class RecordSizeLimitTests
         var refused = await client.Produce(topic, batch);
 
         Assert.Equal(ErrorCode.InvalidRecord, refused.ErrorCode);
-        Assert.Contains("Send smaller batches", refused.ErrorMessage);
+        Assert.Contains("Send smaller batches", refused.RecordErrors[0].BatchIndexErrorMessage);
     }
 
     [Fact]
