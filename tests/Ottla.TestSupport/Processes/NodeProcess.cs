@@ -14,6 +14,11 @@ internal sealed class NodeProcess(string directory, IReadOnlyDictionary<string, 
         Environment.GetEnvironmentVariable("KAFKA_HOME")
         ?? Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "../../../../../../shared/peers/kafka"));
 
+    public const string ClusterId = "abcdefghijklmnopqrstuA";
+
+    /// <summary>Further arguments of the storage tool, such as `--release-version`.</summary>
+    public string[] FormatArguments { get; init; } = [];
+
     public ChildProcess Running => _running!;
 
     public string DataDirectory => Path.Combine(directory, "data");
@@ -94,6 +99,6 @@ internal sealed class NodeProcess(string directory, IReadOnlyDictionary<string, 
             ]
         );
         if (!Directory.Exists(DataDirectory))
-            await ChildProcess.Run([.. storageTool, "format", "-t", "abcdefghijklmnopqrstuA", "-c", Properties]);
+            await ChildProcess.Run([.. storageTool, "format", "-t", ClusterId, "-c", Properties, .. FormatArguments]);
     }
 }
