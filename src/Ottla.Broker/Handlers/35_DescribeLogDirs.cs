@@ -1,4 +1,3 @@
-using Ottla.Broker.Cluster;
 using Ottla.Broker.Net;
 using Ottla.Log.Directories;
 using Ottla.Protocol.Messages;
@@ -13,7 +12,7 @@ namespace Ottla.Broker.Handlers;
 /// KIP-113. v2: flexible. v3: a top-level error. v4: total and usable bytes of the volume (KIP-827). v5: whether a
 /// directory takes new partitions (KIP-1066).
 /// </remarks>
-internal sealed class DescribeLogDirs(LogDirectories directories, PublishedMetadata cluster)
+internal sealed class DescribeLogDirs(LogDirectories directories)
     : IHandler<DescribeLogDirsRequest, DescribeLogDirsResponse>
 {
     public static VersionRange Versions => new(1, 5);
@@ -25,7 +24,6 @@ internal sealed class DescribeLogDirs(LogDirectories directories, PublishedMetad
             : request
                 .Topics.SelectMany(topic => topic.Partitions.Select(number => new TopicPartition(topic.Topic, number)))
                 .ToHashSet();
-        var hasCordons = cluster.Image.Features.VersionOrMinimum.HasCordonedDirectories;
         var response = new DescribeLogDirsResponse();
         foreach (var described in directories.Describe())
         {
@@ -35,7 +33,7 @@ internal sealed class DescribeLogDirs(LogDirectories directories, PublishedMetad
                 ErrorCode = described.Error,
                 TotalBytes = described.Space.TotalBytes,
                 UsableBytes = described.Space.UsableBytes,
-                IsCordoned = hasCordons && described.Directory.IsCordoned,
+                IsCordoned = described.Directory.IsCordoned,
             };
             var requestedLogs = described.Logs.Where(log => requested is null || requested.Contains(log.Partition));
             foreach (var topic in requestedLogs.GroupBy(log => log.Partition.Topic))

@@ -12,7 +12,7 @@ internal static class SettingsLoader
     private const string ZooKeeperModeError =
         "this configuration is for ZooKeeper mode, and Ottla, like Apache Kafka 4, runs only in KRaft mode. For a new cluster, replace it with "
         + "process.roles, node.id, controller.listener.names and controller.quorum.voters, or run `ottla start` without a file. To keep existing "
-        + "topics, first migrate the cluster to KRaft with Apache Kafka 3.9";
+        + "topics, copy them into a new cluster with `ottla mirror`, or first migrate the cluster to KRaft with Apache Kafka 3.9";
 
     public static LoadedSettings Load(StaticConfig config)
     {

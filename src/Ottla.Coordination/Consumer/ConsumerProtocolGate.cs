@@ -17,7 +17,8 @@ internal static class ConsumerProtocolGate
 
         return new HeartbeatStatus(
             ErrorCode.UnsupportedVersion,
-            "The consumer group protocol is disabled, because group.version is 0. Use group.protocol=classic, or enable it with: "
+            "The consumer group protocol is disabled, because group.version is 0. Use group.protocol=classic. "
+                + "Enabling it ends the way back to Kafka 3 for good. If no node has to run that, enable it with: "
                 + "ottla features --bootstrap-server HOST:PORT upgrade --feature group.version=1"
         );
     }

@@ -10,7 +10,10 @@ namespace Ottla.Metadata.Control;
 /// </remarks>
 internal static class CordonRules
 {
-    private const string ConfigName = "cordoned.log.dirs";
+    public const string ConfigName = "cordoned.log.dirs";
+
+    /// <summary>Raises no other feature, as `--release-version` would.</summary>
+    public const string UpgradeCommand = "ottla features --bootstrap-server HOST:PORT upgrade --feature metadata.version=30";
 
     /// <summary>
     /// Returns null if the changes are allowed. A cordon that an earlier release has stored at a lower metadata version
@@ -33,13 +36,13 @@ internal static class CordonRules
 
         var before = image.Configs.Of(broker);
         var addsNothing = before.ContainsKey(ConfigName) && !PathsIn(after).Except(PathsIn(before)).Any();
-        if (addsNothing)
+        if (addsNothing || !after.ContainsKey(ConfigName))
             return null;
 
         return new ConfigRefusal(
             ErrorCode.InvalidConfig,
             $"The {ConfigName} configuration value cannot be set because it requires metadata.version >= 4.3-IV0. "
-                + $"The cluster is at {version.Name}; raise it with ottla features upgrade."
+                + $"The cluster is at {version.Name}. If no node has to run an older release, raise it with: {UpgradeCommand}"
         );
     }
 

@@ -50,6 +50,7 @@ public sealed class CordonVersionTests
         var topic = await client.CreateTopic("t");
         Assert.Equal(ErrorCode.None, (await client.Produce(topic, Batch.Of("v"))).ErrorCode);
         Assert.False(await IsDescribedAsCordoned(client));
+        Assert.Contains("cordoned.log.dirs has no effect", node.Logged());
 
         var upgrade = new UpdateFeaturesRequest
         {
@@ -95,11 +96,14 @@ public sealed class CordonVersionTests
         using var client = await node.Connect();
         const string metric = "kafka_log_logmanager_cordonedlogdirectorycount";
         Assert.Equal(1, (await node.Metrics())[metric]);
+        // A rebalance must see the cordon, or it would plan moves that the broker refuses.
+        Assert.True(await IsDescribedAsCordoned(client));
         await client.SetConfig(BrokerResource, "1", "log.cleaner.threads", "2");
 
         Assert.Equal(ErrorCode.None, await Alter(client, ConfigOperation.Delete, value: null));
 
         await TestWait.Until(node.Metrics, metrics => metrics[metric] == 0);
+        Assert.Equal(ErrorCode.None, await Alter(client, ConfigOperation.Delete, value: null));
         Assert.Equal(ErrorCode.InvalidConfig, await Alter(client, ConfigOperation.Set, "*"));
     }
 

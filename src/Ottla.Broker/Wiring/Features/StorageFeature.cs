@@ -28,8 +28,9 @@ internal sealed class StorageFeature : BrokerFeature
 
     private readonly NodeParts _node;
     private readonly CleanerWorkerPool? _cleaners;
+    private readonly CordonApplier _cordons;
     private volatile MetadataImage _image = MetadataImage.Empty;
-    private bool _hasReportedCordons;
+    private FeaturesImage? _featuresOfCordons;
 
     public StorageFeature(NodeParts node)
     {
@@ -49,6 +50,7 @@ internal sealed class StorageFeature : BrokerFeature
         };
         Logs.DamageMonitor.HasOtherReplicas = HasOtherReplicas;
         Logs.Cordon(settings.Log.CordonedLogDirs);
+        _cordons = new CordonApplier(Logs, settings.NodeId, ids => node.ClusterMember.Membership?.SetCordonedDirectories(ids), node.Logger(nameof(CordonApplier)));
         if (!settings.Log.CleanerEnable)
             return;
         Logs.Cleaner.Options = DynamicSettings.GetCleanerOptions(settings, host.Memory);
@@ -68,9 +70,7 @@ internal sealed class StorageFeature : BrokerFeature
             Serve.With<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, AlterReplicaLogDirs>(
                 new(Logs, _node.PublishedMetadata)
             ),
-            Serve.With<DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirs>(
-                new(Logs, _node.PublishedMetadata)
-            ),
+            Serve.With<DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirs>(new(Logs)),
         ];
 
     public override IEnumerable<IMetricSource> MetricSources() =>
@@ -84,19 +84,7 @@ internal sealed class StorageFeature : BrokerFeature
     {
         Logs.MoveBytesPerSecondMax = settings.Replication.AlterLogDirsMaxBytesPerSecond;
         _cleaners?.Apply(DynamicSettings.GetCleanerOptions(settings, _node.Host.Memory));
-        if (Logs.Cordon(settings.Log.CordonedLogDirs))
-            ReportCordons(image);
-    }
-
-    /// <summary>Adds the cordoned directories to the heartbeats, if the metadata version has cordons.</summary>
-    private void ReportCordons(MetadataImage image)
-    {
-        if (!image.Features.VersionOrMinimum.HasCordonedDirectories)
-            return;
-
-        var cordoned = Logs.All.Where(directory => directory is { IsOnline: true, IsCordoned: true });
-        _node.ClusterMember.Membership?.SetCordonedDirectories([.. cordoned.Select(directory => directory.Id)]);
-        _hasReportedCordons = true;
+        _cordons.Apply(settings.Log.CordonedLogDirs, image);
     }
 
     /// <summary>
@@ -116,8 +104,9 @@ internal sealed class StorageFeature : BrokerFeature
         if (!delta.Topics.IsEmpty || delta.ClusterChanged || nextProducerId != _image.ProducerIds.NextProducerId)
             Logs.NoteSeenMetadata(new SeenMetadata(image.Provenance.EndOffset.Value, nextProducerId));
         _image = image;
-        if (!_hasReportedCordons)
-            ReportCordons(image);
+        if (!ReferenceEquals(image.Features, _featuresOfCordons))
+            _cordons.Apply(_node.DynamicSettings.Current.Log.CordonedLogDirs, image);
+        _featuresOfCordons = image.Features;
     }
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta) => Assignments.SendQueued();
