@@ -17,4 +17,13 @@ public sealed class SharedTable<TKey, TValue>(IEqualityComparer<TKey>? comparer 
     private const int Locks = 4;
 
     private const int FirstCapacity = 31;
+
+    /// <summary>
+    /// Sorts a snapshot of the entries. It hides LINQ's method, which reads the count before it copies the entries, and
+    /// so fails or returns empty ones if another thread changes the table.
+    /// </summary>
+    public IOrderedEnumerable<KeyValuePair<TKey, TValue>> OrderBy<TOrder>(
+        Func<KeyValuePair<TKey, TValue>, TOrder> orderOf,
+        IComparer<TOrder>? comparer = null
+    ) => ToArray().OrderBy(orderOf, comparer);
 }
