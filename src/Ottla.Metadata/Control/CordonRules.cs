@@ -13,7 +13,8 @@ internal static class CordonRules
     public const string ConfigName = "cordoned.log.dirs";
 
     /// <summary>Raises no other feature, as `--release-version` would.</summary>
-    public const string UpgradeCommand = "ottla features --bootstrap-server HOST:PORT upgrade --feature metadata.version=30";
+    public const string UpgradeCommand =
+        "ottla features --bootstrap-server HOST:PORT upgrade --feature metadata.version=30";
 
     /// <summary>
     /// Returns null if the changes are allowed. A cordon that an earlier release has stored at a lower metadata version

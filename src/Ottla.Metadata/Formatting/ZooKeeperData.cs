@@ -1,5 +1,6 @@
 using Ottla.Log.Directories;
 using Ottla.Log.Handles;
+using Ottla.Metadata.Control;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Log;
 using Ottla.Metadata.Snapshots;
@@ -65,6 +66,10 @@ internal static class ZooKeeperData
     )
     {
         var partitions = directories.WithVersionZero.SelectMany(path => StoredPartition.List(files, path)).ToList();
+        // Every cluster has the coordinators' topics, so their names count only if there is nothing else.
+        var ofApplications = partitions.FindAll(partition => !TopicName.IsOfCoordinator(partition.Topic));
+        if (ofApplications.Count > 0)
+            partitions = ofApplications;
         if (partitions.Count == 0 || partitions.Exists(IsKnown))
             return null;
 

@@ -86,13 +86,20 @@ public sealed class RefusedStartTests
         _files.Rename("/data", "/old");
         string clusterId;
         await using (var node = await TestNode.Start(_files))
+        {
+            using var client = await node.Connect();
+            if (isZooKeeperData)
+                await client.CreateTopic("__consumer_offsets");
             clusterId = node.ClusterId;
+        }
+
         _files.Rename("/old/t-0", "/data/t-0");
         var reason = isZooKeeperData ? ZooKeeperMode : "contains none of the topics";
         if (isZooKeeperData)
         {
             WriteVersionZero(clusterId);
             _files.DeleteFile("/data/t-0/partition.metadata");
+            _files.DeleteFile("/data/__consumer_offsets-0/partition.metadata");
         }
 
         await AssertRefused(reason);
