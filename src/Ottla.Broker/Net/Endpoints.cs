@@ -47,13 +47,13 @@ internal sealed class Endpoints
     public ArenaPool? ArenasOf(Endpoint endpoint) => _arenasByKey[(int)endpoint.Key];
 
     /// <summary>
-    /// Builds the response to an ApiVersions request whose version is too new: UNSUPPORTED_VERSION with the supported
-    /// versions, to be sent in the v0 format (KIP-511).
+    /// Builds the response to an ApiVersions request whose version is too new: UNSUPPORTED_VERSION with the versions
+    /// of ApiVersions itself, to be sent in the v0 format (KIP-511).
     /// </summary>
     public IMessage VersionsForTooNewClient()
     {
         var response = new ApiVersionsResponse { ErrorCode = ErrorCode.UnsupportedVersion };
-        foreach (var (key, versions) in Advertised)
+        foreach (var (key, versions) in Advertised.Where(static api => api.Key == ApiKey.ApiVersions))
             response.ApiKeys.Add(
                 new()
                 {

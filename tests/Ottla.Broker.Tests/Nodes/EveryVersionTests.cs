@@ -105,7 +105,8 @@ public sealed class EveryVersionTests
         await client.SendRaw(new byte[] { 0, 0, 0, 11, 0, 18, 0, 99, 0, 0, 0, 7, 0, 0, 0 });
         var response = await client.Receive<ApiVersionsResponse>(7, 0);
         Assert.Equal(ErrorCode.UnsupportedVersion, response.ErrorCode);
-        Assert.Contains(response.ApiKeys, api => api.ApiKey == (short)ApiKey.ApiVersions && api.MaxVersion >= 4);
+        var listed = Assert.Single(response.ApiKeys);
+        Assert.Equal((ApiKey.ApiVersions, (short)5), ((ApiKey)listed.ApiKey, listed.MaxVersion));
         Assert.NotEmpty(await Advertised(client));
     }
 
