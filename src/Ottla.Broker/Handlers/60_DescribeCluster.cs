@@ -65,7 +65,7 @@ internal sealed class DescribeCluster(
                 ErrorMessage =
                     $"Direct access to controllers needs metadata.version 3.7 or later, and the cluster has {level}. "
                     + "Use --bootstrap-server (bootstrap.servers), or raise the level with: "
- + "ottla features --bootstrap-server HOST:PORT upgrade --feature metadata.version=19",
+                    + "ottla features --bootstrap-server HOST:PORT upgrade --feature metadata.version=19",
             };
         if (request.EndpointType == (isControllerListener ? Controllers : Brokers))
             return null;

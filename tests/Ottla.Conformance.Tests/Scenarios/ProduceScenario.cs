@@ -87,7 +87,7 @@ internal sealed class ProduceScenario : Scenario
         byte[] wrongChecksum = [.. valid[..^1], 9];
         await Compare("a wrong checksum", Produce(topic, new(wrongChecksum)));
         await Compare("two batches", Produce(topic, new((byte[])[.. valid, .. valid])));
-        await Compare("a partial batch", Produce(topic, new(valid[..^1])));
+        await Compare("a partial batch", Produce(topic, new(valid.AsMemory(..^1))));
         await Compare("no batch", Produce(topic, Records.Empty));
         await Compare("message format 1", Produce(topic, new(LegacyBatches.Plain(0, "k", "v"))));
         await Compare("a control batch", Produce(topic, BatchOf(new BatchOptions { IsControl = true }, "a")));

@@ -37,7 +37,7 @@ internal sealed class TransactionScenario : Scenario
     }
 
     /// <summary>Waits for the markers, and for their effect on the last stable offset.</summary>
-    private Task WaitForCompletion(Producer producer) =>
+    private Task<DescribeTransactionsResponse> WaitForCompletion(Producer producer) =>
         CallUntil<DescribeTransactionsResponse>(Describe(producer.TransactionalId), described =>
             !described.TransactionStates[0].TransactionState.StartsWith("Prepare")
         );

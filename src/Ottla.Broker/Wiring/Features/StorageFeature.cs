@@ -30,7 +30,6 @@ internal sealed class StorageFeature : BrokerFeature
     private readonly CleanerWorkerPool? _cleaners;
     private readonly CordonApplier _cordons;
     private volatile MetadataImage _image = MetadataImage.Empty;
-    private FeaturesImage? _featuresOfCordons;
 
     public StorageFeature(NodeParts node)
     {
@@ -50,7 +49,12 @@ internal sealed class StorageFeature : BrokerFeature
         };
         Logs.DamageMonitor.HasOtherReplicas = HasOtherReplicas;
         Logs.Cordon(settings.Log.CordonedLogDirs);
-        _cordons = new CordonApplier(Logs, settings.NodeId, ids => node.ClusterMember.Membership?.SetCordonedDirectories(ids), node.Logger(nameof(CordonApplier)));
+        _cordons = new CordonApplier(
+            Logs,
+            settings.NodeId,
+            ids => node.ClusterMember.Membership?.SetCordonedDirectories(ids),
+            node.Logger(nameof(CordonApplier))
+        );
         if (!settings.Log.CleanerEnable)
             return;
         Logs.Cleaner.Options = DynamicSettings.GetCleanerOptions(settings, host.Memory);
@@ -104,9 +108,8 @@ internal sealed class StorageFeature : BrokerFeature
         if (!delta.Topics.IsEmpty || delta.ClusterChanged || nextProducerId != _image.ProducerIds.NextProducerId)
             Logs.NoteSeenMetadata(new SeenMetadata(image.Provenance.EndOffset.Value, nextProducerId));
         _image = image;
-        if (!ReferenceEquals(image.Features, _featuresOfCordons))
+        if (delta.FeaturesChanged)
             _cordons.Apply(_node.DynamicSettings.Current.Log.CordonedLogDirs, image);
-        _featuresOfCordons = image.Features;
     }
 
     public override void AfterPublish(MetadataImage image, MetadataDelta delta) => Assignments.SendQueued();
