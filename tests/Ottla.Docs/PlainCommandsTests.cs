@@ -19,6 +19,7 @@ public sealed partial class PlainCommandsTests
         "dotnet add package Ottla.Testing",
         "ottla NAME",
         "dotnet test tests/Ottla.Chaos.Tests --filter migrates_from_Apache_Kafka",
+        "dotnet test tests/Ottla.Conformance.Tests --filter Category=Long",
         "dotnet test tests/Ottla.OlderKafka.Tests --filter Category=OlderKafka",
         "dotnet test tests/Ottla.Chaos.Tests --filter Category=OlderKafka",
         // RaceTests runs the built program with these arguments.

@@ -34,7 +34,8 @@ internal static class DescribeQuorumResponseBuilder
             response.Topics.Add(new() { TopicName = topic.TopicName, Partitions = [.. partitions] });
         }
 
-        if (response.Topics is not [{ Partitions: [{ ErrorCode: ErrorCode.None }] }])
+        var results = response.Topics.SelectMany(topic => topic.Partitions);
+        if (results.All(partition => partition.ErrorCode != ErrorCode.None))
             return response;
 
         foreach (var voter in voters.Voters)

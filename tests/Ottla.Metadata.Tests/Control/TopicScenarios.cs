@@ -191,9 +191,7 @@ public sealed class TopicScenarios
               none UNKNOWN_TOPIC_OR_PARTITION This server does not host this topic-partition.
               (id) UNKNOWN_TOPIC_ID This server does not host this topic ID.
             delete a id:a
-              a ok
-              (id) INVALID_REQUEST The provided topic name maps to an ID that was already supplied.
-              + remove a
+              a INVALID_REQUEST The provided topic name maps to an ID that was already supplied.
             """
         );
 
