@@ -46,6 +46,8 @@ internal sealed class SegmentIndexes
         }
     }
 
+    private bool HasFiles => (_segment.ExistingFiles & SegmentParts.Indexes) == SegmentParts.Indexes;
+
     /// <summary>Loads the files, or rebuilds them from the log if they are missing or invalid.</summary>
     public void Load()
     {
@@ -53,8 +55,11 @@ internal sealed class SegmentIndexes
         // A new segment has no files yet.
         if (segmentBytes == 0 && (_segment.ExistingFiles & SegmentParts.Log) == 0)
             return;
-        var isValid = TryLoad(segmentBytes);
-        if (!isValid)
+        // A power loss can keep the log file of a new segment, but not its index files.
+        var isEmptyWithoutIndexes = segmentBytes == 0 && !HasFiles;
+        if (isEmptyWithoutIndexes)
+            Create();
+        else if (!TryLoad(segmentBytes))
             Rebuild(segmentBytes);
         else if (Times.Last() is { } last)
             _maxTimestamp = new MaxTimestampAndOffset(last.Timestamp, last.Offset);
@@ -175,9 +180,8 @@ internal sealed class SegmentIndexes
 
     private bool TryLoad(int segmentBytes)
     {
-        // Missing index files need a rebuild only if the segment has data.
-        if ((_segment.ExistingFiles & SegmentParts.Indexes) != SegmentParts.Indexes)
-            return segmentBytes == 0;
+        if (!HasFiles)
+            return false;
         try
         {
             // Load both files even if the first is invalid, so that Rebuild knows their lengths and can truncate them.

@@ -34,6 +34,19 @@ public sealed class LostFileTests
         _replica.AssertHeals();
     }
 
+    [Fact]
+    public void An_empty_segment_gets_the_index_files_that_a_power_loss_has_dropped()
+    {
+        string[] indexes = [PathOf(20, ".index"), PathOf(20, ".timeindex")];
+        _replica.Log.Roll();
+        _replica.Disk.TryFlushVolume("/");
+        _replica.Restart(isClean: true, () => Array.ForEach(indexes, path => _replica.Disk.DeleteFile(path)));
+
+        _replica.Log.AppendOne(Batches.At(Batches.Time + 20, "value 20"));
+
+        Assert.All(indexes, path => Assert.True(_replica.Disk.FileExists(path)));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
