@@ -265,6 +265,12 @@ public sealed class PartitionLog
     public void Configure(LogSettings settings) => _state.Settings = settings;
 
     /// <summary>
+    /// Trims the leader epochs to the log start offset, which moves to the local one when tiering is disabled. The
+    /// caller holds the writer lock, which <see cref="Configure"/> does not require.
+    /// </summary>
+    public void TrimLeaderEpochs() => LogRetention.TrimEpochsAfterTiering(_state);
+
+    /// <summary>
     /// Stores the topic id in `partition.metadata`, for a log that was created without one or has lost the file.
     /// </summary>
     public void AssignTopicId(Uuid topicId)

@@ -228,7 +228,11 @@ internal sealed class Partition : IRangeOwner
         var isUnchanged = !_isConfigDeferred && !policy.Log.IsTiered && hosted.Log.Settings == policy.Log;
         if (isUnchanged)
             return;
-        var isApplied = hosted.TryRunUnderWriterLock(() => hosted.Log.Configure(policy.Log));
+        var isApplied = hosted.TryRunUnderWriterLock(() =>
+        {
+            hosted.Log.Configure(policy.Log);
+            hosted.Log.TrimLeaderEpochs();
+        });
         _isConfigDeferred = !isApplied;
         if (isApplied)
             return;

@@ -153,6 +153,23 @@ internal static class LogRetention
     }
 
     /// <summary>
+    /// Removes the leader epochs of the records that were only in remote storage when tiering was disabled. Otherwise,
+    /// startup would take them as a sign that the log start offset is too high.
+    /// </summary>
+    public static void TrimEpochsAfterTiering(LogState log)
+    {
+        // Epochs that are not loaded yet are trimmed when they are.
+        if (log.Settings.IsTiered || log.LoadedEpochs is not { Entries: [var first, ..] } epochs)
+            return;
+        var start = new Offset(log.ConfirmedLogStartOffset);
+        if (first.StartOffset >= start)
+            return;
+
+        epochs.TruncateFromStart(start);
+        log.HasStartMovedSinceEpochFlush = true;
+    }
+
+    /// <summary>
     /// Records that the offsets below this one were deleted on purpose. It matters only while the log start offset is
     /// unconfirmed.
     /// </summary>

@@ -73,8 +73,13 @@ internal sealed class LogState(LogContext context, string directory, TopicPartit
         set
         {
             Volatile.Write(ref _settings, value);
-            if (!value.IsTiered)
-                SetRemoteLogStartOffset(NoRemoteStart);
+            if (value.IsTiered)
+                return;
+
+            var hasRemoteOnlyRecords = LogStartOffset < LocalLogStartOffset;
+            SetRemoteLogStartOffset(NoRemoteStart);
+            if (hasRemoteOnlyRecords)
+                HasStartMovedSinceEpochFlush = true;
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Ottla.Log.Retention;
 using Ottla.Log.Scrubbing;
 using static Ottla.Log.Tests.Scrubbing.DamageFixture;
 
@@ -25,6 +26,30 @@ public sealed class UnconfirmedStartTests
         Settle(lowestStart: 0);
         Assert.Equal((2, 2), Start);
         Assert.Equal(_replica.Values[2..], _replica.Log.Values());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_start_that_has_moved_because_tiering_was_disabled_is_confirmed(bool areEpochsLoaded)
+    {
+        var local = _replica.Node.Settings;
+        var tiered = local with { IsTiered = true };
+        _replica.Node.Settings = tiered;
+        _replica.Log.Configure(tiered);
+        LogRetention.DeleteOldest(_replica.Log.State, 2, areInRemoteStorage: true);
+        _replica.Directories.WriteCheckpoints();
+        if (!areEpochsLoaded)
+            _replica.Restart(isClean: true);
+        Assert.Equal((0, 0), Start);
+
+        _replica.Log.Configure(local);
+        _replica.Log.TrimLeaderEpochs();
+        _replica.Log.Configure(tiered);
+        _replica.Directories.WriteCheckpoints();
+        _replica.Restart(isClean: false);
+
+        Assert.Equal((10, 10), Start);
     }
 
     [Fact]
