@@ -56,9 +56,8 @@ internal static class ProduceErrorMessages
         var state = partition.State;
         if (!state.IsUnderMinIsr)
             return null;
-        var needed = Math.Min(state.MinInsyncReplicas, state.Replicas);
         var replicas = state.InSync == 1 ? "replica" : "replicas";
-        return $"{partition.Name} has {state.InSync} in-sync {replicas} and needs {needed} (min.insync.replicas).";
+        return $"{partition.Name} has {state.InSync} in-sync {replicas} and needs {state.MinIsr} (min.insync.replicas).";
     }
 
     /// <summary>

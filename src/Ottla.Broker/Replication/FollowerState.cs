@@ -43,6 +43,10 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     private Offset _leaderEndAtLastFetch = Offset.None;
     private long _lastFetchMs = NeverMs;
     private SessionFetchTime? _sessionLastFetchTime;
+    private BrokerEpoch _registeredEpochAtLastFetch = BrokerEpoch.None;
+
+    /// <summary>When the follower was caught up according to its latest fetch alone.</summary>
+    private long _caughtUpAtLastFetchMs = NeverMs;
 
     /// <summary>The number of the latest leadership check when the previous fetch arrived.</summary>
     private long _checkNumberAtLastFetch;
@@ -78,13 +82,20 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     /// rule, no follower would be in sync under continuous writes. For example, if the log ended at 100 during the
     /// previous fetch and now ends at 120, a fetch from 100 counts as caught up at the time of the previous fetch.
     /// </summary>
-    public void RecordFetch(in FollowerFetch fetch, Offset leaderEnd, long nowMs)
+    public void RecordFetch(in FollowerFetch fetch, BrokerEpoch registeredEpoch, Offset leaderEnd, long nowMs)
     {
         Invariant.That(fetch.LogEnd <= leaderEnd);
+
+        // A fetch from before the broker was stopped or fenced does not show that the follower keeps pace now.
+        var hasPreviousFetch = _leaderEndAtLastFetch >= Offset.Zero && registeredEpoch == _registeredEpochAtLastFetch;
         if (fetch.LogEnd >= leaderEnd)
-            LastCaughtUpMs = Math.Max(LastCaughtUpMs, nowMs);
-        else if (_leaderEndAtLastFetch >= Offset.Zero && fetch.LogEnd >= _leaderEndAtLastFetch)
-            LastCaughtUpMs = Math.Max(LastCaughtUpMs, _lastFetchMs);
+            _caughtUpAtLastFetchMs = nowMs;
+        else if (hasPreviousFetch && fetch.LogEnd >= _leaderEndAtLastFetch)
+            _caughtUpAtLastFetchMs = _lastFetchMs;
+        else
+            _caughtUpAtLastFetchMs = NeverMs;
+        LastCaughtUpMs = Math.Max(LastCaughtUpMs, _caughtUpAtLastFetchMs);
+
         if (fetch.LogEnd != LogEnd)
             LatencyMeter.OnProgress(isStillBehind: fetch.LogEnd < leaderEnd, nowMs);
         LogEnd = fetch.LogEnd;
@@ -92,6 +103,7 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
         Epoch = fetch.Epoch;
         _sessionLastFetchTime = fetch.SessionFetchTime;
         _leaderEndAtLastFetch = leaderEnd;
+        _registeredEpochAtLastFetch = registeredEpoch;
         _lastFetchMs = nowMs;
     }
 
@@ -140,6 +152,11 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
         _checkNumberAtLastFetch = check;
         CheckPendingSinceMs = nowMs;
     }
+
+    /// <summary>
+    /// Whether its latest fetch has reached the leader's end as of that fetch, or as of a recent previous one.
+    /// </summary>
+    public bool KeepsPace(long nowMs, long lagMaxMs) => nowMs - _caughtUpAtLastFetchMs <= lagMaxMs;
 
     public bool IsCaughtUp(Offset leaderEnd, long nowMs, long lagMaxMs) =>
         LogEnd == leaderEnd || nowMs - LastCaughtUpMs <= lagMaxMs;

@@ -1,4 +1,5 @@
 using Ottla.Broker.Cluster.Health;
+using Ottla.Configuration.Changes;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Files;
@@ -21,7 +22,7 @@ namespace Ottla.Broker.Replication;
 /// </para>
 /// <para>
 /// The high watermark follows Kafka's rules, including KIP-966: it does not advance while the ISR is smaller than
-/// `min.insync.replicas` (capped at the replica count), so committed records are always on enough replicas.
+/// `min.insync.replicas` (see <see cref="MinIsrCap"/>), so committed records are always on enough replicas.
 /// </para>
 /// <para>
 /// Ottla adds two reasons to remove a member besides lag. The failure detector may report it as slow or out of disk
@@ -39,6 +40,7 @@ internal sealed class InSyncReplicas
     private readonly int _self;
     private FollowerState[] _followers = [];
     private int[] _isr;
+    private MinIsrCap _minIsrCap;
     private int _partitionEpoch;
     private sbyte _recoveryState;
 
@@ -53,6 +55,7 @@ internal sealed class InSyncReplicas
         LeaderEpoch = registration.LeaderEpoch;
         _leaderEndOffset = EpochStartOffset = epochStart;
         _isr = registration.Isr;
+        _minIsrCap = registration.MinIsrCap;
         _partitionEpoch = registration.PartitionEpoch;
         _recoveryState = registration.LeaderRecoveryState;
         // Members of the previous leader's ISR get one `replica.lag.time.max.ms` to catch up with this leader.
@@ -96,7 +99,7 @@ internal sealed class InSyncReplicas
 
     public IReadOnlyList<FollowerState> Followers => _followers;
 
-    public bool IsUnderMinIsr(int minInsyncReplicas) => _isr.Length < Math.Min(minInsyncReplicas, ReplicaCount);
+    public bool IsUnderMinIsr(int minInsyncReplicas) => _isr.Length < _minIsrCap.Apply(minInsyncReplicas);
 
     /// <summary>
     /// The lowest log start offset of the live replicas. None while a live follower has not reported its own.
@@ -129,7 +132,7 @@ internal sealed class InSyncReplicas
         if (hasStaleBrokerEpoch)
             return ErrorCode.NotLeaderOrFollower;
 
-        follower.RecordFetch(fetch, leaderEnd, nowMs);
+        follower.RecordFetch(fetch, registeredEpoch, leaderEnd, nowMs);
         HasFetchActivity |= fetch.LogEnd < leaderEnd;
         return ErrorCode.None;
     }
@@ -252,13 +255,17 @@ internal sealed class InSyncReplicas
 
     /// <summary>
     /// Called after a fetch. Proposes to add the follower to the ISR if it has reached the high watermark and the start
-    /// of this epoch.
+    /// of this epoch. Below the minimum ISR, it must also have reached the leader's end, because writes with acks=1
+    /// continue while the high watermark is held.
     /// </summary>
     public IsrProposal? MaybeExpandIsr(
         int broker,
         BrokerEpoch leaderBrokerEpoch,
         BrokerEpoch registeredEpoch,
-        Offset highWatermark
+        Offset highWatermark,
+        int minInsyncReplicas,
+        long nowMs,
+        long lagMaxMs
     )
     {
         if (!CanPropose || FindFollower(broker) is not { } follower || IsInIsr(broker))
@@ -268,6 +275,8 @@ internal sealed class InSyncReplicas
             return MaybeProposeRecovered(leaderBrokerEpoch);
         var hasCommittedRecords = follower.LogEnd >= highWatermark && follower.LogEnd >= EpochStartOffset;
         if (!hasCommittedRecords || !MayJoinIsr(follower, registeredEpoch))
+            return null;
+        if (IsUnderMinIsr(minInsyncReplicas) && !follower.KeepsPace(nowMs, lagMaxMs))
             return null;
         return Propose([.. _isr, broker], leaderBrokerEpoch);
     }
@@ -304,6 +313,10 @@ internal sealed class InSyncReplicas
                 // Ignore a stale result. The metadata will bring the newer state.
                 if (result.LeaderEpoch != LeaderEpoch || result.PartitionEpoch < _partitionEpoch)
                     return false;
+
+                // The response does not show the ELR, so all replicas count until the metadata of this change arrives.
+                if (result.PartitionEpoch > _partitionEpoch)
+                    _minIsrCap = new MinIsrCap(ReplicaCount);
                 SetCommittedIsr(result.Isr, result.PartitionEpoch, result.LeaderRecoveryState);
                 return false;
             case ErrorCode.IneligibleReplica or ErrorCode.OperationNotAttempted:
@@ -332,6 +345,7 @@ internal sealed class InSyncReplicas
         Invariant.That(registration.LeaderEpoch == LeaderEpoch && registration.Leader == _self);
         if (registration.PartitionEpoch < _partitionEpoch)
             return;
+        _minIsrCap = registration.MinIsrCap;
         if (registration.PartitionEpoch > _partitionEpoch)
             SetCommittedIsr(registration.Isr, registration.PartitionEpoch, registration.LeaderRecoveryState);
         SetFollowers(registration.Replicas, broker => FindFollower(broker) ?? NewFollower(broker, nowMs));

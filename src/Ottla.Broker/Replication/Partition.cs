@@ -175,7 +175,8 @@ internal sealed class Partition : IRangeOwner
             if (Leadership is not { IsLeader: true, Registration: { } registration })
                 return default;
             var replicasWithoutAdding = registration.Replicas.Length - registration.AddingReplicas.Length;
-            return new(replicasWithoutAdding, registration.Isr.Length, Topic.Policy.MinInsyncReplicas);
+            var minIsr = registration.MinIsrCap.Apply(Topic.Policy.MinInsyncReplicas);
+            return new(replicasWithoutAdding, registration.Isr.Length, minIsr);
         }
     }
 

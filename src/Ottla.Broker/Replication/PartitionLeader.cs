@@ -134,7 +134,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             if (IsrState != isrState)
                 return partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower);
             movesBack = fetch.LogEnd < isrState.FindFollower(fetch.Broker)?.LogEnd;
-            var error = isrState.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, context.NowMs);
+            var nowMs = context.NowMs;
+            var error = isrState.RecordFetch(fetch, registeredEpoch, log.LogEndOffset, nowMs);
             if (error != ErrorCode.None)
                 return error;
             highWatermarkAdvanced = TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
@@ -142,7 +143,10 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 fetch.Broker,
                 context.ActiveBrokerEpochOf(context.Self.Value),
                 registeredEpoch,
-                hosted.HighWatermark
+                hosted.HighWatermark,
+                MinInsyncReplicas,
+                nowMs,
+                context.LagTimeMaxMs
             );
         }
 

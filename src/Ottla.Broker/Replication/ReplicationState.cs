@@ -3,14 +3,12 @@ namespace Ottla.Broker.Replication;
 /// <summary>The replica and ISR counts of a partition.</summary>
 /// <param name="Replicas">The assigned replicas, without those being added. 0 if this broker is not the leader.</param>
 /// <param name="InSync">The ISR size.</param>
-/// <param name="MinInsyncReplicas">
-/// The topic's `min.insync.replicas`. The effective minimum is capped at the replica count.
-/// </param>
-internal readonly record struct ReplicationState(int Replicas, int InSync, int MinInsyncReplicas)
+/// <param name="MinIsr">The topic's `min.insync.replicas`, capped for this partition.</param>
+internal readonly record struct ReplicationState(int Replicas, int InSync, int MinIsr)
 {
     public bool IsUnderReplicated => InSync < Replicas;
 
-    public bool IsUnderMinIsr => Replicas > 0 && InSync < Math.Min(MinInsyncReplicas, Replicas);
+    public bool IsUnderMinIsr => InSync < MinIsr;
 
-    public bool IsAtMinIsr => Replicas > 0 && InSync == Math.Min(MinInsyncReplicas, Replicas);
+    public bool IsAtMinIsr => Replicas > 0 && InSync == MinIsr;
 }

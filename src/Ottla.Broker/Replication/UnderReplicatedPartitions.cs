@@ -26,8 +26,7 @@ internal sealed class UnderReplicatedPartitions
             return;
         LeaderCount++;
         var isr = partition.Leader.Isr;
-        var isUnderMinIsr =
-            isr.Length < Math.Min(registration.Replicas.Length, partition.Topic.Policy.MinInsyncReplicas);
+        var isUnderMinIsr = isr.Length < registration.MinIsrCap.Apply(partition.Topic.Policy.MinInsyncReplicas);
         // As in the metrics, a replica that a reassignment is still copying is not missing (KIP-352).
         var expectedIsrSize = registration.Replicas.Length - registration.AddingReplicas.Length;
         if (!isUnderMinIsr && isr.Length >= expectedIsrSize)

@@ -163,7 +163,7 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
         var count = 0;
         foreach (var (topic, partition) in unhealthy.Where(entry => entry.Partition.HasLeader))
         {
-            if (diagnosis?.Snapshot.ConfigsOf(topic).Number("min.insync.replicas") is not { } minIsr)
+            if (diagnosis?.Snapshot.MinIsrOf(topic, partition) is not { } minIsr)
                 return null;
             if (partition.InSyncReplicas.Count < minIsr)
                 count++;

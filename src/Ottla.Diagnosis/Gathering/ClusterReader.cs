@@ -35,9 +35,7 @@ internal sealed class ClusterReader(ReadScope scope)
     public async Task ReadFromController()
     {
         await scope.RunRequiredRead("the controller quorum", RequiredPermission.DescribeCluster, ReadQuorum);
-        await scope.RunOptionalRead("reassignments", RequiredPermission.DescribeCluster, async () =>
-            Cluster.Reassignments = await Admin.ListReassignments(scope.Deadline)
-        );
+        await scope.RunOptionalRead("reassignments", RequiredPermission.DescribeCluster, ReadReassignments);
     }
 
     /// <summary>
@@ -76,6 +74,24 @@ internal sealed class ClusterReader(ReadScope scope)
                 ReadDeadLetterTopics
             )
         );
+    }
+
+    private async Task ReadReassignments()
+    {
+        Cluster.Reassignments = await Admin.ListReassignments(scope.Deadline);
+        var growing = Cluster.Reassignments.Where(move => move.Value.Adding.Count > 0);
+        var names = growing.Select(move => move.Key.Topic).ToHashSet();
+        if (names.Count == 0)
+            return;
+
+        var topics = await Admin.DescribeTopics(names, cancellation: scope.Deadline);
+        Cluster.PartitionsWithElr =
+        [
+            .. from topic in topics
+            from partition in topic.Partitions
+            where partition.EligibleLeaders is [_, ..]
+            select new TopicPartition(topic.Name, partition.Index),
+        ];
     }
 
     private async Task ReadQuorum()

@@ -130,7 +130,7 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
         if (topic.Partitions.Count == 0)
             return false;
 
-        var replicationFactor = topic.Partitions[0].Replicas.Count;
+        var replicationFactor = cluster.MinIsrCapOf(topic.Name, topic.Partitions[0]).Replicas;
         return replicationFactor > 1 && cluster.ConfigsOf(topic.Name).Number(MinIsrConfigName) >= replicationFactor;
     }
 

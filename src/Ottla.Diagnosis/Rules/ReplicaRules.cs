@@ -111,13 +111,7 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         && cluster.Reassignments.TryGetValue(partition, out var move)
         && RunningBrokersOutOfSync(partition).All(move.Adding.Contains);
 
-    /// <summary>
-    /// Returns null if the topic's configs are unknown. Brokers require no more replicas than a partition has.
-    /// </summary>
-    private long? MinIsrOf(TopicPartition partition) =>
-        cluster.ConfigsOf(partition.Topic).Number("min.insync.replicas") is { } configured
-            ? Math.Min(configured, StateOf(partition).Replicas.Count)
-            : null;
+    private int? MinIsrOf(TopicPartition partition) => cluster.MinIsrOf(partition.Topic, StateOf(partition));
 
     private Harm HarmTo(List<TopicPartition> partitions)
     {
@@ -290,8 +284,10 @@ internal sealed class ReplicaRules(ClusterSnapshot cluster)
         {
             Subjects = [.. Subject.TopicsOf(partitions)],
             Effect =
-                $"{partitions.Count:N0} partition(s) are under-replicated until then. "
-                + "Their current replicas serve clients as usual.",
+                HarmTo(partitions) == Harm.Loss
+                    ? EffectOn(partitions)
+                    : $"{partitions.Count:N0} partition(s) are under-replicated until then. "
+                        + "Their current replicas serve clients as usual.",
             Remedy = "Wait while the remainder shrinks. Otherwise check the disks and logs of the new replicas.",
         };
         return WithThrottleAsCause(finding, partitions);

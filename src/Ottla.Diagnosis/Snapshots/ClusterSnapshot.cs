@@ -4,6 +4,7 @@ using Ottla.Balancing.Admin;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.Configuration.Changes;
 using Ottla.Diagnosis.Findings;
 using Ottla.Mirroring.Model;
 using Ottla.Protocol.Primitives;
@@ -93,6 +94,9 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     public IReadOnlyDictionary<TopicPartition, Reassignment> Reassignments { get; set; } =
         new Dictionary<TopicPartition, Reassignment>();
 
+    /// <summary>The partitions with eligible leader replicas. Only topics that are getting replicas are read.</summary>
+    public HashSet<TopicPartition> PartitionsWithElr { get; set; } = [];
+
     /// <summary>The status of each mirror, which replicates topics from another cluster.</summary>
     public IReadOnlyList<MirrorStatus> Mirrors { get; set; } = [];
 
@@ -169,6 +173,19 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     public static bool IsInternal(string topic) => InternalTopics.Names.Contains(topic);
 
     public ConfigValues ConfigsOf(string topic) => TopicConfigs.GetValueOrDefault(topic, ConfigValues.Empty);
+
+    /// <summary>How many in-sync replicas the partition needs, or null if its topic's configs are unknown.</summary>
+    public int? MinIsrOf(string topic, PartitionMetadata partition) =>
+        ConfigsOf(topic).Number(MinInsyncReplicas.Name) is { } configured
+            ? MinIsrCapOf(topic, partition).Apply((int)configured)
+            : null;
+
+    public MinIsrCap MinIsrCapOf(string topic, PartitionMetadata partition)
+    {
+        var name = new TopicPartition(topic, partition.Index);
+        var adding = Reassignments.TryGetValue(name, out var move) ? partition.Replicas.Count(move.Adding.Contains) : 0;
+        return MinIsrCap.Of(partition.Replicas.Count, adding, mayHaveElr: PartitionsWithElr.Contains(name));
+    }
 
     public BrokerSnapshot? LeaderOf(TopicPartition partition) =>
         metadata.Partition(partition) is { } state ? Brokers.GetValueOrDefault(state.Leader) : null;

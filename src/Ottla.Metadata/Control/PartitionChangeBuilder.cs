@@ -1,3 +1,4 @@
+using Ottla.Configuration.Changes;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;
@@ -184,8 +185,8 @@ internal sealed class PartitionChangeBuilder
     /// </summary>
     private void UpdateElr()
     {
-        var minIsr = Math.Min(_state.MinIsrOf(_topic), TargetReplicas.Length);
-        if (TargetIsr.Length >= minIsr)
+        var capWithoutElr = MinIsrCap.Of(TargetReplicas.Length, AddingReplicas.Length, mayHaveElr: false);
+        if (TargetIsr.Length >= capWithoutElr.Apply(_state.MinIsrOf(_topic)))
         {
             _targetElr = [];
             return;

@@ -1,3 +1,4 @@
+using Ottla.Configuration.Changes;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;
 
@@ -67,6 +68,9 @@ public sealed class PartitionRegistration
         HasLeader && IsRecovering && LastKnownElr is [var electedByOperator] && electedByOperator == Leader;
 
     public bool IsReassigning => AddingReplicas.Length > 0 || RemovingReplicas.Length > 0;
+
+    internal MinIsrCap MinIsrCap =>
+        MinIsrCap.Of(Replicas.Length, AddingReplicas.Length, mayHaveElr: EligibleLeaderReplicas.Length > 0);
 
     public int PreferredReplica => Replicas.Length > 0 ? Replicas[0] : NoLeader;
 

@@ -274,6 +274,57 @@ public sealed class InSyncReplicasTests
     }
 
     [Fact]
+    public void A_replica_that_is_being_added_does_not_raise_the_minimum()
+    {
+        ApplyMove(isr: [1], partitionEpoch: 21);
+        Assert.Equal(10, HighWatermark(end: 10, minIsr: 2));
+        Assert.Equal(_replicas.BeginLeadershipCheck(0), _replicas.LastConfirmedCheck(2));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Nothing_is_committed_without_an_added_replica_that_may_be_in_the_ELR(bool isInElr)
+    {
+        ApplyMove(isr: [1, 2], partitionEpoch: 21);
+        var shrink = _replicas.MaybeShrinkIsr(OwnBrokerEpoch, new(10), nowMs: 20_000, ReplicaFixture.LagMs)!;
+        _replicas.HandleAlterPartitionResult(shrink, new(ErrorCode.None, new(7), PartitionEpoch: 22, Isr: [1], 0));
+        _replicas.BeginLeadershipCheck(0);
+        ApplyMove(isr: [1, 2], partitionEpoch: 21);
+        Assert.Equal((0, 0), (HighWatermark(end: 10, minIsr: 2), _replicas.LastConfirmedCheck(2)));
+
+        ApplyMove(isr: [1], partitionEpoch: 22, elr: isInElr ? [2] : []);
+        Assert.Equal(isInElr ? 0 : 10, HighWatermark(end: 10, minIsr: 2));
+        Assert.Equal(isInElr ? 0 : 1, _replicas.LastConfirmedCheck(2));
+    }
+
+    [Fact]
+    public void Below_the_minimum_a_follower_joins_once_it_keeps_pace_with_a_busy_leader()
+    {
+        _replicas = CreateReplicas([1]);
+        Fetch(2, 1, end: 201);
+        Assert.Null(Expand(2, minIsr: 2));
+        Fetch(2, 200, end: 210);
+        Assert.Null(Expand(2, minIsr: 2));
+        Fetch(2, 210, end: 220);
+        Assert.NotNull(Expand(2, minIsr: 2));
+    }
+
+    [Theory]
+    [InlineData(202, 1)]
+    [InlineData(102, ReplicaFixture.LagMs + 1)]
+    public void A_fetch_from_before_a_restart_or_a_long_pause_does_not_admit_a_follower(long brokerEpoch, long nowMs)
+    {
+        _replicas = CreateReplicas([1]);
+        Fetch(2, 1, end: 1);
+        _registered[2] = brokerEpoch;
+        RecordFetch(2, 1, end: 201, brokerEpoch, nowMs);
+        Assert.Null(Expand(2, minIsr: 2, nowMs));
+        RecordFetch(2, 201, end: 201, brokerEpoch, nowMs);
+        Assert.NotNull(Expand(2, minIsr: 2, nowMs));
+    }
+
+    [Fact]
     public void The_low_watermark_is_the_lowest_log_start_of_the_live_replicas()
     {
         Fetch(2, 9, end: 9, start: 4);
@@ -289,6 +340,13 @@ public sealed class InSyncReplicasTests
             new BrokerId(1),
             ReplicaFixture.Registration([1, 2, 3], isr, 1, 7, 20, recovery),
             new Offset(epochStart),
+            0
+        );
+
+    /// <summary>Applies metadata in which brokers 2 and 3 are being added.</summary>
+    private void ApplyMove(int[] isr, int partitionEpoch, int[]? elr = null) =>
+        _replicas.ApplyRegistration(
+            ReplicaFixture.Registration([1, 2, 3], isr, 1, 7, partitionEpoch, adding: [2, 3], elr: elr),
             0
         );
 
@@ -323,8 +381,16 @@ public sealed class InSyncReplicasTests
         return _highWatermark.Value;
     }
 
-    private IsrProposal? Expand(int broker) =>
-        _replicas.MaybeExpandIsr(broker, OwnBrokerEpoch, BrokerEpochOf(broker), _highWatermark);
+    private IsrProposal? Expand(int broker, int minIsr = 1, long nowMs = 0) =>
+        _replicas.MaybeExpandIsr(
+            broker,
+            OwnBrokerEpoch,
+            BrokerEpochOf(broker),
+            _highWatermark,
+            minIsr,
+            nowMs,
+            ReplicaFixture.LagMs
+        );
 
     private long LowWatermark(long leaderStart, Func<int, bool> isAlive) =>
         _replicas.LowWatermark(new(leaderStart), isAlive).Value;

@@ -156,7 +156,8 @@ internal sealed class ReplicaFixture : IAlterPartitionManager
         int epoch,
         int partitionEpoch = 0,
         sbyte recovery = 0,
-        int[]? adding = null
+        int[]? adding = null,
+        int[]? elr = null
     ) =>
         new()
         {
@@ -168,6 +169,7 @@ internal sealed class ReplicaFixture : IAlterPartitionManager
             PartitionEpoch = partitionEpoch,
             LeaderRecoveryState = recovery,
             AddingReplicas = adding ?? [],
+            EligibleLeaderReplicas = elr ?? [],
         };
 
     public static PartitionAppend Append(Partition partition, params string[] values)

@@ -46,14 +46,36 @@ public sealed class UnderReplicatedPartitionsTests
     }
 
     [Theory]
-    [InlineData(3, 1, true)]
-    [InlineData(3, 2, false)]
-    [InlineData(1, 1, false)]
-    public void A_partition_is_under_its_minimum_ISR_only_if_a_required_replica_is_missing(
-        int replicas,
-        int inSync,
+    [InlineData(new[] { 1, 2, 3 }, new int[0], new int[0], true)]
+    [InlineData(new[] { 1 }, new int[0], new int[0], false)]
+    [InlineData(new[] { 1, 2, 3 }, new[] { 3 }, new int[0], true)]
+    [InlineData(new[] { 1, 2, 3 }, new[] { 2, 3 }, new int[0], false)]
+    [InlineData(new[] { 1, 2, 3 }, new[] { 2, 3 }, new[] { 2 }, true)]
+    public void The_leader_its_metric_and_its_log_agree_on_the_minimum_ISR(
+        int[] replicas,
+        int[] adding,
+        int[] elr,
         bool isUnder
-    ) => Assert.Equal(isUnder, new ReplicationState(replicas, inSync, MinInsyncReplicas: 2).IsUnderMinIsr);
+    )
+    {
+        var fixture = new ReplicaFixture(new MemoryFileSystem(), minInsyncReplicas: 2);
+        var partition = fixture.Host("moving", [1]);
+        var registration = ReplicaFixture.Registration(
+            replicas,
+            [1],
+            1,
+            0,
+            partitionEpoch: 1,
+            adding: adding,
+            elr: elr
+        );
+        partition.Apply(registration, partition.Hosted);
+        var found = new UnderReplicatedPartitions();
+        found.Add(partition);
+        Assert.Equal(isUnder, partition.Leader.IsUnderMinIsr);
+        Assert.Equal(isUnder, partition.State.IsUnderMinIsr);
+        Assert.Equal(isUnder, found.UnderMinIsr == 1);
+    }
 
     [Fact]
     public void Only_the_new_replica_of_a_reassignment_counts_as_being_added()

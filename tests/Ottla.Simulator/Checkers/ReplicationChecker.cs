@@ -146,7 +146,10 @@ internal sealed class ReplicationChecker(IReadOnlyList<ClusterNode> nodes)
             if (highWatermark <= _committed)
                 return null;
             (_committed, _committedBy, _hasRisen) = (highWatermark, node.Process!.Name, true);
-            _requiredCopies = Math.Min(minIsrAtCommit, registration.Replicas.Length);
+            _requiredCopies = Math.Min(
+                minIsrAtCommit,
+                registration.Replicas.Length - registration.AddingReplicas.Length
+            );
             return null;
         }
 
