@@ -51,7 +51,7 @@ internal sealed record Leadership
     public InSyncReplicas? IsrState { get; init; }
 
     /// <summary>
-    /// Whether each write is committed at once, because there are no followers. While the log is in use, it changes
+    /// Whether writes are committed without followers, because there are none. While the log is in use, it changes
     /// only under the writer lock.
     /// </summary>
     public bool IsSoleReplica { get; init; }

@@ -148,6 +148,10 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
             var waitError = change.Hosted is null ? ErrorCode.KafkaStorageError : ErrorCode.NotLeaderOrFollower;
             lock (_gate)
                 Publish(Adopt(change), waitError);
+
+            // A flush that ended during this change has not seen the sole replica yet.
+            if (hasWriterLock && _current is { IsSoleReplica: true, Hosted: { } hosted })
+                partition.Leader.AdvanceHighWatermarkUnderWriterLock(hosted, hosted.Log);
         }
         finally
         {
@@ -235,7 +239,7 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
         Invariant.That(hosted.Writer.IsHeldByCurrentThread);
         if (change.HasSoleReplica)
         {
-            partition.Leader.CommitWholeLog(hosted);
+            partition.Leader.CommitWithoutFollowers(hosted);
             return next with { IsSoleReplica = true };
         }
 

@@ -346,7 +346,9 @@ internal sealed class Partition : IRangeOwner
     )
     {
         var resumeOnNetworkThread = origin == AppendOrigin.Client && PollingRoundForFetches(hosted) is not null;
-        if (!wantsAllReplicas)
+
+        // A sole replica waits only for its flush.
+        if (!wantsAllReplicas || Leader.IsSoleReplica)
             return OffsetWaits.Completed;
 
         var end = EndOffsetOf(batches);

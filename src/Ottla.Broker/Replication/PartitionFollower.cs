@@ -28,7 +28,10 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
     /// <param name="position">
     /// Null if there is nothing to follow: this broker has no log, is the leader, or is in another epoch.
     /// </param>
-    /// <returns>False only if a stalled write holds the writer lock, so that the caller must try again later.</returns>
+    /// <returns>
+    /// False if the caller must try again later, because a stalled write holds the writer lock, or because the log ends
+    /// with records that `flush.messages` requires on disk before a fetch reports them.
+    /// </returns>
     public bool TryGetPosition(LeaderEpoch epoch, out FollowerPosition? position)
     {
         position = null;
@@ -38,8 +41,16 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             return false;
         try
         {
-            if (IsFollowerIn(epoch) && partition.Log is { } log)
-                position = CapHighWatermarkAndGetPosition(hosted, log);
+            if (!IsFollowerIn(epoch) || partition.Log is not { } log)
+                return true;
+            if (log.IsFlushDue)
+            {
+                if (!partition.Leader.HasPendingFlush)
+                    _ = FlushIfDue();
+                return false;
+            }
+
+            position = CapHighWatermarkAndGetPosition(hosted, log);
             return true;
         }
         finally

@@ -13,7 +13,7 @@ namespace Ottla.Broker.Replication;
 /// <remarks>
 /// <para>
 /// A leader works in one of two modes. A sole replica has no ISR state, its high watermark is the end of its log, and
-/// no request waits for a commit. A replicated partition has one <see cref="IsrState"/> per leader epoch, which tracks
+/// a request waits only for a flush. A replicated partition has one <see cref="IsrState"/> per leader epoch, which tracks
 /// the followers' progress.
 /// </para>
 /// <para>
@@ -353,13 +353,13 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     }
 
     /// <summary>
-    /// Commits all records, because this is now the sole replica. The caller must hold the writer lock.
+    /// Commits what the followers lacked, because this is now the sole replica. The caller must hold the writer lock.
     /// </summary>
-    public void CommitWholeLog(HostedLog hosted)
+    public void CommitWithoutFollowers(HostedLog hosted)
     {
         // The last fetch of a former follower may be setting the high watermark.
         lock (IsrState ?? (object)this)
-            hosted.HighWatermark = hosted.Log.LogEndOffset;
+            CommitAsSoleReplica(hosted, flushedEnd: Offset.Zero);
     }
 
     public void FailLeadershipChecks() => _leadershipChecks?.FailAll();
@@ -380,9 +380,23 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 return IsrState == isrState && TryAdvanceHighWatermarkUnderIsrLock(hosted, log, isrState);
         }
 
-        if (!IsSoleReplica || hosted.HighWatermark == log.LogEndOffset)
+        return IsSoleReplica && CommitAsSoleReplica(hosted, flushedEnd: Offset.Zero);
+    }
+
+    /// <summary>
+    /// Commits all records, except those that wait for a flush. Returns true if the high watermark moved. The caller
+    /// must hold the writer lock.
+    /// </summary>
+    /// <param name="flushedEnd">The end of a completed flush. A roll can move the recovery point back below it.</param>
+    private static bool CommitAsSoleReplica(HostedLog hosted, Offset flushedEnd)
+    {
+        var log = hosted.Log;
+        var end = log.LogEndOffset;
+        if (log.IsFlushDue)
+            end = Offset.Min(end, Offset.Max(log.RecoveryPoint, flushedEnd));
+        if (end <= hosted.HighWatermark)
             return false;
-        hosted.HighWatermark = log.LogEndOffset;
+        hosted.HighWatermark = end;
         return true;
     }
 
@@ -407,7 +421,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         if (isrState.HasFetchActivity)
             partition.Topic.NoteFetchActivity();
 
-        if (Volatile.Read(ref _pendingFlushes) > 0)
+        if (HasPendingFlush)
         {
             var flushedEnd = log.RecoveryPoint;
             updated = Offset.Max(before, Offset.Min(updated, flushedEnd));
@@ -456,8 +470,14 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             if (error != ErrorCode.None)
                 return Task.FromResult(error);
             var end = hosted.Log.LogEndOffset;
-            if (IsSoleReplica || end <= hosted.HighWatermark)
+            if (end <= hosted.HighWatermark)
                 return OffsetWaits.Completed;
+            if (IsSoleReplica)
+            {
+                AddPendingFlush();
+                return FlushThenAwaitCommit(hosted, OffsetWaits.Completed);
+            }
+
             committed = AddCommitWait(end);
         }
 
@@ -493,6 +513,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
         }
     }
 
+    public bool HasPendingFlush => Volatile.Read(ref _pendingFlushes) > 0;
+
     /// <summary>Holds back the high watermark until the matching call of <see cref="Flush"/> completes.</summary>
     public void AddPendingFlush() => Interlocked.Increment(ref _pendingFlushes);
 
@@ -519,6 +541,8 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
     /// </summary>
     public async Task<ErrorCode> Flush(HostedLog hosted)
     {
+        var end = hosted.Log.LogEndOffset;
+
         // Time the flush for the failure detector only if the partition is replicated. The detector compares brokers,
         // and no other broker makes the flushes of a sole replica.
         ErrorCode flushed;
@@ -529,9 +553,22 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
             flushed = await context.LogFlusher.Flush(logAndDirectory).ConfigureAwait(false);
         }
         Interlocked.Decrement(ref _pendingFlushes);
-        // This also advances the high watermark, which the flush was holding back.
+        if (IsSoleReplica)
+            CommitFlushedRecords(hosted, flushedEnd: flushed == ErrorCode.None ? end : Offset.Zero);
+
+        // With followers, this advances the high watermark, which the flush was holding back.
         CheckIsr();
         return flushed;
+    }
+
+    /// <summary>It runs on a thread of the log's own directory, so it may wait for a write.</summary>
+    private void CommitFlushedRecords(HostedLog hosted, Offset flushedEnd)
+    {
+        bool highWatermarkAdvanced;
+        lock (hosted.Writer)
+            highWatermarkAdvanced = IsSoleReplica && CommitAsSoleReplica(hosted, flushedEnd);
+        if (highWatermarkAdvanced)
+            OnHighWatermarkAdvanced(hosted);
     }
 
     /// <summary>Completes the requests whose records are now committed.</summary>

@@ -255,6 +255,40 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
+    public async Task A_sole_replica_shows_a_record_only_after_its_flush()
+    {
+        var disk = new SteppedScheduler();
+        var fixture = new ReplicaFixture(new MemoryFileSystem(), flushes: disk);
+        var partition = fixture.Host("alone", [1]);
+        var append = ReplicaFixture.Append(partition, "a");
+        fixture.Apply(partition, [1], [1], leader: 1, epoch: 0, partitionEpoch: 1);
+        var committed = partition.Leader.WhenCommitted(new(0));
+        var wakeUps = 0;
+        partition.HighWatermarkChanged += () => wakeUps++;
+        Assert.Equal(0, partition.HighWatermark.Value.Value);
+        Assert.False(committed.IsCompleted);
+
+        disk.RunAll();
+        Assert.Equal(ErrorCode.None, await append.Committed.WaitAsync(TestWait.Timeout));
+        Assert.Equal(ErrorCode.None, await committed.WaitAsync(TestWait.Timeout));
+        Assert.Equal(1, partition.HighWatermark.Value.Value);
+        await TestWait.Until(() => wakeUps == 1);
+    }
+
+    [Fact]
+    public void A_replica_follows_a_new_leader_only_after_its_flush()
+    {
+        var disk = new SteppedScheduler();
+        var fixture = new ReplicaFixture(new MemoryFileSystem(), flushes: disk);
+        var partition = fixture.Host("weather", [1, 2]);
+        ReplicaFixture.Append(partition, "a");
+        fixture.Apply(partition, [1, 2], [1, 2], leader: 2, epoch: 1, partitionEpoch: 1);
+        Assert.False(partition.Follower.TryGetPosition(new(1), out _));
+        disk.RunAll();
+        Assert.Equal(1, ReplicaFixture.PositionOf(partition, epoch: 1)?.LogEnd.Value);
+    }
+
+    [Fact]
     public void A_transaction_verification_is_not_kept_after_its_request()
     {
         var partition = _fixture.Host("weather", [1]);

@@ -12,7 +12,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
 {
     private readonly Dictionary<int, LeaderFetchers> _fetchersByLeader = [];
     private readonly Dictionary<Partition, (int Leader, ReplicaFetcher Fetcher)> _assignments = [];
-    private readonly HashSet<Partition> _partitionsAwaitingWriterLock = [];
+    private readonly HashSet<Partition> _partitionsAwaitingDisk = [];
     private readonly List<Task> _stoppingFetchers = [];
 
     /// <summary>
@@ -25,8 +25,8 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     public FetcherSnapshot[] GetSnapshots() =>
         Array.ConvertAll(_runningFetchers, static fetcher => fetcher.GetSnapshot());
 
-    /// <summary>Some partitions wait for a stalled write before they can follow their leader.</summary>
-    public bool HasStalledPartitions => _partitionsAwaitingWriterLock.Count > 0;
+    /// <summary>Some partitions wait for a stalled write or a flush before they can follow their leader.</summary>
+    public bool HasStalledPartitions => _partitionsAwaitingDisk.Count > 0;
 
     /// <summary>
     /// Starts, moves or stops the fetching of a partition after its registration or its log has changed.
@@ -44,14 +44,14 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
 
         if (_assignments.TryGetValue(partition, out var before) && before.Leader != registration.Leader)
             Unfollow(partition);
-        // The position cannot be read while a write to the log is stalled. RetryStalled tries again later.
+        // The position cannot be read during a stalled write or a required flush. RetryStalled tries again later.
         if (!partition.Follower.TryGetPosition(registration.LeaderEpoch, out var position))
         {
-            _partitionsAwaitingWriterLock.Add(partition);
+            _partitionsAwaitingDisk.Add(partition);
             return;
         }
 
-        _partitionsAwaitingWriterLock.Remove(partition);
+        _partitionsAwaitingDisk.Remove(partition);
         var fetcher = GetOrCreateFetcher(partition, registration.Leader, cluster);
         _assignments[partition] = (registration.Leader, fetcher);
         // There is no position if the log has gone offline or the partition's role has changed meanwhile.
@@ -66,18 +66,18 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
     public void AbandonHungFetches() => Array.ForEach(_runningFetchers, static fetcher => fetcher.AbandonIfHung());
 
     /// <summary>
-    /// Tries again to follow the partitions whose log position could not be read because of a stalled write.
+    /// Tries again to follow the partitions whose log position could not be read yet.
     /// </summary>
     public void RetryStalled(ClusterImage cluster)
     {
-        foreach (var partition in _partitionsAwaitingWriterLock.ToArray())
+        foreach (var partition in _partitionsAwaitingDisk.ToArray())
             Update(partition, cluster);
         CompleteUpdate();
     }
 
     public void Unfollow(Partition partition)
     {
-        _partitionsAwaitingWriterLock.Remove(partition);
+        _partitionsAwaitingDisk.Remove(partition);
         if (_assignments.Remove(partition, out var before))
             before.Fetcher.Unfollow(partition);
     }
@@ -138,7 +138,7 @@ internal sealed class ReplicaFetchers(FetcherContext context, string listener, F
             StopFetchers(leader);
         _fetchersByLeader.Clear();
         _assignments.Clear();
-        _partitionsAwaitingWriterLock.Clear();
+        _partitionsAwaitingDisk.Clear();
         await Task.WhenAll(_stoppingFetchers).ConfigureAwait(false);
     }
 
