@@ -58,7 +58,8 @@ internal sealed record ComparedLogs(
             .. Peers
                 .Where(peer => Outranks(peer.Summary, Local) && MayDisplaceLocalLog(peer))
                 .OrderByDescending(peer => RankOf(peer.Summary))
-                .ThenBy(peer => peer.Summary.HasLostEnd),
+                .ThenBy(peer => peer.Summary.HasLostEnd)
+                .ThenBy(HasExpiredLocalRecords),
         ];
 
     /// <summary>
@@ -68,8 +69,8 @@ internal sealed record ComparedLogs(
     public IReadOnlyList<int> Awaited => IsLossAccepted || HasCompleteMember ? [] : [.. Unavailable.Where(IsAwaited)];
 
     /// <summary>
-    /// The highest offset below which some replica has deleted the local log's records on purpose. The local replica
-    /// deletes them too before it leads.
+    /// The highest offset below which a leader has deleted the local log's records. The local replica deletes them
+    /// too before it leads.
     /// </summary>
     public Offset DeletedBelow => Peers.Select(DeletedBelowAccordingTo).DefaultIfEmpty(Offset.Zero).Max();
 
@@ -161,9 +162,20 @@ internal sealed record ComparedLogs(
         if (peer.Summary.KnownEpoch < Local.KnownEpoch)
             return false;
 
-        var extendsLocalLog = peer.CommonEnd == Local.End;
-        return extendsLocalLog || peer.HasOtherCommittedRecords;
+        // As the leader, that replica would delete committed records everywhere, to save at most the latest writes
+        // with acks=1.
+        var isBarelyAhead = Registration.Isr.Contains(peer.Broker) || peer.Summary.End == Local.End;
+        if (!IsLocalLogInDoubt && isBarelyAhead && HasExpiredLocalRecords(peer))
+            return peer.HasOtherCommittedRecords;
+
+        return Extends(peer) || peer.HasOtherCommittedRecords;
     }
+
+    private bool Extends(PeerLog peer) => peer.CommonEnd == Local.End;
+
+    /// <summary>Whether the peer's own retention has deleted records that the local replica would keep.</summary>
+    private bool HasExpiredLocalRecords(PeerLog peer) =>
+        peer.Summary.ConfirmedStart > Offset.Max(Local.ConfirmedStart, peer.Summary.PublishedStart);
 
     private bool IsAwaited(int broker)
     {
@@ -180,6 +192,6 @@ internal sealed record ComparedLogs(
         // Unless an empty log ends where the local one does, it may have had other records there.
         if (peer.Summary.IsEmpty && peer.Summary.End != Local.End)
             return Offset.Zero;
-        return Offset.Min(peer.Summary.ConfirmedStart, peer.CommonEnd);
+        return Offset.Min(peer.Summary.PublishedStart, peer.CommonEnd);
     }
 }

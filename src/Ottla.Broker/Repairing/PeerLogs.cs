@@ -77,7 +77,7 @@ internal sealed class PeerLogs(
 
         return reply with
         {
-            Summary = local with { ConfirmedStart = Offset.Zero },
+            Summary = local with { ConfirmedStart = Offset.Zero, PublishedStart = Offset.Zero },
         };
     }
 

@@ -32,6 +32,11 @@ internal sealed record LogSummary(
     /// </summary>
     public IReadOnlyList<EpochStart> Epochs { get; init; } = [];
 
+    /// <summary>
+    /// The offset below which a leader has deleted the records. Zero if the replica's broker does not report it.
+    /// </summary>
+    public Offset PublishedStart { get; init; }
+
     public bool HasLostEnd => FormerEnd > Offset.Zero;
 
     public bool IsEmpty => LastEpoch == LeaderEpoch.None;

@@ -79,7 +79,10 @@ internal sealed class LogSummaryReader(DiskThreads threads)
             LastEpoch: isEmpty ? LeaderEpoch.None : log.EpochAt(end - 1),
             Offset.Min(hosted.HighWatermark, end),
             FormerEnd: hosted.LostEnd?.To ?? Offset.Zero
-        );
+        )
+        {
+            PublishedStart = hosted.PublishedStart,
+        };
         if (!isEmpty)
             return summary with { Epochs = LastEpochsWithRecords(log) };
 

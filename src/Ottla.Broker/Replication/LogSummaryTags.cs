@@ -16,8 +16,9 @@ internal sealed record LogSummaryRequest(Uuid TopicId, LeaderEpoch LastEpoch, Of
 /// </summary>
 /// <remarks>
 /// Each field is a sequence of big-endian int64 values. In the request, the topic ID precedes them, and in the
-/// response, a count precedes the epochs and their start offsets. Further values are ignored. Apache Kafka and earlier
-/// versions of Ottla ignore the request, and return only their log end offset.
+/// response, a count precedes the epochs and their start offsets. The published start follows them, and is optional.
+/// Further values are ignored. Apache Kafka and earlier versions of Ottla ignore the request, and return only their log
+/// end offset.
 /// </remarks>
 internal static class LogSummaryTags
 {
@@ -54,6 +55,7 @@ internal static class LogSummaryTags
             summary.FormerEnd.Value,
             summary.Epochs.Count,
             .. summary.Epochs.SelectMany(entry => (long[])[entry.Epoch.Value, entry.StartOffset.Value]),
+            summary.PublishedStart.Value,
         ];
         var bytes = new byte[values.Length * sizeof(long)];
         WriteValues(bytes, values);
@@ -74,6 +76,7 @@ internal static class LogSummaryTags
         List<EpochStart> epochs = [];
         for (var index = ValuesBeforeEpochs; epochs.Count < count; index += 2)
             epochs.Add(new(EpochAt(values, index), OffsetAt(values, index + 1)));
+        var hasPublishedStart = epochValues > 2 * epochs.Count;
         return new LogSummary(
             ConfirmedStart: OffsetAt(values, 0),
             End: OffsetAt(values, 1),
@@ -83,6 +86,9 @@ internal static class LogSummaryTags
         )
         {
             Epochs = epochs,
+            PublishedStart = hasPublishedStart
+                ? OffsetAt(values, ValuesBeforeEpochs + (2 * epochs.Count))
+                : Offset.Zero,
         };
     }
 

@@ -317,6 +317,7 @@ internal sealed class PartitionLeader(Partition partition, ReplicaContext contex
                 if (error != ErrorCode.None)
                     return error;
                 start = log.LogStartOffset;
+                hosted.PublishedStart = Offset.Max(hosted.PublishedStart, upTo);
 
                 // Have the checkpoint written soon, so that a crash does not bring the deleted records back.
                 hosted.Directory.HasNewLogStarts = true;

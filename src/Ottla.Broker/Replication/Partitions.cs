@@ -215,8 +215,11 @@ internal sealed partial class Partitions(
             if (partition is null)
             {
                 partition = new Partition(topic, name, context);
+
+                // A replica that is added while the broker runs has been through no crash.
+                var hasCrashed = !_hasFirstImage && hosted?.Directory.WasClean != true;
                 if (!isNew)
-                    partition.Standing.MarkPreexisting(wasCleanShutdown: hosted?.Directory.WasClean == true);
+                    partition.Standing.MarkPreexisting(wasCleanShutdown: !hasCrashed);
                 topic.Add(partition);
             }
 

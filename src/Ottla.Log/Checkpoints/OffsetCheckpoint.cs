@@ -29,6 +29,9 @@ public static class OffsetCheckpoint
     /// <summary>The first dirty offset of each compacted log.</summary>
     public const string CleanerFile = "cleaner-offset-checkpoint";
 
+    /// <summary>The log start offsets that leaders have published. Apache Kafka ignores this file.</summary>
+    internal const string PublishedStartFile = "ottla-published-starts";
+
     /// <summary>The size limit, enough for more than 400,000 partitions with topic names of maximum length.</summary>
     public const int FileBytesMax = 128 << 20;
 

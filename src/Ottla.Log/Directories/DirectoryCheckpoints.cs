@@ -105,6 +105,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
         var removedPartitions = directory.GetLogsRemovedSinceCheckpoint();
         var recoveryPoints = new List<KeyValuePair<TopicPartition, Offset>>(directory.PartitionCount);
         var logStarts = new List<KeyValuePair<TopicPartition, Offset>>();
+        var publishedStarts = new List<KeyValuePair<TopicPartition, Offset>>();
         foreach (var hostedLog in directories.Logs.All)
         {
             // Read the log and its directory together, because a move between directories replaces both.
@@ -112,6 +113,9 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
             if (logDirectory != directory)
                 continue;
             recoveryPoints.Add(KeyValuePair.Create(hostedLog.Partition, log.RecoveryPointForCheckpoint));
+            if (hostedLog.PublishedStart > Offset.Zero)
+                publishedStarts.Add(KeyValuePair.Create(hostedLog.Partition, hostedLog.PublishedStart));
+
             // Without an entry, startup takes the first segment's base offset as the log start offset. That is wrong
             // after DeleteRecords within a segment, and for a tiered log, which may start in remote storage.
             var needsLogStartEntry = log.Settings.IsTiered || log.LogStartOffset > log.FirstSegmentBaseOffset;
@@ -125,6 +129,7 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
 
         directory.WriteCheckpoint(OffsetCheckpoint.RecoveryPointFile, recoveryPoints);
         directory.WriteCheckpoint(OffsetCheckpoint.LogStartFile, logStarts);
+        WriteUnlessUnused(directory, OffsetCheckpoint.PublishedStartFile, publishedStarts);
         // Removed logs must leave the high watermark checkpoint too, so force a rewrite.
         if (removedPartitions.Length > 0)
         {
@@ -163,9 +168,17 @@ internal sealed class DirectoryCheckpoints(HostedDirectories directories)
     public void WriteCleanerCheckpoint(LogDirectory directory)
     {
         using var locked = directory.CheckpointLock.EnterScope();
-        var entries = directory.CleanerOffsets.All();
-        if (entries.Length > 0 || directories.Context.Files.FileExists(directory.PathOf(OffsetCheckpoint.CleanerFile)))
-            directory.WriteCheckpoint(OffsetCheckpoint.CleanerFile, entries);
+        WriteUnlessUnused(directory, OffsetCheckpoint.CleanerFile, directory.CleanerOffsets.All());
+    }
+
+    private void WriteUnlessUnused(
+        LogDirectory directory,
+        string file,
+        IReadOnlyCollection<KeyValuePair<TopicPartition, Offset>> entries
+    )
+    {
+        if (entries.Count > 0 || directories.Context.Files.FileExists(directory.PathOf(file)))
+            directory.WriteCheckpoint(file, entries);
     }
 
     public void WriteHighWatermarks(LogDirectory directory)

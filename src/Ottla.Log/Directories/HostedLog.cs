@@ -22,6 +22,7 @@ public sealed class HostedLog
 {
     private LogPlace _place;
     private long _highWatermark;
+    private long _publishedStart;
     private volatile LostEnd? _lostEnd;
 
     internal HostedLog(PartitionLog log, LogDirectory directory, Offset highWatermark)
@@ -60,6 +61,16 @@ public sealed class HostedLog
             Log.OnHighWatermarkChanged(value);
             Directory.NeedsHighWatermarkCheckpoint = true;
         }
+    }
+
+    /// <summary>
+    /// The offset below which a leader has deleted the records. The log starts later if this replica's own retention
+    /// has deleted more, which no other replica must adopt. It changes under the writer lock.
+    /// </summary>
+    internal Offset PublishedStart
+    {
+        get => new(Math.Min(Volatile.Read(ref _publishedStart), Log.State.ConfirmedLogStartOffset));
+        set => Volatile.Write(ref _publishedStart, value.Value);
     }
 
     /// <summary>
@@ -145,8 +156,7 @@ public sealed class HostedLog
     }
 
     /// <summary>
-    /// Deletes the records below an offset, because another replica has deleted them on purpose. The caller must hold
-    /// the writer lock.
+    /// Deletes the records below an offset, because a leader has deleted them. The caller must hold the writer lock.
     /// </summary>
     /// <param name="start">At most the log end offset.</param>
     internal void AdoptLogStart(Offset start)
@@ -154,16 +164,20 @@ public sealed class HostedLog
         var log = Log;
         // If startup could not verify the local log start offset, it has kept the records below that offset on disk.
         LogRetention.ConfirmDeletedBelow(log.State, start.Value);
-        if (start <= log.LogStartOffset)
-            return;
+        var publishedBefore = PublishedStart;
+        if (start > log.LogStartOffset)
+        {
+            // Only committed records can have been deleted.
+            HighWatermark = Offset.Max(HighWatermark, start);
+            log.DeleteRecords(start);
+        }
 
-        // Only committed records can have been deleted.
-        HighWatermark = Offset.Max(HighWatermark, start);
-        log.DeleteRecords(start);
+        // This also forgets a higher value from before a truncation that has lowered the log's start.
+        PublishedStart = Offset.Max(publishedBefore, start);
 
-        // Request an early checkpoint of the log start offsets, so that a crash does not bring the deleted records
-        // back.
-        Directory.HasNewLogStarts = true;
+        // Request an early checkpoint, so that a crash does not bring the deleted records back.
+        if (start > publishedBefore)
+            Directory.HasNewLogStarts = true;
     }
 
     /// <summary>

@@ -44,7 +44,10 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         Offset HighWatermark,
         Offset CleanedUpTo,
         FolderAtShutdown? StateAtShutdown
-    );
+    )
+    {
+        public Offset PublishedStart { get; init; }
+    }
 
     /// <summary>An opened log, with its high watermark and first dirty offset.</summary>
     private sealed record OpenedLog(
@@ -52,6 +55,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         DirectoryName Name,
         Offset HighWatermark,
         Offset CleanedUpTo,
+        Offset PublishedStart,
         LogCheckpointState Checkpointed
     );
 
@@ -60,7 +64,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         Dictionary<TopicPartition, Offset> RecoveryPoints,
         Dictionary<TopicPartition, Offset> LogStarts,
         Dictionary<TopicPartition, Offset> HighWatermarks,
-        Dictionary<TopicPartition, Offset> CleanerOffsets
+        Dictionary<TopicPartition, Offset> CleanerOffsets,
+        Dictionary<TopicPartition, Offset> PublishedStarts
     );
 
     public void Load(Func<TopicPartition, LogSettings> settings)
@@ -191,6 +196,9 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                             CleanedUpTo: stored.CleanerOffsets.GetValueOrDefault(name.Partition),
                             StateAtShutdown: foldersAtShutdown.GetValueOrDefault(entry.Name)
                         )
+                        {
+                            PublishedStart = stored.PublishedStarts.GetValueOrDefault(name.Partition),
+                        }
                     );
                     break;
 
@@ -231,7 +239,11 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
             OffsetCheckpoint.CleanerFile,
             "compaction starts over, and offset gaps may be mistaken for data loss"
         );
-        return new StoredOffsets(recoveryPoints, logStarts, highWatermarks, cleanerOffsets);
+        var publishedStarts = directory.ReadCheckpoint(
+            OffsetCheckpoint.PublishedStartFile,
+            "a replica that has missed a deletion keeps those records if it is elected"
+        );
+        return new StoredOffsets(recoveryPoints, logStarts, highWatermarks, cleanerOffsets, publishedStarts);
     }
 
     /// <summary>
@@ -247,7 +259,8 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
         var checkpointedPartitions = stored
             .RecoveryPoints.Keys.Concat(stored.LogStarts.Keys)
             .Concat(stored.HighWatermarks.Keys)
-            .Concat(stored.CleanerOffsets.Keys);
+            .Concat(stored.CleanerOffsets.Keys)
+            .Concat(stored.PublishedStarts.Keys);
         foreach (var partition in checkpointedPartitions)
             directory.MarkLogRemoved(partition);
     }
@@ -348,6 +361,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
                 name,
                 ClampHighWatermark(highWatermark, log),
                 Offset.Min(cleanedUpTo, log.LogEndOffset),
+                Offset.Min(logToOpen.PublishedStart, log.LogStartOffset),
                 checkpointed
             );
         }
@@ -426,7 +440,7 @@ internal sealed class LogLoading(HostedDirectories directories, DirectoryCheckpo
     private void Register(OpenedLog opened)
     {
         var (log, directory) = opened.Place;
-        var hostedLog = new HostedLog(log, directory, opened.HighWatermark);
+        var hostedLog = new HostedLog(log, directory, opened.HighWatermark) { PublishedStart = opened.PublishedStart };
 
         // The checkpoint of a directory that was restored from an old copy does not show how far the log had got.
         var formerHighWatermark = directory.IsRestoredFromOldCopy

@@ -170,6 +170,27 @@ public sealed class ComparedLogsTests
     }
 
     [Fact]
+    public void A_followers_own_retention_spreads_neither_by_its_start_nor_by_an_uncommitted_tail()
+    {
+        var expired = new Log("0000", HighWatermark: 3, Start: 2) { HasOwnRetention = true };
+        var logs = WithIsr(Compare(Election.Clean, new("000", 3), expired), 1, 2);
+        Assert.Equal(Offset.Zero, logs.DeletedBelow);
+        Assert.Empty(logs.Successors);
+        Assert.Single((logs with { IsUnverifiedAfterCrash = true }).Successors);
+        Assert.Equal(3, Compare(Election.LastLeader, new("0"), expired, new Log("0000", 3)).Successors[0].Broker);
+    }
+
+    [Fact]
+    public void A_summary_from_an_earlier_release_has_no_published_start()
+    {
+        var tags = LogSummaryTags.Write(new Log("0011", 4, Start: 1).Summarize());
+        Assert.Equal(1, LogSummaryTags.ReadSummary(tags)?.PublishedStart.Value);
+
+        var earlier = LogSummaryTags.ReadSummary([new(tags[0].Tag, tags[0].Data[..^sizeof(long)].ToArray())])!;
+        Assert.Equal((1, 0, 2), (earlier.ConfirmedStart.Value, earlier.PublishedStart.Value, earlier.Epochs.Count));
+    }
+
+    [Fact]
     public void Hand_overs_end_whatever_the_logs_are()
     {
         var random = new Random(Seeds.First);
@@ -229,6 +250,8 @@ public sealed class ComparedLogsTests
     {
         public bool KnowsEpochWhenEmpty { get; init; }
 
+        public bool HasOwnRetention { get; init; }
+
         public LogSummary Summarize()
         {
             List<EpochStart> starts = [];
@@ -242,7 +265,11 @@ public sealed class ComparedLogsTests
             var formerEnd = FormerEnd == Unknown ? LostEnd.Unknown : new(FormerEnd);
             if (starts.Count == 0 && Start > 0 && KnowsEpochWhenEmpty)
                 starts.Add(new(new(Epochs[^1] - '0'), new(Start)));
-            return new(new(Start), new(Epochs.Length), lastEpoch, new(HighWatermark), formerEnd) { Epochs = starts };
+            return new(new(Start), new(Epochs.Length), lastEpoch, new(HighWatermark), formerEnd)
+            {
+                Epochs = starts,
+                PublishedStart = new(HasOwnRetention ? 0 : Start),
+            };
         }
     }
 }

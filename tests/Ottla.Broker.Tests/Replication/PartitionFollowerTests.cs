@@ -82,6 +82,27 @@ public sealed class PartitionFollowerTests
         Assert.Null(partition.Hosted!.LostEnd);
     }
 
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(2, 2)]
+    public async Task Only_a_leaders_deletions_count_as_published_also_after_a_restart(int leaderStart, int published)
+    {
+        var files = new MemoryFileSystem();
+        var fixture = new ReplicaFixture(files);
+        var partition = fixture.Host("weather", [1, 2], isr: [1]);
+        ReplicaFixture.Append(partition, "a", "b", "c", "d");
+        partition.Leader.DeleteRecords(1, out _, out _);
+        fixture.Apply(partition, [1, 2], [1, 2], leader: 2, epoch: 1, partitionEpoch: 1);
+        partition.Log!.DeleteRecords(new(3));
+        partition.Follower.Apply(new(default, new(1), FollowerAction.Append, LogStart: new(leaderStart)), []);
+        fixture.Close();
+
+        fixture = new ReplicaFixture(files);
+        partition = fixture.Host("weather", [1, 2], leader: 2, epoch: 1);
+        var (_, summary) = await fixture.LogSummaries.Read(partition, needsCheck: _ => false);
+        Assert.Equal((3, published), (summary!.ConfirmedStart.Value, summary.PublishedStart.Value));
+    }
+
     [Fact]
     public async Task The_summary_of_a_log_lists_the_epochs_that_have_records()
     {
