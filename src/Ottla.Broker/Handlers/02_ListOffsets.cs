@@ -105,6 +105,8 @@ internal sealed class ListOffsets(PartitionFinder finder, LogSummaryReader summa
             return;
         }
 
+        // If the sender hands over to this replica, the time that it has waited for others is not waited again.
+        partition.JoinHandoverChain(partition.LeaderEpoch);
         var (error, log) = await summaries.Read(partition, summary => !request.Matches(summary)).ConfigureAwait(false);
         response.ErrorCode = error;
         if (log is not null)

@@ -21,8 +21,9 @@ internal sealed record PeerLog(int Broker, LogSummary Summary, Offset CommonEnd)
 /// </summary>
 /// <remarks>
 /// <para>
-/// All replicas rank logs in the same order (<see cref="RankOf"/>), and a hand-over always goes to a higher rank. No
-/// log changes while nobody leads, so hand-overs end.
+/// Replicas that see the same logs rank them in the same order (<see cref="RankOf"/>), and a hand-over always goes to a
+/// higher rank. No log changes while nobody leads, so hand-overs end. A replica that misses a log can rank the others
+/// differently, and accepts the partition if it comes back (<see cref="IsOverruled"/>).
 /// </para>
 /// <para>
 /// A higher rank is not always enough, because a saved high watermark lags. A replica that should be complete needs
@@ -49,6 +50,9 @@ internal sealed record ComparedLogs(
     /// <summary>A better log that an earlier comparison has found. Its broker may have stopped since.</summary>
     public PeerLog? EarlierSuccessor { get; init; }
 
+    /// <summary>The replicas to which the local one has handed over before the partition came back to it.</summary>
+    public IReadOnlyList<int> TriedSuccessors { get; init; } = [];
+
     /// <summary>False for an intact member of the ISR or ELR that has not crashed.</summary>
     public bool IsLocalLogInDoubt => Local.HasLostEnd || Registration.IsRecovering || IsUnverifiedAfterCrash;
 
@@ -56,7 +60,7 @@ internal sealed record ComparedLogs(
     public IReadOnlyList<PeerLog> Successors =>
         [
             .. Peers
-                .Where(peer => Outranks(peer.Summary, Local) && MayDisplaceLocalLog(peer))
+                .Where(peer => Outranks(peer.Summary, Local) && MayDisplaceLocalLog(peer) && !IsOverruled(peer))
                 .OrderByDescending(peer => RankOf(peer.Summary))
                 .ThenBy(peer => peer.Summary.HasLostEnd)
                 .ThenBy(HasExpiredLocalRecords),
@@ -140,6 +144,16 @@ internal sealed record ComparedLogs(
         (!AllLogs.Any(other => LacksCommittedRecords(log, other)), log.KnownEpoch.Value, log.End.Value);
 
     private bool Outranks(LogSummary log, LogSummary other) => RankOf(log).CompareTo(RankOf(other)) > 0;
+
+    /// <summary>
+    /// Whether a diverging log has passed the partition on, although it seems better from here. Its broker may have
+    /// learned from a replica that is unavailable here that the local records were committed.
+    /// </summary>
+    private bool IsOverruled(PeerLog peer) =>
+        TriedSuccessors.Contains(peer.Broker)
+        && Unavailable.Count > 0
+        && !Extends(peer)
+        && RankOf(Local).HasAllCommittedRecords;
 
     private bool MayDisplaceLocalLog(PeerLog peer)
     {

@@ -42,8 +42,9 @@ internal sealed partial class LogComparison(
 ) : IRepair
 {
     /// <summary>
-    /// How long after its election a replica that may lack records waits for one that is starting or does not respond.
-    /// That one then counts as offline. It is about a broker session, after which a dead broker is fenced anyway.
+    /// How long after an election a replica that may lack records waits for one that is starting or does not respond.
+    /// That one then counts as offline. It is about a broker session, after which a dead broker is fenced anyway. A
+    /// hand-over does not restart it.
     /// </summary>
     private const int ResponseWaitMs = 10_000;
 
@@ -93,6 +94,7 @@ internal sealed partial class LogComparison(
             IsLossAccepted = IsLossAccepted(partition, registration, image),
             IsUnverifiedAfterCrash = partition.Standing.IsUnverifiedAfterCrash,
             EarlierSuccessor = progress.Successor,
+            TriedSuccessors = progress.Chain.SuccessorsBefore(registration.LeaderEpoch),
         };
         var attempt = new Attempt(partition, logs, progress, image.Cluster);
         if (logs.Successors is [var best, ..] && logs.MayLackCommittedRecordsOf(best))
@@ -147,6 +149,7 @@ internal sealed partial class LogComparison(
 
         try
         {
+            using var timer = hosted.Directory.MaintenanceIo.Begin();
             hosted.AdoptLogStart(logs.DeletedBelow);
         }
         catch (IOException fault)
@@ -226,6 +229,7 @@ internal sealed partial class LogComparison(
 
         var successorEpoch = brokers.Broker(new(successor.Broker))?.Epoch ?? BrokerEpoch.None;
         var handover = new LeaderHandover(successor.Broker, successorEpoch, logs.MayLackCommittedRecordsOf(successor));
+        progress.Chain.RecordHandover(successor.Broker, progress.Epoch);
         withdrawals.HandOver(partition, logs.Registration, handover, onIgnored: () =>
         {
             progress.MarkHandoverIgnored();
@@ -267,7 +271,7 @@ internal sealed partial class LogComparison(
         return new RepairResult(Obstacle: progress.CopyObstacle);
     }
 
-    private bool IsOverdue(Progress progress) => host.Time.MonotonicMs() >= progress.ElectedAtMs + ResponseWaitMs;
+    private bool IsOverdue(Progress progress) => host.Time.MonotonicMs() >= progress.Chain.StartedMs + ResponseWaitMs;
 
     /// <summary>
     /// Whether the partition has no leader because this replica waits. After a restart, only a lost end shows that.
@@ -292,7 +296,7 @@ internal sealed partial class LogComparison(
             if (last?.Epoch == epoch)
                 return last;
 
-            return _progress[partition] = new Progress(epoch, host.Time.MonotonicMs(), last);
+            return _progress[partition] = new Progress(epoch, partition.JoinHandoverChain(epoch), last);
         }
     }
 
@@ -317,13 +321,13 @@ internal sealed partial class LogComparison(
     /// What the attempts of one leader epoch remember. The attempts and the copies of a partition never overlap, so
     /// only the controller's response arrives concurrently.
     /// </summary>
-    private sealed class Progress(LeaderEpoch epoch, long electedAtMs, Progress? earlier)
+    private sealed class Progress(LeaderEpoch epoch, HandoverChain chain, Progress? earlier)
     {
         private bool _isHandoverIgnored;
 
         public LeaderEpoch Epoch => epoch;
 
-        public long ElectedAtMs => electedAtMs;
+        public HandoverChain Chain => chain;
 
         /// <summary>The better log that was found last. It outlasts a withdrawal and the next election.</summary>
         public PeerLog? Successor { get; private set; } = earlier?.Successor;

@@ -16,6 +16,9 @@ internal sealed record UnrepairedDamageReport(TopicPartition Partition, string S
 /// round makes one attempt for each partition that needs the repair. A failed attempt returns an obstacle, which is the
 /// reason to show to the operator, and is retried after a backoff.
 /// </summary>
+/// <remarks>
+/// A round does not wait for an attempt whose disk hangs. That partition is left alone until its attempt has ended.
+/// </remarks>
 internal sealed partial class RepairScheduler(
     IRepair repair,
     Partitions partitions,
@@ -43,12 +46,17 @@ internal sealed partial class RepairScheduler(
     private const int BlockedBackoffMsMin = 2_000;
     private const int BlockedBackoffMsMax = 30_000;
 
+    private static readonly TimeSpan _hungDiskCheckInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _lock = new();
     private readonly Dictionary<Partition, Failure> _failures = [];
     private readonly HashSet<Partition> _attemptsInProgress = [];
 
     /// <summary>Needs no lock, because only the task that runs the rounds changes it.</summary>
     private List<Partition> _partitionsOfLastRound = [];
+
+    /// <summary>The attempts that a round has left behind on a hung disk. Only the rounds change it.</summary>
+    private readonly Dictionary<Partition, Task> _hungAttempts = [];
 
     private Task _roundsTask = Task.CompletedTask;
 
@@ -119,6 +127,7 @@ internal sealed partial class RepairScheduler(
     public async Task Stop()
     {
         await _roundsTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_hungAttempts.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var partition in _partitionsOfLastRound)
             await repair.Release(partition).ConfigureAwait(false);
     }
@@ -155,7 +164,13 @@ internal sealed partial class RepairScheduler(
     {
         lock (_lock)
             _isRoundRequested = false;
-        var needingRepair = partitions.All.Where(repair.IsNeeded).ToList();
+        foreach (var (partition, attempt) in _hungAttempts.Where(entry => entry.Value.IsCompleted).ToList())
+        {
+            _hungAttempts.Remove(partition);
+            await attempt.ConfigureAwait(false);
+        }
+
+        var needingRepair = partitions.All.Where(repair.IsNeeded).Union(_hungAttempts.Keys).ToList();
         foreach (var repaired in _partitionsOfLastRound.Except(needingRepair))
         {
             lock (_lock)
@@ -165,12 +180,40 @@ internal sealed partial class RepairScheduler(
 
         _partitionsOfLastRound = needingRepair;
         var canContinueAtOnce = false;
-        foreach (var group in needingRepair.Chunk(repair.Parallelism))
+        foreach (
+            var group in needingRepair
+                .Where(partition => !_hungAttempts.ContainsKey(partition))
+                .Chunk(repair.Parallelism)
+        )
         {
             if (stopping.IsCancellationRequested)
                 break;
-            var canContinue = await Task.WhenAll(group.Select(RunAttempt)).ConfigureAwait(false);
-            canContinueAtOnce |= canContinue.Contains(true);
+            canContinueAtOnce |= await RunTogether(group).ConfigureAwait(false);
+        }
+
+        return canContinueAtOnce;
+    }
+
+    /// <summary>Runs attempts until each has ended or hangs. Returns true if a repair can continue at once.</summary>
+    private async Task<bool> RunTogether(Partition[] group)
+    {
+        var attempts = Array.ConvertAll(group, partition => new Attempt(
+            partition,
+            partition.Hosted,
+            RunAttempt(partition)
+        ));
+        Task all = Task.WhenAll(attempts.Select(attempt => attempt.Outcome));
+        while (Array.Exists(attempts, attempt => attempt.IsWorthAwaiting))
+            await all.WaitAsync(_hungDiskCheckInterval, host.Time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        var canContinueAtOnce = false;
+        foreach (var attempt in attempts)
+        {
+            if (attempt.Outcome.IsCompleted)
+                canContinueAtOnce |= await attempt.Outcome.ConfigureAwait(false);
+            else
+                _hungAttempts.Add(attempt.Partition, attempt.Outcome);
         }
 
         return canContinueAtOnce;
@@ -243,6 +286,12 @@ internal sealed partial class RepairScheduler(
 
     [LoggerMessage(1801, LogLevel.Error, "{Summary} The broker keeps trying.")]
     private static partial void LogBlocked(ILogger logger, string summary);
+
+    /// <param name="Hosted">The log, which the partition no longer has if it is removed during the attempt.</param>
+    private sealed record Attempt(Partition Partition, HostedLog? Hosted, Task<bool> Outcome)
+    {
+        public bool IsWorthAwaiting => !Outcome.IsCompleted && Hosted?.Directory.IsStalled != true;
+    }
 
     /// <summary>The consecutive failed attempts of one partition, with the obstacle of the latest.</summary>
     /// <param name="NotBeforeMs">When the backoff ends.</param>

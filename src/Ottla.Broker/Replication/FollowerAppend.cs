@@ -159,6 +159,7 @@ internal readonly struct FollowerAppend(Partition partition, HostedLog hosted, P
         if (partition.AwaitsLogComparison)
             return;
 
+        partition.Standing.EndChain();
         var logEnd = log.LogEndOffset;
         var hasCommittedRecords = logEnd >= command.HighWatermark;
         var isInSync = hasCommittedRecords && partition.Registration?.Isr.Contains(context.Self.Value) == true;

@@ -227,6 +227,7 @@ internal sealed class LeadershipTransitions(Partition partition, ReplicaContext 
             return next;
 
         partition.Standing.MarkInSync();
+        partition.Standing.EndChain();
         if (!BeginsLeadership(change))
         {
             var isrState = _current.IsrState!;

@@ -30,6 +30,10 @@ internal sealed class LogStanding(BrokerId self)
     private volatile bool _isUnverifiedAfterCrash;
     private volatile bool _hasCaughtUp;
     private volatile int _comparedInEpoch = LeaderEpoch.None.Value;
+    private volatile HandoverChain? _chain;
+
+    /// <summary>The epoch of the latest registration, unless it has no leader or that leader has served.</summary>
+    private volatile int _undecidedEpoch = LeaderEpoch.None.Value;
 
     /// <summary>
     /// Whether the broker has started without a clean shutdown, and this replica was not in sync since.
@@ -69,9 +73,33 @@ internal sealed class LogStanding(BrokerId self)
     /// <summary>Allows this replica to lead in the epoch, unless its log still has a lost end.</summary>
     public void MarkCompared(LeaderEpoch epoch) => _comparedInEpoch = epoch.Value;
 
+    /// <summary>Returns the chain to which a comparison in this epoch belongs.</summary>
+    public HandoverChain JoinChain(LeaderEpoch epoch, long nowMs)
+    {
+        lock (_gate)
+            return epoch.Value == _undecidedEpoch ? _chain ??= new(nowMs) : new(nowMs);
+    }
+
+    /// <summary>Records that a leader serves, so that the next election begins another chain of hand-overs.</summary>
+    public void EndChain()
+    {
+        if (_undecidedEpoch == LeaderEpoch.None.Value)
+            return;
+        lock (_gate)
+        {
+            _undecidedEpoch = LeaderEpoch.None.Value;
+            _chain = null;
+        }
+    }
+
     /// <summary>Follows this replica's membership in the ISR.</summary>
     public void Apply(PartitionRegistration? before, PartitionRegistration registration, HostedLog hosted)
     {
+        if (!registration.HasLeader)
+            EndChain();
+        else if (registration.LeaderEpoch != before?.LeaderEpoch)
+            _undecidedEpoch = registration.LeaderEpoch.Value;
+
         lock (_gate)
         {
             _isInIsr = registration.Isr.Contains(self.Value);

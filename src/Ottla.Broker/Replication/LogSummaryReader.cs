@@ -50,6 +50,8 @@ internal sealed class LogSummaryReader(DiskThreads threads)
 
         try
         {
+            // Time the disk calls, so that a hung disk is detected.
+            using var timer = hosted.Directory.MaintenanceIo.Begin();
             var summary = Summarize(hosted, log);
             var wasCheckpointWrong = needsCheck(summary) && log.RepairEndOf(log.LatestEpoch);
             if (wasCheckpointWrong)

@@ -180,6 +180,9 @@ internal sealed class Partition : IRangeOwner
         }
     }
 
+    /// <inheritdoc cref="LogStanding.JoinChain"/>
+    public HandoverChain JoinHandoverChain(LeaderEpoch epoch) => Standing.JoinChain(epoch, _context.NowMs);
+
     /// <summary>Whether a reassignment is adding the broker as a replica.</summary>
     public bool IsAddingReplica(int broker) =>
         Registration is { AddingReplicas: { Length: > 0 } adding } && Array.IndexOf(adding, broker) >= 0;

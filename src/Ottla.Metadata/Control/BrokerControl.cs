@@ -122,10 +122,10 @@ public sealed class BrokerControl
     /// <summary>
     /// Whether the registered incarnation may still be running. A registration with this node's own ID normally belongs
     /// to this node's previous process, which is dead, because this process holds the directory lock. Such a
-    /// registration counts as alive only if heartbeats arrive for it.
+    /// registration counts as alive only if heartbeats arrive for it, and so does one that has not been unfenced yet.
     /// </summary>
     private bool MayBeAlive(BrokerRegistration broker) =>
-        broker.Id == _state.Settings.NodeId
+        broker.Id == _state.Settings.NodeId || broker.Runs.IsStarting
             ? _state.Sessions.HasRecentHeartbeat(broker)
             : _state.Sessions.IsAlive(broker);
 

@@ -127,7 +127,7 @@ public sealed class HeartbeatControl
     {
         foreach (var broker in _state.Image.Cluster.Brokers.Values)
         {
-            if (broker.Fenced || _state.Sessions.IsAlive(broker))
+            if (!IsExpectedToSendHeartbeats(broker) || _state.Sessions.IsAlive(broker))
                 continue;
 
             // A broker that still waits for its last heartbeat response cannot send another, so its session is renewed.
@@ -135,8 +135,17 @@ public sealed class HeartbeatControl
             if (wasRenewed)
                 continue;
             var records = new List<VersionedRecord>();
-            AddFencing(broker, records);
-            TimedOut++;
+            if (broker.Fenced)
+            {
+                // Fencing it again shows that its start has failed, so that elected replicas no longer wait for it.
+                records.Add(RegistrationChangeRecord(broker, fenced: Fence, inShutdown: NoChange));
+            }
+            else
+            {
+                AddFencing(broker, records);
+                TimedOut++;
+            }
+
             return MetadataDecision.NonAtomic(records, Done.Instance);
         }
 
@@ -161,7 +170,10 @@ public sealed class HeartbeatControl
     /// When <see cref="FenceSilent"/> is next due if no heartbeat arrives, or <see cref="long.MaxValue"/> for never.
     /// </summary>
     internal long NextSessionExpiryMs =>
-        _state.Sessions.NextExpiryMs(_state.Image.Cluster.Brokers.Values.Where(broker => !broker.Fenced));
+        _state.Sessions.NextExpiryMs(_state.Image.Cluster.Brokers.Values.Where(IsExpectedToSendHeartbeats));
+
+    private static bool IsExpectedToSendHeartbeats(BrokerRegistration broker) =>
+        !broker.Fenced || broker.Runs.IsStarting;
 
     private BrokerControlState NextStateWhenFenced(
         BrokerRegistration broker,

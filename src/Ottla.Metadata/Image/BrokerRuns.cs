@@ -17,7 +17,9 @@ namespace Ottla.Metadata.Image;
 /// </remarks>
 /// <param name="Earlier">The broker epoch of each directory's last service before the current incarnation.</param>
 /// <param name="Latest">The same, including the current incarnation.</param>
-/// <param name="IsStarting">Whether the current incarnation has registered, and has not been unfenced yet.</param>
+/// <param name="IsStarting">
+/// Whether the current incarnation has registered, and has neither been unfenced nor lost its session since.
+/// </param>
 internal sealed record BrokerRuns(DirectoryEpochs Earlier, DirectoryEpochs Latest, bool IsStarting)
 {
     public static BrokerRuns None { get; } = new(DirectoryEpochs.Empty, DirectoryEpochs.Empty, IsStarting: false);

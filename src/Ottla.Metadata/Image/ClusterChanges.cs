@@ -66,6 +66,7 @@ internal static class ClusterChanges
         broker with
         {
             Fenced = ApplyFlagChange(broker.Fenced, change.Fenced),
+            Runs = change.Fenced > 0 ? broker.Runs with { IsStarting = false } : broker.Runs,
             InControlledShutdown = ApplyFlagChange(broker.InControlledShutdown, change.InControlledShutdown),
             Directories =
                 change.LogDirs is { } directories && directories.Count > 0 ? [.. directories] : broker.Directories,
