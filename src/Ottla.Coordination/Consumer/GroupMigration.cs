@@ -66,10 +66,13 @@ internal sealed class GroupMigration(
             upgraded.TargetAssignment[member.Id] = assigned;
             upgraded.Put(ToConsumerMember(member, subscription, assigned, classicGroup.Generation));
         }
-        upgraded.MetadataHash = assignmentUpdater.MetadataHashOf(
-            [.. upgraded.Members.Values],
-            upgraded.ResolvedRegexes
-        );
+
+        // The classic leader may not have seen the latest partitions. Without a hash, the group is assigned again.
+        if (AreAllPartitionsAssigned(upgraded))
+            upgraded.MetadataHash = assignmentUpdater.MetadataHashOf(
+                [.. upgraded.Members.Values],
+                upgraded.ResolvedRegexes
+            );
         group = upgraded;
         return HeartbeatStatus.Ok;
 
@@ -78,6 +81,20 @@ internal sealed class GroupMigration(
                 ErrorCode.GroupIdNotFound,
                 $"Cannot upgrade classic group {Quote.Of(classicGroup.Id)} to consumer group because {reason}"
             );
+    }
+
+    private bool AreAllPartitionsAssigned(ConsumerGroup group)
+    {
+        var assigned = group.TargetAssignment.Values.SelectMany(partitions => partitions).ToHashSet();
+        foreach (var name in group.Members.Values.SelectMany(member => member.SubscribedTopicNames).Distinct())
+        {
+            if (!table.Topics.TryGet(name, out var topic))
+                continue;
+            if (!Enumerable.Range(0, topic.Partitions).All(number => assigned.Contains(new(topic.Id, number))))
+                return false;
+        }
+
+        return true;
     }
 
     private PartitionSet PartitionsOf(ConsumerProtocolAssignment assignment) =>
