@@ -25,25 +25,31 @@ internal sealed record CompactionCandidate(
     /// </summary>
     public bool MayRemoveTombstones { get; init; }
 
-    public bool IsDue => Range.IsDue(Settings) || HasDeferredRemovalDue;
+    public bool IsDue => Range.IsDue(Settings) || (CanRemoveKeptRecords && (IsDeferredRemovalDue || IsIdleRemovalDue));
+
+    /// <summary>Kept records are in the part that was compacted before, so that whole part must be cleanable.</summary>
+    private bool CanRemoveKeptRecords =>
+        MayRemoveTombstones && Range.CleanBytes > 0 && Range.FirstDirty <= Range.FirstUncleanable;
 
     /// <summary>
     /// Whether the log needs compacting, however little of it is dirty, to remove expired tombstones or markers that an
     /// earlier compaction had to keep, for example because a replica was out of sync.
     /// </summary>
-    private bool HasDeferredRemovalDue
+    private bool IsDeferredRemovalDue => Log.TombstoneRemovalsOrNull?.Deferred?.FirstMs <= Log.Context.NowMs;
+
+    /// <summary>
+    /// Whether a log with a `max.compaction.lag.ms` may have expired tombstones, and no dirty records that would cause
+    /// a compaction within that time.
+    /// </summary>
+    private bool IsIdleRemovalDue
     {
         get
         {
-            if (!MayRemoveTombstones)
+            if (Settings.MaxCompactionLagMs == long.MaxValue || Range.DirtyBytes > 0)
                 return false;
 
-            var earliestDeleteHorizonMs = Log.TombstoneRemovalsOrNull?.Deferred?.FirstMs;
-            var hasExpiredRecords = earliestDeleteHorizonMs <= Log.Context.NowMs;
-
-            // The kept records are in the part that was compacted before, so that whole part must be cleanable now.
-            var canCompactCleanPart = Range.CleanBytes > 0 && Range.FirstDirty <= Range.FirstUncleanable;
-            return hasExpiredRecords && canCompactCleanPart;
+            var next = Log.TombstoneRemovalsOrNull?.NextRemoval;
+            return next is null || next.CleanedUpTo != Range.FirstDirty || next.HorizonMs <= Log.Context.NowMs;
         }
     }
 

@@ -281,6 +281,8 @@ internal sealed class CompactionRun : IDisposable
         var remaining = _tombstoneRules.MergeDeferredRemovals(deferred);
         if (remaining != deferred)
             _log.TombstoneRemovals.StoreDeferredRemovals(remaining);
+        if (_settingsAtStart.MaxCompactionLagMs < long.MaxValue)
+            _log.TombstoneRemovals.StoreNextRemoval(new(NextDirtyOffset, _tombstoneRules.EarliestHorizonMs));
         Stage = CompactionStage.Done;
     }
 

@@ -41,6 +41,9 @@ internal sealed class TombstoneRemovalRules(
     /// <summary>The offset after the last tombstone or marker that was removed; 0 if there is none.</summary>
     public long RemovedUpTo { get; private set; }
 
+    /// <summary>The earliest delete horizon of the tombstones and markers that were kept.</summary>
+    public long EarliestHorizonMs { get; private set; } = long.MaxValue;
+
     /// <summary>
     /// Whether the batch's delete horizon has passed. A horizon that another replica set does not count.
     /// </summary>
@@ -68,11 +71,13 @@ internal sealed class TombstoneRemovalRules(
         var isHorizonFromOtherReplica = HasHorizonFromOtherReplica(header);
         var needsNewHorizon = !header.HasDeleteHorizon || isHorizonFromOtherReplica;
         long? newHorizonMs = needsNewHorizon ? NewDeleteHorizonMs : null;
+        var horizonMs = newHorizonMs ?? header.BaseTimestamp;
+        EarliestHorizonMs = Math.Min(EarliestHorizonMs, horizonMs);
 
         // Renewing another replica's horizon postpones the removal, so it counts as deferred too.
         var isRemovalDeferred = !areAllReplicasInSync || isHorizonFromOtherReplica;
         if (isRemovalDeferred)
-            _deferred = DeferredRemoval.Including(_deferred, newHorizonMs ?? header.BaseTimestamp);
+            _deferred = DeferredRemoval.Including(_deferred, horizonMs);
         return newHorizonMs;
     }
 

@@ -51,6 +51,11 @@ internal sealed class TombstoneRemovalHistory(LogState log)
     /// </summary>
     public DeferredRemoval? Deferred => _stored.Deferred;
 
+    public NextRemoval? NextRemoval => _stored.NextRemoval;
+
+    /// <summary>It stays after the copy is complete, because a power loss can shorten the log again.</summary>
+    public CompactedCopy? Copy => _stored.Copy;
+
     /// <summary>
     /// The version of the leader's log at which the refetch in progress began. Null if there is no refetch, and after a
     /// restart, because it is not persisted. Guarded by the writer lock.
@@ -121,6 +126,20 @@ internal sealed class TombstoneRemovalHistory(LogState log)
     {
         lock (_lock)
             Store(_stored with { Deferred = deferred });
+    }
+
+    public void StoreNextRemoval(NextRemoval next)
+    {
+        lock (_lock)
+            Store(_stored with { NextRemoval = next });
+    }
+
+    /// <summary>The caller must hold the writer lock.</summary>
+    public void StoreCopy(CompactedCopy? copy)
+    {
+        log.EnsureDirectory();
+        lock (_lock)
+            Store(_stored with { Copy = copy });
     }
 
     /// <summary>
