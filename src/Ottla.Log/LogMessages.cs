@@ -77,6 +77,13 @@ internal static partial class LogMessages
     )]
     public static partial void CommittedRecordsDiscarded(ILogger logger, string partition, long first, long last);
 
+    [LoggerMessage(
+        3311,
+        LogLevel.Information,
+        "{Directory}: copying the leader's whole log again, because compaction may have left the two with different keys."
+    )]
+    public static partial void CopyingAgain(ILogger logger, string directory);
+
     [LoggerMessage(3007, LogLevel.Information, "{Directory}: truncated to offset {Offset}.")]
     public static partial void Truncated(ILogger logger, string directory, long offset);
 

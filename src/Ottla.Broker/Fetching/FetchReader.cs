@@ -566,7 +566,11 @@ internal sealed class FetchReader(
         // recorded deletion, the follower may have the only copy, so it gets the earlier, confirmed start.
         response.LogStartOffset = source.IsFollower ? log.State.ConfirmedLogStartOffset : log.LogStartOffset.Value;
         if (diverges)
+        {
+            if (source.IsFollower)
+                response.UnknownTags = TombstoneRemovalGuard.NoticeForDivergence(log).Write();
             return response;
+        }
 
         // Tombstones must stay while a replica is outside the ISR, because that replica could miss them. The leader
         // learns of a smaller ISR before its followers do, so it warns them in the notice.

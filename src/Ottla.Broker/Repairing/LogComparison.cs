@@ -151,6 +151,7 @@ internal sealed partial class LogComparison(
         {
             using var timer = hosted.Directory.MaintenanceIo.Begin();
             hosted.AdoptLogStart(logs.DeletedBelow);
+            new CompactedCopyGuard(hosted).SettleBeforeLeading();
         }
         catch (IOException fault)
         {

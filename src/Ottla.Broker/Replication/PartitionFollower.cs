@@ -71,7 +71,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         if (mayTruncate || partition.Hosted is not { } hosted)
             return true;
         var deletesRecords = command.LogStart > hosted.Log.LogStartOffset;
-        if (deletesRecords)
+        if (deletesRecords || new CompactedCopyGuard(hosted).IsCatchingUp(command))
             return true;
 
         var isLockFree = hosted.Writer.TryEnter();
@@ -177,8 +177,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         switch (command.Action)
         {
             case FollowerAction.TruncateToEpoch:
-                var divergence = DivergenceOffset(log, command.DivergingEpoch, leaderEpochEnd: command.TargetOffset);
-                TruncateToLeader(hosted, log, divergence);
+                TruncateToEpoch(command, hosted, log);
                 return ErrorCode.None;
             case FollowerAction.TruncateTo:
                 TruncateToLeader(hosted, log, command.TargetOffset);
@@ -199,6 +198,24 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             default:
                 return ApplyAppend(command, hosted, log, batchBuffer);
         }
+    }
+
+    private void TruncateToEpoch(in FollowerCommand command, HostedLog hosted, PartitionLog log)
+    {
+        var divergence = DivergenceOffset(log, command.DivergingEpoch, leaderEpochEnd: command.TargetOffset);
+        var mayHaveOtherKeys = new CompactedCopyGuard(hosted).MayDifferBelow(divergence, command.RemovalNotice);
+        TruncateToLeader(hosted, log, divergence);
+        if (mayHaveOtherKeys && MayDiscardLog)
+            CopyAgain(hosted, log);
+    }
+
+    /// <summary>A replica that could be elected never discards its log.</summary>
+    private bool MayDiscardLog => partition.Registration?.ReliesOn(context.Self.Value) == false;
+
+    private static void CopyAgain(HostedLog hosted, PartitionLog log)
+    {
+        LogMessages.CopyingAgain(log.State.Context.Logger, log.Directory);
+        Truncate(hosted, log, log.LogStartOffset);
     }
 
     /// <summary>
@@ -222,6 +239,13 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
         PendingBatch[] batchBuffer
     )
     {
+        var copyGuard = new CompactedCopyGuard(hosted);
+        if (copyGuard.IsSourceLost(command) && MayDiscardLog)
+        {
+            CopyAgain(hosted, log);
+            return ErrorCode.None;
+        }
+
         // If this replica has missed a tombstone, it restarts its copy. An ISR member must not discard its log, so it
         // first waits until it has left the ISR.
         var hasRecords = command.Records.Length > 0;
@@ -230,9 +254,10 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
             case FollowerAppendDecision.Wait:
                 return ErrorCode.ReplicaNotAvailable;
             case FollowerAppendDecision.Restart:
-                Truncate(hosted, log, log.LogStartOffset);
+                CopyAgain(hosted, log);
                 return ErrorCode.None;
             default:
+                copyGuard.NoteCompactedRecords(command);
                 return new FollowerAppend(partition, hosted, log, context).Apply(command, batchBuffer);
         }
     }

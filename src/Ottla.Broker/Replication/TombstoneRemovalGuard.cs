@@ -118,6 +118,13 @@ internal sealed class TombstoneRemovalGuard(Partition partition, BrokerId self)
         return notice with { RemovedBelowOffset = new(history.RemovedBelowOffset), Version = versionBefore };
     }
 
+    /// <summary>Returns the notice for a follower that must truncate (<see cref="CompactedCopyGuard"/>).</summary>
+    public static TombstoneRemovalNotice NoticeForDivergence(PartitionLog log)
+    {
+        var removedBelow = log.State.TombstoneRemovalsOrNull?.RemovedBelowOffset ?? 0;
+        return new(new Offset(removedBelow), Version: 0, PartitionEpochMin: 0);
+    }
+
     /// <summary>
     /// Decides whether a follower may append the records of a fetch response (rule 2), and records what the leader's
     /// notice requires. Call it under the writer lock, before applying the response's records and high watermark.

@@ -64,7 +64,7 @@ internal enum FollowerAction
 /// For <see cref="FollowerAction.StartAfterRemote"/>: the state of the log's part in remote storage. Null until the
 /// fetcher has loaded it.
 /// </param>
-/// <param name="RemovalNotice">For an append: the leader's notice about removed tombstones and markers.</param>
+/// <param name="RemovalNotice">The leader's notice about removed tombstones and markers.</param>
 internal readonly record struct FollowerCommand(
     FollowKey Key,
     LeaderEpoch Epoch,

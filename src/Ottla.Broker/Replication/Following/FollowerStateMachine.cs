@@ -375,7 +375,8 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
                 partition.Epoch,
                 FollowerAction.TruncateToEpoch,
                 TargetOffset: new(Math.Max(0, data.DivergingEpoch.EndOffset)),
-                DivergingEpoch: new(data.DivergingEpoch.Epoch)
+                DivergingEpoch: new(data.DivergingEpoch.Epoch),
+                RemovalNotice: TombstoneRemovalNotice.Read(data.UnknownTags)
             );
         }
 
