@@ -146,14 +146,10 @@ internal sealed record ComparedLogs(
     private bool Outranks(LogSummary log, LogSummary other) => RankOf(log).CompareTo(RankOf(other)) > 0;
 
     /// <summary>
-    /// Whether a diverging log has passed the partition on, although it seems better from here. Its broker may have
-    /// learned from a replica that is unavailable here that the local records were committed.
+    /// Whether a log has passed the partition on, although it seems better from here. Its broker may know more, because
+    /// it may reach a replica that is unavailable here.
     /// </summary>
-    private bool IsOverruled(PeerLog peer) =>
-        TriedSuccessors.Contains(peer.Broker)
-        && Unavailable.Count > 0
-        && !Extends(peer)
-        && RankOf(Local).HasAllCommittedRecords;
+    private bool IsOverruled(PeerLog peer) => Unavailable.Count > 0 && TriedSuccessors.Contains(peer.Broker);
 
     private bool MayDisplaceLocalLog(PeerLog peer)
     {
@@ -182,10 +178,9 @@ internal sealed record ComparedLogs(
         if (!IsLocalLogInDoubt && isBarelyAhead && HasExpiredLocalRecords(peer))
             return peer.HasOtherCommittedRecords;
 
-        return Extends(peer) || peer.HasOtherCommittedRecords;
+        var extendsLocalLog = peer.CommonEnd == Local.End;
+        return extendsLocalLog || peer.HasOtherCommittedRecords;
     }
-
-    private bool Extends(PeerLog peer) => peer.CommonEnd == Local.End;
 
     /// <summary>Whether the peer's own retention has deleted records that the local replica would keep.</summary>
     private bool HasExpiredLocalRecords(PeerLog peer) =>

@@ -89,6 +89,10 @@ internal sealed partial class LogComparison(
         if (await peerLogs.Gather(partition, registration).ConfigureAwait(false) is not var (local, peers, missing))
             return RepairResult.AttemptFinished;
 
+        // A successor that has become unavailable has not chosen to pass the partition on.
+        foreach (var peer in missing)
+            progress.Chain.ForgetHandover(peer.Broker);
+
         var logs = new ComparedLogs(registration, local, peers, missing.ConvertAll(peer => peer.Broker))
         {
             IsLossAccepted = IsLossAccepted(partition, registration, image),

@@ -17,6 +17,8 @@ internal sealed class HandoverChain(long startedMs)
 
     public void RecordHandover(int successor, LeaderEpoch epoch) => (_handovers ??= []).TryAdd(successor, epoch);
 
+    public void ForgetHandover(int successor) => _handovers?.Remove(successor);
+
     /// <summary>The replicas that have not kept the partition, since this replica has been elected again.</summary>
     public int[] SuccessorsBefore(LeaderEpoch epoch) =>
         _handovers is null ? [] : [.. _handovers.Where(entry => entry.Value < epoch).Select(entry => entry.Key)];

@@ -1,16 +1,11 @@
 using Ottla.Broker.Repairing;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Replication;
-using Ottla.Log.Checkpoints;
-using Ottla.Log.Directories;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Tests.Repairing;
 
-/// <summary>
-/// Broker 1 is elected unless a test says otherwise. A log is written as the epoch of each record, so "0011" has two
-/// records of epoch 0 and two of epoch 1.
-/// </summary>
+/// <summary>Broker 1 is elected unless a test says otherwise.</summary>
 public sealed class ComparedLogsTests
 {
     private const long Unknown = long.MaxValue;
@@ -41,19 +36,19 @@ public sealed class ComparedLogsTests
         bool yields
     )
     {
-        var logs = Compare(election, new(local), new Log(other, otherHighWatermark));
+        var logs = Compare(election, new(local), new ModelLog(other, otherHighWatermark));
         Assert.Equal(yields, logs.Successors.Count > 0);
     }
 
     [Fact]
     public void Committed_records_do_not_yield_to_an_uncommitted_batch_of_a_later_epoch() =>
-        Assert.Empty(Compare(Election.Unclean, new("000", HighWatermark: 3), new Log("01", 1)).Successors);
+        Assert.Empty(Compare(Election.Unclean, new("000", HighWatermark: 3), new ModelLog("01", 1)).Successors);
 
     [Fact]
     public void Committed_records_win_over_an_uncommitted_batch_of_a_later_epoch()
     {
-        Log stray = new("01", 1);
-        Log committed = new("000", 3);
+        ModelLog stray = new("01", 1);
+        ModelLog committed = new("000", 3);
         Assert.Equal(3, Compare(Election.Clean, new("", FormerEnd: Unknown), stray, committed).Successors[0].Broker);
         Assert.Single(Compare(Election.Unclean, stray, committed).Successors);
     }
@@ -63,9 +58,9 @@ public sealed class ComparedLogsTests
     [InlineData(false)]
     public void A_log_whose_records_were_all_deleted_does_not_yield_to_a_stale_tail(bool knowsEpoch)
     {
-        var purged = new Log("001", 3, Start: 3) { KnowsEpochWhenEmpty = knowsEpoch };
-        Assert.Empty(Compare(Election.Clean, purged, new Log("00000", 2)).Successors);
-        Assert.Single(Compare(Election.Clean, purged, new Log("00111", 5)).Successors);
+        var purged = new ModelLog("001", 3, Start: 3) { KnowsEpochWhenEmpty = knowsEpoch };
+        Assert.Empty(Compare(Election.Clean, purged, new ModelLog("00000", 2)).Successors);
+        Assert.Single(Compare(Election.Clean, purged, new ModelLog("00111", 5)).Successors);
     }
 
     [Theory]
@@ -73,8 +68,8 @@ public sealed class ComparedLogsTests
     [InlineData(6)]
     public void A_history_that_was_given_up_does_not_win_by_its_start(int start)
     {
-        var givenUp = new Log("000000", 6, start) { KnowsEpochWhenEmpty = true };
-        Log current = new("0011", 4);
+        var givenUp = new ModelLog("000000", 6, start) { KnowsEpochWhenEmpty = true };
+        ModelLog current = new("0011", 4);
         Assert.Empty(Compare(Election.LastLeader, current, givenUp).Successors);
         Assert.Equal(3, Compare(Election.Clean, new("", FormerEnd: Unknown), givenUp, current).Successors[0].Broker);
     }
@@ -82,7 +77,7 @@ public sealed class ComparedLogsTests
     [Fact]
     public void The_later_epoch_wins_over_the_longer_log()
     {
-        var logs = Compare(Election.Unclean, new("0"), new Log("00000"), new Log("001"));
+        var logs = Compare(Election.Unclean, new("0"), new ModelLog("00000"), new ModelLog("001"));
         Assert.Equal([3, 2], logs.Successors.Select(peer => peer.Broker));
     }
 
@@ -91,7 +86,7 @@ public sealed class ComparedLogsTests
     [InlineData(Election.Clean, false)]
     public void A_log_in_doubt_yields_to_an_empty_one_that_starts_after_its_end(Election election, bool yields)
     {
-        var logs = Compare(election, new("00"), new Log("0000", 4, Start: 4));
+        var logs = Compare(election, new("00"), new ModelLog("0000", 4, Start: 4));
         Assert.Equal(yields, logs.Successors.Count > 0);
     }
 
@@ -107,7 +102,7 @@ public sealed class ComparedLogsTests
         int adopted
     )
     {
-        var logs = Compare(Election.Clean, new(local), new Log(other, other.Length, otherStart));
+        var logs = Compare(Election.Clean, new(local), new ModelLog(other, other.Length, otherStart));
         Assert.Equal(adopted, logs.DeletedBelow.Value);
     }
 
@@ -124,7 +119,7 @@ public sealed class ComparedLogsTests
         bool waits
     )
     {
-        Log?[] replicas = [new("00", FormerEnd: localFormerEnd), new("000", FormerEnd: otherFormerEnd), null];
+        ModelLog?[] replicas = [new("00", FormerEnd: localFormerEnd), new("000", FormerEnd: otherFormerEnd), null];
         Assert.Equal(waits ? [3] : [], Compare(Election.LastLeader, replicas).Awaited);
         Assert.Empty(Compare(Election.Unclean, replicas).Awaited);
     }
@@ -132,7 +127,7 @@ public sealed class ComparedLogsTests
     [Fact]
     public void Another_replicas_lost_end_does_not_keep_a_complete_member_from_leading()
     {
-        var logs = Compare(Election.Clean, new("000"), new Log("00", FormerEnd: 9), null);
+        var logs = Compare(Election.Clean, new("000"), new ModelLog("00", FormerEnd: 9), null);
         Assert.Empty(logs.Awaited);
         Assert.Null(logs.Loss);
     }
@@ -140,7 +135,7 @@ public sealed class ComparedLogsTests
     [Fact]
     public void A_running_member_without_a_lost_end_makes_waiting_unnecessary()
     {
-        var logs = Compare(Election.Clean, new("000", FormerEnd: Unknown), new Log("000"), null);
+        var logs = Compare(Election.Clean, new("000", FormerEnd: Unknown), new ModelLog("000"), null);
         Assert.Equal([3], logs.Awaited);
         Assert.Empty(WithIsr(logs, 1, 2).Awaited);
     }
@@ -148,7 +143,7 @@ public sealed class ComparedLogsTests
     [Fact]
     public void An_offline_member_is_awaited_before_an_outsider_takes_over()
     {
-        var logs = Compare(Election.Clean, new("0"), new Log("000", 3), null);
+        var logs = Compare(Election.Clean, new("0"), new ModelLog("000", 3), null);
         Assert.Empty(logs.Awaited);
         Assert.Equal([3], WithIsr(logs, 1, 3).Awaited);
     }
@@ -156,7 +151,7 @@ public sealed class ComparedLogsTests
     [Fact]
     public void A_better_log_is_awaited_if_its_broker_stops_before_the_hand_over()
     {
-        var better = Compare(Election.LastLeader, new("000"), new Log("01", 2)).Successors[0];
+        var better = Compare(Election.LastLeader, new("000"), new ModelLog("01", 2)).Successors[0];
         var later = Compare(Election.LastLeader, [new("000"), null]);
         Assert.Empty(later.Awaited);
         Assert.Equal([2], (later with { EarlierSuccessor = better }).Awaited);
@@ -165,25 +160,25 @@ public sealed class ComparedLogsTests
     [Fact]
     public void The_best_log_reports_what_another_replica_knows_to_be_lost()
     {
-        var logs = Compare(Election.LastLeader, new("000"), new Log("00", FormerEnd: 5));
+        var logs = Compare(Election.LastLeader, new("000"), new ModelLog("00", FormerEnd: 5));
         Assert.Equal("no available replica has offsets 3 to 4, which will be reused", logs.Loss);
     }
 
     [Fact]
     public void A_followers_own_retention_spreads_neither_by_its_start_nor_by_an_uncommitted_tail()
     {
-        var expired = new Log("0000", HighWatermark: 3, Start: 2) { HasOwnRetention = true };
+        var expired = new ModelLog("0000", HighWatermark: 3, Start: 2) { HasOwnRetention = true };
         var logs = WithIsr(Compare(Election.Clean, new("000", 3), expired), 1, 2);
         Assert.Equal(Offset.Zero, logs.DeletedBelow);
         Assert.Empty(logs.Successors);
         Assert.Single((logs with { IsUnverifiedAfterCrash = true }).Successors);
-        Assert.Equal(3, Compare(Election.LastLeader, new("0"), expired, new Log("0000", 3)).Successors[0].Broker);
+        Assert.Equal(3, Compare(Election.LastLeader, new("0"), expired, new ModelLog("0000", 3)).Successors[0].Broker);
     }
 
     [Fact]
     public void A_summary_from_an_earlier_release_has_no_published_start()
     {
-        var tags = LogSummaryTags.Write(new Log("0011", 4, Start: 1).Summarize());
+        var tags = LogSummaryTags.Write(new ModelLog("0011", 4, Start: 1).Summarize());
         Assert.Equal(1, LogSummaryTags.ReadSummary(tags)?.PublishedStart.Value);
 
         var earlier = LogSummaryTags.ReadSummary([new(tags[0].Tag, tags[0].Data[..^sizeof(long)].ToArray())])!;
@@ -196,7 +191,7 @@ public sealed class ComparedLogsTests
         var random = new Random(Seeds.First);
         for (var round = 0; round < 3_000; round++)
         {
-            Log[] replicas = [.. Enumerable.Range(0, 4).Select(_ => RandomLog(random))];
+            ModelLog[] replicas = [.. Enumerable.Range(0, 4).Select(_ => RandomLog(random))];
             var election = (Election)random.Next(3);
             List<int> leaders = [1];
             while (Compare(election, leaders[^1], replicas).Successors is [var best, ..])
@@ -207,7 +202,7 @@ public sealed class ComparedLogsTests
         }
     }
 
-    private static Log RandomLog(Random random)
+    private static ModelLog RandomLog(Random random)
     {
         var epochs = string.Concat(Enumerable.Range(0, random.Next(6)).Select(_ => random.Next(3)).Order());
         var highWatermark = random.Next(epochs.Length + 1);
@@ -223,13 +218,14 @@ public sealed class ComparedLogsTests
             Registration = ReplicaFixture.Registration([1, 2, 3], isr, leader: 1, epoch: 9),
         };
 
-    private static ComparedLogs Compare(Election election, Log first, params Log?[] others) =>
+    private static ComparedLogs Compare(Election election, ModelLog first, params ModelLog?[] others) =>
         Compare(election, [first, .. others]);
 
-    private static ComparedLogs Compare(Election election, Log?[] replicas) => Compare(election, leader: 1, replicas);
+    private static ComparedLogs Compare(Election election, ModelLog?[] replicas) =>
+        Compare(election, leader: 1, replicas);
 
     /// <param name="replicas">The logs of brokers 1, 2 and so on. Null stands for an offline broker.</param>
-    private static ComparedLogs Compare(Election election, int leader, Log?[] replicas)
+    private static ComparedLogs Compare(Election election, int leader, ModelLog?[] replicas)
     {
         int[] brokers = [.. Enumerable.Range(1, replicas.Length)];
         var local = replicas[leader - 1]!.Summarize();
@@ -244,32 +240,5 @@ public sealed class ComparedLogsTests
         {
             IsLossAccepted = election == Election.Unclean,
         };
-    }
-
-    private sealed record Log(string Epochs, int HighWatermark = 0, int Start = 0, long FormerEnd = 0)
-    {
-        public bool KnowsEpochWhenEmpty { get; init; }
-
-        public bool HasOwnRetention { get; init; }
-
-        public LogSummary Summarize()
-        {
-            List<EpochStart> starts = [];
-            for (var offset = Start; offset < Epochs.Length; offset++)
-            {
-                if (offset == Start || Epochs[offset] != Epochs[offset - 1])
-                    starts.Add(new(new(Epochs[offset] - '0'), new(offset)));
-            }
-
-            var lastEpoch = starts is [.., var last] ? last.Epoch : LeaderEpoch.None;
-            var formerEnd = FormerEnd == Unknown ? LostEnd.Unknown : new(FormerEnd);
-            if (starts.Count == 0 && Start > 0 && KnowsEpochWhenEmpty)
-                starts.Add(new(new(Epochs[^1] - '0'), new(Start)));
-            return new(new(Start), new(Epochs.Length), lastEpoch, new(HighWatermark), formerEnd)
-            {
-                Epochs = starts,
-                PublishedStart = new(HasOwnRetention ? 0 : Start),
-            };
-        }
     }
 }
