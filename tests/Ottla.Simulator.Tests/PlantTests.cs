@@ -118,6 +118,12 @@ public sealed class PlantTests
     [InlineData("IdleLostEndStays")]
     public Task A_cluster_that_does_not_recover_is_found(string plant) => AssertFound(plant, first: 1, ["--recovery"]);
 
+    [Theory]
+    [InlineData("AddedReplicaRaisesMinimum")]
+    [InlineData("JoinsAtHeldHighWatermark")]
+    [InlineData("FollowerStartAdopted")]
+    public Task Harm_from_an_operators_routine_is_found(string plant) => AssertFound(plant, first: 1, ["--routine"]);
+
     [Fact]
     public Task An_early_shrink_to_one_member_is_found() =>
         AssertFound("EarlyShrinkToOne", first: 1, ["--health", "--second-fault"]);

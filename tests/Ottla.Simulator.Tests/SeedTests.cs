@@ -201,6 +201,14 @@ public sealed class SeedTests
         Assert.Equal(4, run.Runs.Count());
     }
 
+    [Fact, Long]
+    public async Task Planned_moves_and_restarts_lose_no_acknowledged_record()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "1..6", "--routine");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Equal(6, run.Runs.Count());
+    }
+
     [Fact]
     public async Task Clusters_keep_their_guarantees_for_every_seed_tried()
     {

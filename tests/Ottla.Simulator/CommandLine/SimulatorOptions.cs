@@ -4,6 +4,7 @@ using Ottla.Simulator.Runs;
 using Ottla.Simulator.Runs.Changes;
 using Ottla.Simulator.Runs.Faults;
 using Ottla.Simulator.Runs.Recovery;
+using Ottla.Simulator.Runs.Routine;
 using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.CommandLine;
@@ -30,6 +31,7 @@ internal sealed record SimulatorOptions
               --compaction      lets tombstones and markers expire, and compares each replica with a model; even seeds have long outages
               --damage          scrubs all logs every few seconds; even seeds damage files, and check that the replicas heal
               --recovery        on five nodes, an operator cuts the power, deletes and restores files and retires a broker; all must recover
+              --routine         on four nodes, an operator restarts brokers, moves partitions and elects leaders; no record may be lost
               --mirror          runs two clusters with a mirror and a promotion, with workloads and faults of its own
               --registry        registers schemas on all nodes, and checks that every node knows what was acknowledged
               --balancer        cordons and uncordons a node with the controller's balancer on; needs --nodes 4 or more
@@ -85,6 +87,7 @@ internal sealed record SimulatorOptions
                     or "--compaction"
                     or "--damage"
                     or "--recovery"
+                    or "--routine"
                     or "--loud";
             if (!isFlag && at + 1 == args.Count)
                 return null;
@@ -129,6 +132,7 @@ internal sealed record SimulatorOptions
             .. run.ExpiresTombstones ? ["--compaction"] : Array.Empty<string>(),
             .. run.Scrubs ? ["--damage"] : Array.Empty<string>(),
             .. run.ChecksRecovery ? ["--recovery"] : Array.Empty<string>(),
+            .. run.ChecksRoutine ? ["--routine"] : Array.Empty<string>(),
             .. run.HasMirror ? ["--mirror"] : Array.Empty<string>(),
             .. run.HasRegistry ? ["--registry"] : Array.Empty<string>(),
             .. run.HasBalancer ? ["--balancer"] : Array.Empty<string>(),
@@ -148,6 +152,7 @@ internal sealed record SimulatorOptions
             "--compaction" => this with { Run = Run with { ExpiresTombstones = true } },
             "--damage" => this with { Run = Run with { Scrubs = true } },
             "--recovery" => this with { Run = Run with { ChecksRecovery = true, Nodes = RecoveryRun.Nodes } },
+            "--routine" => this with { Run = Run with { ChecksRoutine = true, Nodes = RoutineRun.Nodes } },
             "--mirror" => this with { Run = Run with { HasMirror = true } },
             "--registry" => this with { Run = Run with { HasRegistry = true } },
             "--balancer" => this with { Run = Run with { HasBalancer = true } },

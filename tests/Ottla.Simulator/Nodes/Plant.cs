@@ -251,4 +251,13 @@ internal enum Plant
 
     /// <summary>The responses of two pipelined Produce requests change places.</summary>
     PipelineReorders,
+
+    /// <summary>A replica that is being added raises the minimum ISR. This and the next two need `--routine`.</summary>
+    AddedReplicaRaisesMinimum,
+
+    /// <summary>Below the minimum ISR, a follower joins as soon as it has reached the held high watermark.</summary>
+    JoinsAtHeldHighWatermark,
+
+    /// <summary>An elected replica adopts a start that only a follower's own retention has caused.</summary>
+    FollowerStartAdopted,
 }

@@ -1,10 +1,6 @@
-using System.Text;
-using Ottla.Cli;
 using Ottla.Client.Admin;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime.Files;
-using Ottla.Runtime.Platform;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.World;
 using Ottla.Tiering;
@@ -117,29 +113,8 @@ internal sealed class ArchiveGrowth(
     /// <returns>The tool's output if it fails.</returns>
     private async Task<string?> Rebuild()
     {
-        var (options, platform) = cluster.Client("remote-metadata");
-        using var output = new MemoryStream();
-        using var errors = new MemoryStream();
-        using var context = new CliContext(Stream.Null, output, errors)
-        {
-            Transport = platform.Transport,
-            Time = platform.Time,
-            Random = platform.Random,
-            Files = new MemoryFileSystem(),
-            Program = new OsProgram(),
-            OpenBucket = (_, _) => cluster.Bucket.ClientOf(new("remote-metadata", "remote-metadata")),
-        };
-        string[] args =
-        [
-            "--bootstrap-server",
-            $"{options.BootstrapServers[0]}",
-            "--override",
-            "rsm.config.storage.s3.bucket.name=b",
-            "--rebuild",
-        ];
-        var status = await Verbs.Find("remote-metadata")!.Run(args, context).ConfigureAwait(false);
-        return status == 0
-            ? null
-            : $"the metadata cannot be rebuilt: {Encoding.UTF8.GetString([.. output.ToArray(), .. errors.ToArray()])}";
+        string[] args = ["--override", "rsm.config.storage.s3.bucket.name=b", "--rebuild"];
+        var failure = await SimulatedTool.Run(cluster, "remote-metadata", args).ConfigureAwait(false);
+        return failure is null ? null : $"the metadata cannot be rebuilt: {failure}";
     }
 }

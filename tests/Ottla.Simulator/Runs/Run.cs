@@ -8,6 +8,7 @@ using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs.Changes;
 using Ottla.Simulator.Runs.Faults;
 using Ottla.Simulator.Runs.Recovery;
+using Ottla.Simulator.Runs.Routine;
 using Ottla.Simulator.World;
 
 namespace Ottla.Simulator.Runs;
@@ -40,7 +41,9 @@ internal sealed record RunOptions(int Seed)
     public Pace PaceOfSeed => Seed / 2 % BriskOneOf == 0 ? World.Pace.Brisk : World.Pace.Calm;
 
     /// <summary>Whether the run has SASL and ACLs. Planted faults are searched without them.</summary>
-    public bool IsSecured => Seed % SecuredOneOf == 1 && Plant == Plant.None && !HasSecondFault && !ChecksRecovery;
+    public bool IsSecured => Seed % SecuredOneOf == 1 && Plant == Plant.None && !HasOwnScenario;
+
+    private bool HasOwnScenario => HasSecondFault || ChecksRecovery || ChecksRoutine;
 
     /// <summary>
     /// Adds a share group to the workload. Without it, a seed draws the same numbers as if share groups did not exist.
@@ -92,13 +95,16 @@ internal sealed record RunOptions(int Seed)
     public bool Demotes { get; init; }
 
     /// <summary>Whether <see cref="SickBrokers"/> replaces the usual faults.</summary>
-    public bool HasSickBrokers => Demotes && Seed % 2 == 0 && !HasSecondFault && !Scrubs && !ChecksRecovery;
+    public bool HasSickBrokers => Demotes && Seed % 2 == 0 && !Scrubs && !HasOwnScenario;
 
     /// <summary>Whether <see cref="SecondFault"/> replaces the usual faults and workloads.</summary>
     public bool HasSecondFault { get; init; }
 
     /// <summary>Whether <see cref="RecoveryRun"/> replaces the usual faults and workloads.</summary>
     public bool ChecksRecovery { get; init; }
+
+    /// <summary>Whether <see cref="RoutineRun"/> replaces the usual faults and workloads.</summary>
+    public bool ChecksRoutine { get; init; }
 
     /// <summary>Plays a <see cref="Mirrors.MirrorRun"/> instead.</summary>
     public bool HasMirror { get; init; }
@@ -197,6 +203,8 @@ internal sealed class Run : IDisposable
             layout = layout.With(SecondFault.BrokerConfigs);
         if (options.ChecksRecovery)
             layout = layout.With(RecoveryRun.BrokerConfigs);
+        if (options.ChecksRoutine)
+            layout = layout.With(RoutineRun.BrokerConfigs);
         if (options.Scrubs)
             layout = layout.With(DamagedFiles.BrokerConfigs);
         if (options.HasLongOutages)
@@ -289,6 +297,12 @@ internal sealed class Run : IDisposable
         if (_options.ChecksRecovery)
         {
             await new RecoveryRun(_cluster, Ends).Run().ConfigureAwait(false);
+            return;
+        }
+
+        if (_options.ChecksRoutine)
+        {
+            await new RoutineRun(_cluster, Ends).Run().ConfigureAwait(false);
             return;
         }
 

@@ -12,6 +12,7 @@ using Ottla.Broker.Shares.DeadLettering;
 using Ottla.Broker.Shares.InFlight;
 using Ottla.Broker.Transactions;
 using Ottla.Broker.Wiring;
+using Ottla.Configuration.Changes;
 using Ottla.Log.Appending;
 using Ottla.Log.Compaction;
 using Ottla.Log.Directories;
@@ -342,6 +343,21 @@ internal static class CodeFaults
             "ClearLostEnd",
             typeof(ReplicationFaults),
             nameof(ReplicationFaults.Skip)
+        ),
+        [Plant.AddedReplicaRaisesMinimum] = Patch.Before<MinIsrCap>(
+            "Of",
+            typeof(ReplicationFaults),
+            nameof(ReplicationFaults.NoneAdding)
+        ),
+        [Plant.JoinsAtHeldHighWatermark] = Patch.After<FollowerState>(
+            "KeepsPace",
+            typeof(QuorumFaults),
+            nameof(QuorumFaults.Yes)
+        ),
+        [Plant.FollowerStartAdopted] = Patch.Before<ComparedLogs>(
+            "DeletedBelowAccordingTo",
+            typeof(ElectionFaults),
+            nameof(ElectionFaults.PublishOwnStart)
         ),
         [Plant.ShareLockEndsEarly] = Patch.Before<InFlightRecords>(
             "LockRange",

@@ -11,6 +11,9 @@ internal static class ElectionFaults
     public static void OnlyIfExtended(ComparedLogs __instance, PeerLog peer, ref bool __result) =>
         __result &= peer.CommonEnd == __instance.Local.End;
 
+    public static void PublishOwnStart(ref PeerLog peer) =>
+        peer = peer with { Summary = peer.Summary with { PublishedStart = peer.Summary.ConfirmedStart } };
+
     public static void WaitInstead(ref FollowerAppendDecision __result)
     {
         if (__result == FollowerAppendDecision.Restart)

@@ -23,6 +23,8 @@ internal static class ReplicationFaults
         return false;
     }
 
+    public static void NoneAdding(ref int addingReplicas) => addingReplicas = 0;
+
     public static bool Skip() => false;
 
     public static void No(ref bool __result) => __result = false;

@@ -76,6 +76,17 @@ internal sealed class OperatorCommands(Cluster cluster)
                 result.ThrowIfFailed();
         });
 
+    /// <param name="broker">A broker ID, or the empty string for the default of all brokers.</param>
+    public Task ConfigureBroker(string broker, string name, string value) =>
+        WithAdmin(async admin =>
+        {
+            var changes = new Dictionary<ConfigResource, IReadOnlyList<ConfigChange>>
+            {
+                [new(ConfigResourceType.Broker, broker)] = [new(name, ConfigOperation.Set, value)],
+            };
+            (await admin.AlterConfigs(changes).ConfigureAwait(false))[0].ThrowIfFailed();
+        });
+
     public Task SetDefaultQuota(bool isSet) =>
         WithAdmin(admin =>
             admin.Quotas.Alter(

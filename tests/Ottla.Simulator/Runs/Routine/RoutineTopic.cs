@@ -1,0 +1,132 @@
+using System.Text;
+using Ottla.Broker.Replication;
+using Ottla.Client;
+using Ottla.Client.Admin;
+using Ottla.Client.Producing;
+using Ottla.Histories.Checkers;
+using Ottla.Protocol.Primitives;
+using Ottla.Simulator.Nodes;
+using Ottla.Simulator.World;
+
+namespace Ottla.Simulator.Runs.Routine;
+
+/// <summary>A partition that is written with acks=1, and a model of the records that it must keep.</summary>
+/// <param name="shortRetention">The only node whose retention deletes records.</param>
+internal sealed class RoutineTopic(Cluster cluster, string name, ClusterNode shortRetention)
+{
+    private const int ValueBytes = 250;
+    private const int WriteIntervalMs = 200;
+
+    /// <summary>A leader change may lose the records that were acknowledged this shortly before it.</summary>
+    private const int AtRiskMs = 2 * ClusterNode.LagMsMax;
+
+    private readonly List<Acknowledgement> _acknowledged = [];
+    private readonly List<long> _leaderChangesMs = [];
+    private ClusterNode? _lastLeader;
+    private Offset _expiredOnLeaderBelow;
+
+    public TopicPartition Partition { get; } = new(name, 0);
+
+    public bool ShouldStop { get; set; }
+
+    public ClusterNode? Leader =>
+        cluster
+            .Nodes.Where(node => ReplicaOn(node)?.IsLeader == true)
+            .MaxBy(node => ReplicaOn(node)!.LeaderEpoch.Value);
+
+    private long NowMs => cluster.Network.Simulation.Now / Simulation.TicksPerMs;
+
+    public NewTopic Describe(int[] replicas, int minInsyncReplicas) =>
+        new(name)
+        {
+            Assignment = [replicas],
+            Configs = new Dictionary<string, string?>
+            {
+                ["internal.segment.bytes"] = "5000",
+                ["min.insync.replicas"] = $"{minInsyncReplicas}",
+                ["leader.replication.throttled.replicas"] = "*",
+            },
+        };
+
+    public async Task Write()
+    {
+        await using var producer = NewProducer(new() { Acks = Acks.Leader, Idempotent = false });
+        for (var number = 0; !ShouldStop; number++)
+        {
+            var value = $"{number}".PadRight(ValueBytes, '.');
+            var written = await producer.Send(Record(value)).ConfigureAwait(false);
+            _acknowledged.Add(new(written.Offset, value, NowMs));
+            await cluster.Delay(WriteIntervalMs).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Writes one record with acks=all, and returns the error if that fails.</summary>
+    public async Task<string?> FindRefusal()
+    {
+        await using var producer = NewProducer(new() { Idempotent = false, DeliveryTimeoutMs = 35_000 });
+        try
+        {
+            await producer.Send(Record("all")).ConfigureAwait(false);
+            return null;
+        }
+        catch (Exception refused) when (refused is BrokerException or TimeoutException)
+        {
+            return refused.Message;
+        }
+    }
+
+    /// <summary>Notes the two events that excuse a loss. Call it more often than a fetch can be made.</summary>
+    public void Observe()
+    {
+        if (ReplicaOn(shortRetention) is { IsLeader: true, Log: { } log })
+            _expiredOnLeaderBelow = Offset.Max(_expiredOnLeaderBelow, log.LogStartOffset);
+        var leader = Leader;
+        if (leader != _lastLeader)
+            _leaderChangesMs.Add(NowMs);
+        _lastLeader = leader;
+    }
+
+    public void ObserveStoppedLeader(ClusterNode node)
+    {
+        foreach (var log in node.LogsAtStop.Where(log => node == shortRetention && log.Partition == Partition))
+            _expiredOnLeaderBelow = Offset.Max(_expiredOnLeaderBelow, log.LogStartOffset);
+    }
+
+    /// <summary>Returns a loss since the last call that nothing excuses. The partition must have a leader.</summary>
+    public string? Verify()
+    {
+        Observe();
+        var leader = Leader!;
+        var log = ReplicaOn(leader)!.Log!;
+        var stored = StoredLog.Read(leader.Disk, leader.Host, log.Directory, hasText: true, out var invalid);
+        var values = stored
+            .Records.Where(record => record.Offset >= log.LogStartOffset.Value)
+            .Select(record => record.Value)
+            .ToHashSet();
+        var lost = _acknowledged.FindAll(record => !values.Contains(record.Value) && !MayBeLost(record));
+        if (lost is [var first, ..])
+            return $"{Partition} lacks {lost.Count} acknowledged records on {leader.Host}, from offset {first.Offset}";
+        if (_acknowledged is not [.., var last] || NowMs - last.AtMs > AtRiskMs)
+            return $"{Partition} acknowledges no records";
+
+        _acknowledged.RemoveAll(record => !values.Contains(record.Value));
+        _leaderChangesMs.Clear();
+        return invalid;
+    }
+
+    private bool MayBeLost(Acknowledgement record) =>
+        record.Offset < _expiredOnLeaderBelow
+        || _leaderChangesMs.Exists(changeMs => Math.Abs(changeMs - record.AtMs) <= AtRiskMs);
+
+    private Partition? ReplicaOn(ClusterNode node) => node.Server?.Partitions.Find(Partition);
+
+    private ProducerRecord Record(string value) => new(name) { Partition = 0, Value = Encoding.UTF8.GetBytes(value) };
+
+    private Producer NewProducer(ProducerOptions producerOptions)
+    {
+        var (options, platform) = cluster.Client($"writes-{name}");
+        return new Producer(options, producerOptions, platform);
+    }
+
+    private sealed record Acknowledgement(Offset Offset, string Value, long AtMs);
+}
