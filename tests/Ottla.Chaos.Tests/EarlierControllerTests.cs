@@ -9,32 +9,33 @@ using Ottla.TestSupport.Processes;
 namespace Ottla.Chaos.Tests;
 
 /// <summary>
-/// Node 1 is a controller that cannot hand a partition over. Broker 2 leads a compacted topic, and is restored from a
-/// snapshot that was made before a key was deleted. It must copy the log of broker 3.
+/// Node 1 is a controller of Apache Kafka or of the previous release, and the other nodes are current brokers.
 /// </summary>
 public sealed class EarlierControllerTests : IAsyncDisposable
 {
+    private const int Nodes = 4;
     private const sbyte TopicResource = 2;
     private const string DeletedKey = "deleted-key";
 
     private readonly string _directory = Directory.CreateTempSubdirectory("ottla-controller-").FullName;
-    private readonly int[] _ports = [ReservedPort.Next(), ReservedPort.Next(), ReservedPort.Next()];
+    private readonly int[] _ports = [.. Enumerable.Range(1, Nodes).Select(_ => ReservedPort.Next())];
     private readonly NodeProcess[] _nodes;
     private readonly List<string> _written = [];
 
-    public EarlierControllerTests() => _nodes = [.. Enumerable.Range(1, 3).Select(CreateNode)];
+    public EarlierControllerTests() => _nodes = [.. Enumerable.Range(1, Nodes).Select(CreateNode)];
 
     [Fact, Long]
     [Trait("Needs", "Kafka")]
-    public async Task A_restored_leader_copies_the_better_log_under_a_controller_of_Apache_Kafka()
+    public async Task A_restore_and_a_move_lose_nothing_under_a_controller_of_Apache_Kafka()
     {
         Assert.SkipUnless(Directory.Exists(NodeProcess.KafkaHome), "Set KAFKA_HOME to the folder of Apache Kafka.");
         await _nodes[0].StartKafkaWith([], ("KAFKA_HEAP_OPTS", "-Xmx256m"), ("KAFKA_OPTS", "-XX:TieredStopAtLevel=1"));
         await AssertRestoredLeaderCopies();
+        await AssertMoveCommitsOnlyWithoutElr();
     }
 
     [Fact, Trait("Category", "Upgrade")]
-    public async Task A_restored_leader_copies_the_better_log_under_a_controller_of_the_previous_release()
+    public async Task A_restore_and_a_move_lose_nothing_under_a_controller_of_the_previous_release()
     {
         var previous = Environment.GetEnvironmentVariable("OTTLA_PREVIOUS");
         Assert.SkipWhen(
@@ -44,6 +45,7 @@ public sealed class EarlierControllerTests : IAsyncDisposable
         await _nodes[0]
             .StartOttla(previous.EndsWith(".dll", StringComparison.Ordinal) ? ["dotnet", previous] : [previous]);
         await AssertRestoredLeaderCopies();
+        await AssertMoveCommitsOnlyWithoutElr();
     }
 
     public async ValueTask DisposeAsync()
@@ -75,6 +77,10 @@ public sealed class EarlierControllerTests : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Broker 2 leads a compacted topic, and is restored from a snapshot that was made before a key was deleted. It
+    /// must get the log of broker 3, also if the controller cannot hand the partition over.
+    /// </summary>
     private async Task AssertRestoredLeaderCopies()
     {
         var (restored, intact) = (_nodes[1], _nodes[2]);
@@ -110,9 +116,39 @@ public sealed class EarlierControllerTests : IAsyncDisposable
         await restored.StartOttla(BuiltProgram.OttlaCommand);
 
         using var reader = await WireClient.Connect(_ports[1]);
-        await TestWait.Until(() => reader.FirstPartitionOf("t"), state => state is { LeaderId: 2, IsrNodes.Count: 2 });
+        await TestWait.Until(() => reader.FirstPartitionOf("t"), state => state.IsrNodes.Count == 2);
         Assert.Equal(_written, await ReadAll(reader, topic));
         Assert.Contains("broker 3 has a better log", restored.Running.Output);
+    }
+
+    /// <summary>
+    /// A sole replica gets two more, whose brokers are down. Broker 3 joins the ISR and leaves it again, and such a
+    /// controller then puts it into the ELR.
+    /// </summary>
+    private async Task AssertMoveCommitsOnlyWithoutElr()
+    {
+        var (joining, absent) = (_nodes[2], _nodes[3]);
+        await absent.StartOttla(BuiltProgram.OttlaCommand);
+        await absent.Kill();
+        await joining.Kill();
+        using var client = await WireClient.Connect(_ports[1]);
+        var topic = await client.CreateTopicOn("moved", [2]);
+        await client.SetConfig(TopicResource, "moved", "min.insync.replicas", "2");
+        var move = new AlterPartitionReassignmentsRequest
+        {
+            Topics = [new() { Name = "moved", Partitions = [new() { Replicas = [2, 3, 4] }] }],
+        };
+        await client.Call<AlterPartitionReassignmentsResponse>(move, 0);
+        await TestWait.Until(() => client.FirstPartitionOf("moved"), state => state.ReplicaNodes.Count == 3);
+        Assert.Equal(ErrorCode.None, (await client.Produce(topic, Batch.Of("committed"))).ErrorCode);
+
+        await joining.StartOttla(BuiltProgram.OttlaCommand);
+        await TestWait.Until(() => client.FirstPartitionOf("moved"), state => state.IsrNodes.Count == 2);
+        await joining.Kill();
+        await TestWait.Until(() => client.FirstPartitionOf("moved"), state => state.IsrNodes is [2]);
+        Assert.Equal(ErrorCode.NotEnoughReplicas, (await client.Produce(topic, Batch.Of("refused"))).ErrorCode);
+        Assert.Equal(ErrorCode.None, (await client.Produce(topic, Batch.Of("held"), acks: 1)).ErrorCode);
+        Assert.Equal(["committed"], await client.Values(topic));
     }
 
     private async Task<List<string>> ReadAll(WireClient client, Topic topic)

@@ -352,6 +352,24 @@ public sealed class MigrationTests
         Assert.Equal(["b"], Members());
     }
 
+    [Theory]
+    [InlineData(3, 1)]
+    [InlineData(4, 2)]
+    public void An_upgrade_by_a_static_member_rebalances_only_if_a_partition_has_no_owner(int partitions, int epoch)
+    {
+        var old = _machine.Join(instance: "i", version: 9);
+        _machine.Advance(0);
+        var a = old.Result.MemberId;
+        _machine.Sync(a, 1, new() { [a] = Assignment("orders", [0, 1, 2]) }, instance: "i");
+        _machine.Topics.Add("orders", partitions);
+        var joined = _machine.JoinConsumer("new", instance: "i", group: G);
+        Assert.Equal(
+            Enumerable.Range(0, partitions).Select(number => $"orders-{number}"),
+            _machine.PartitionsOf(joined)
+        );
+        Assert.Equal(epoch, joined.MemberEpoch);
+    }
+
     [Fact]
     public void A_static_member_changes_its_protocol_with_a_restart_and_keeps_its_place()
     {

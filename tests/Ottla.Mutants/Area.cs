@@ -12,6 +12,9 @@ internal sealed record Area(string Name, string Project, params string[] Paths)
         new("Coordinators", "Ottla.Coordination", ""),
     ];
 
+    /// <summary>MUTANTS_AREA limits the sample to one area.</summary>
+    public bool IsSampled => (Environment.GetEnvironmentVariable("MUTANTS_AREA") ?? Name) == Name;
+
     /// <summary>Returns null for generated files, and for files outside all areas.</summary>
     public static Area? Of(string file) =>
         file.Contains("/obj/") ? null : All.FirstOrDefault(area => area.Contains(file));

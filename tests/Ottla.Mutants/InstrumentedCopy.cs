@@ -28,7 +28,7 @@ internal sealed class InstrumentedCopy
             );
             var sites = new SiteFinder().Find(module).ToList();
             var possible = Mutations.Of(sites).ToLookup(mutant => mutant.Site.Area);
-            foreach (var area in project)
+            foreach (var area in project.Where(area => area.IsSampled))
             {
                 Console.WriteLine($"{area.Name} has {possible[area].Count()} possible mutants.");
                 foreach (var mutant in Mutant.Sample(possible[area], seed, mutantsPerArea))

@@ -1,5 +1,6 @@
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Nodes;
@@ -137,6 +138,38 @@ public sealed class BestLogTests : IAsyncLifetime
         Assert.Equal(ErrorCode.NotLeaderOrFollower, (await consumer.Fetch(_topic, 3)).ErrorCode);
         diskReturns.Set();
         await UntilServed(leader: 3);
+    }
+
+    [Fact, Long]
+    public async Task A_comparison_on_a_hung_disk_does_not_hold_up_those_on_other_disks()
+    {
+        using var client = await _cluster.Connect(3);
+        var healthy = await client.CreateTopicOn("healthy", [3, 2]);
+        await TestWait.Until(() => _cluster.DiskOf(2).DirectoryExists("/data/healthy-0"));
+        Assert.Equal("/two", Directory);
+        await Stop(4, 2, 3);
+        await _cluster.Start(2);
+        using var disk = new BlockingDisk();
+        disk.Block(FileOperation.Read, "/two/t-0/", "leader-epoch-checkpoint");
+        _cluster.BeforeFileCall = (_, call) => disk.Before(call);
+
+        using var admin = await _cluster.Connect(2);
+        await ElectUncleanly("t");
+        await disk.WhenBlocked(1);
+        await ElectUncleanly("healthy");
+        await TestWait.Until(() => admin.Fetch(healthy, 0), result => result.ErrorCode == ErrorCode.None);
+        disk.Release();
+        await UntilServed(leader: 2);
+
+        Task ElectUncleanly(string topic) =>
+            admin.Call<ElectLeadersResponse>(
+                new ElectLeadersRequest
+                {
+                    ElectionType = 1,
+                    TopicPartitions = [new() { Topic = topic, Partitions = [0] }],
+                },
+                2
+            );
     }
 
     [Fact, Long]

@@ -1,3 +1,4 @@
+using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
@@ -101,6 +102,25 @@ public sealed class PartitionFollowerTests
         partition = fixture.Host("weather", [1, 2], leader: 2, epoch: 1);
         var (_, summary) = await fixture.LogSummaries.Read(partition, needsCheck: _ => false);
         Assert.Equal((3, published), (summary!.ConfirmedStart.Value, summary.PublishedStart.Value));
+    }
+
+    [Fact]
+    public void A_hand_over_continues_the_wait_of_its_election_and_a_new_election_does_not()
+    {
+        var partition = _fixture.Host("weather", [1, 2, 3], isr: [2], leader: 2);
+        var first = partition.JoinHandoverChain(new(0));
+        Assert.Same(first, ChainAfterElecting(3, epoch: 1));
+        partition.Follower.Apply(new(default, new(1), FollowerAction.Append), []);
+        var second = ChainAfterElecting(2, epoch: 2);
+        Assert.NotSame(first, second);
+        var withoutLeader = ChainAfterElecting(-1, epoch: 3);
+        Assert.DoesNotContain(ChainAfterElecting(1, epoch: 4), new[] { second, withoutLeader });
+
+        HandoverChain ChainAfterElecting(int leader, int epoch)
+        {
+            _fixture.Apply(partition, [1, 2, 3], [leader], leader, epoch, partitionEpoch: epoch);
+            return partition.JoinHandoverChain(new(epoch));
+        }
     }
 
     [Fact]

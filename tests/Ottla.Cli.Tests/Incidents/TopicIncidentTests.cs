@@ -124,6 +124,9 @@ public sealed class TopicIncidentTests
             """{"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2]}]}"""
         );
         await cluster.Run("reassign-partitions", "--execute --reassignment-json-file /plan", plan);
+        await cluster.Configure(ConfigResourceType.Topic, "orders", "min.insync.replicas", "2");
+        await cluster.WaitForMetadata();
+        Assert.DoesNotContain("below min.insync.replicas", (await cluster.Run("doctor")).Out);
         await FollowUntilGone(cluster, "the reassignment of orders-0 has not finished");
     }
 

@@ -105,6 +105,38 @@ public sealed class RemovalTests
         Assert.Equal(new(1000, 2000), _fixture.Log.State.TombstoneRemovals.Deferred);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_idle_log_with_a_maximum_lag_removes_each_tombstone_at_its_horizon(bool isLagSetFirst)
+    {
+        if (isLagSetFirst)
+            _fixture.Configure(settings => settings with { MaxCompactionLagMs = 5_000 });
+        foreach (var key in new[] { "first", "second", "third" })
+        {
+            _fixture.Append((key, null));
+            _fixture.Roll();
+            _fixture.Clean();
+            _fixture.Node.Advance(300);
+        }
+
+        _fixture.Configure(settings => settings with { MaxCompactionLagMs = 5_000 });
+        Restart();
+        Assert.Equal(isLagSetFirst ? 0 : 1, _fixture.Clean());
+        for (var remaining = 2; remaining >= 0; remaining--)
+        {
+            _fixture.Node.Advance(300);
+            SetInSync(false);
+            Assert.False(_fixture.CleanOne());
+            SetInSync(true);
+            Assert.Equal(1, _fixture.Clean());
+            Assert.Equal(remaining, _fixture.Records().Count);
+        }
+
+        _fixture.Node.Advance(10_000);
+        Assert.False(_fixture.CleanOne());
+    }
+
     [Fact]
     public void A_deleted_key_stays_deleted_when_the_target_disk_of_a_move_returns()
     {

@@ -794,6 +794,38 @@ public sealed class ClusterScenarios
         );
 
     [Fact]
+    public void A_broker_counts_as_starting_only_until_its_session_expires()
+    {
+        var machine = new TestController();
+        Scenario.Play(machine, "register 2", "beat 2", "beat 2 stop", "register 2", "tick");
+        Assert.True(IsStartingAfter(8_000));
+        Scenario.Play(machine, "beat 2 fence");
+        Assert.True(IsStartingAfter(8_000));
+        Assert.False(IsStartingAfter(2_000));
+        Assert.Equal(0, machine.Controller.Heartbeats.TimedOut);
+
+        bool IsStartingAfter(int ms)
+        {
+            machine.Controller.NowMs += ms;
+            Scenario.Play(machine, "tick");
+            return machine.Image.Cluster.Broker(new(2))!.Runs.IsStarting;
+        }
+    }
+
+    [Fact]
+    public void An_added_replica_that_drops_out_is_not_eligible_if_the_original_replicas_meet_the_minimum()
+    {
+        var machine = new TestController();
+        Scenario.Play(machine, "register 2", "beat 2", "register 3", "beat 3", "register 4", "beat 4");
+        Scenario.Play(machine, "create a=0:2+min.insync.replicas=2", "reassign a-0 2 3 4", "isr a-0 by 2 2,3");
+        Assert.Equal([2, 3], machine.Image.Topics.Find("a")!.Partition(0)!.Isr);
+        Scenario.Play(machine, "beat 3 stop");
+        var partition = machine.Image.Topics.Find("a")!.Partition(0)!;
+        Assert.Equal([2], partition.Isr);
+        Assert.Empty(partition.EligibleLeaderReplicas);
+    }
+
+    [Fact]
     public void An_older_metadata_version_produces_the_records_of_that_version()
     {
         var machine = new TestController(formatted: false);
