@@ -147,10 +147,15 @@ public sealed class BestLogTests : IAsyncLifetime
         var healthy = await client.CreateTopicOn("healthy", [3, 2]);
         await TestWait.Until(() => _cluster.DiskOf(2).DirectoryExists("/data/healthy-0"));
         Assert.Equal("/two", Directory);
-        await Stop(4, 2, 3);
+
+        // Only logs that differ are read for a comparison.
+        await Stop(4);
+        await Write(1);
+        await Stop(2, 3);
         await _cluster.Start(2);
+        await _cluster.Start(4);
         using var disk = new BlockingDisk();
-        disk.Block(FileOperation.Read, "/two/t-0/", "leader-epoch-checkpoint");
+        disk.Block(FileOperation.Read, "/two/t-0/", ".log");
         _cluster.BeforeFileCall = (_, call) => disk.Before(call);
 
         using var admin = await _cluster.Connect(2);

@@ -31,7 +31,8 @@ public sealed class LagRollingTests
         Assert.Equal([(1, "alice", null)], _fixture.Records());
 
         _fixture.Node.Advance(10 * LagMs);
-        Assert.Equal((0, 2), (_fixture.Clean(), _fixture.Log.SegmentCount));
+        Assert.Equal((1, 2), (_fixture.Clean(), _fixture.Log.SegmentCount));
+        Assert.Empty(_fixture.Records());
     }
 
     [Theory]
