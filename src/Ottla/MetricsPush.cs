@@ -116,7 +116,7 @@ internal static partial class MetricsPush
             || HasPrefix("kafka_topic_");
         var limit = 0;
         if (HasPrefix("kafka_consumergroup_"))
-            limit = Math.Min(bounds.GroupOffsetsMax, StateKind.Offsets.DefaultMaxItems(heapBytes));
+            limit = Math.Min(bounds.GroupOffsetsMax, StateKind.Offsets.GuaranteedItems(heapBytes));
         else if (isPerPartition)
             limit = Math.Min(bounds.PartitionsMax, StateKind.Partitions.DefaultMaxItems(heapBytes));
         else if (HasPrefix("kafka_client_telemetry"))

@@ -24,7 +24,7 @@ internal sealed class LimitMetrics(StateLimits limits) : IMetricSource
             ),
             Metric.Gauge(
                 "ottla_limit_warning",
-                "1 if at least 80 % of the limit is in use, by kind.",
+                "1 if at least 80 % of the limit is in use, by kind. Producers that can be evicted do not count.",
                 ByKind(limit => limit.IsNearLimit ? 1 : 0)
             ),
             Metric.Counter(

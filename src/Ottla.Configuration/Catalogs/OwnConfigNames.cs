@@ -1,3 +1,5 @@
+using Ottla.Runtime.Capacity;
+
 namespace Ottla.Configuration.Catalogs;
 
 /// <summary>The names of those `ottla.` configs that DescribeConfigs reports or that can change at run time.</summary>
@@ -24,7 +26,8 @@ internal static class OwnConfigNames
     /// <summary>Whether a cluster-wide dynamic config overrides the properties file.</summary>
     public static bool IsDynamic(string name) =>
         name is BalancerEnable or BalancerDelay or BalancerThrottle or HealthEnable or DoctorSilence
-        || IsTopicRule(name);
+        || IsTopicRule(name)
+        || StateKind.IsConfigName(name);
 
     public static bool IsTopicRule(string name) => TopicRuleNames.Contains(name);
 }

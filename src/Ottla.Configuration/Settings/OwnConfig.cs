@@ -200,11 +200,7 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             "Whether an OAUTHBEARER listener without a JWKS URL accepts unsigned tokens, which anyone can forge. For development only."
         ),
         // One limit for each kind of state that clients can make a node hold in memory.
-        .. StateKind.All.Select(kind => new OwnConfig(
-            kind.ConfigName,
-            null,
-            $"Maximum number of {kind.Noun}. Defaults to {Text(kind.DefaultMaxItems(1 << 30))} per GiB of heap."
-        )),
+        .. StateKind.All.Select(kind => new OwnConfig(kind.ConfigName, null, DescribeLimit(kind))),
         new(
             LimitSettings.ProducerIdleName,
             Text(LimitSettings.DefaultProducerIdleMs),
@@ -266,6 +262,17 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
     /// </summary>
     private static bool IsSslOverride(string name, string prefix) =>
         name.StartsWith(prefix + "ssl.", StringComparison.Ordinal) && Obeyed.ByBroker(name[prefix.Length..]);
+
+    private static string DescribeLimit(StateKind kind)
+    {
+        const long heapBytes = 1 << 30;
+        var pool = kind.IsCoordinatorState
+            ? $", or up to {Text(kind.DefaultMaxItems(heapBytes))} with the coordinators' pool"
+            : "";
+        return $"Maximum number of {kind.Noun} on a node. "
+            + $"Defaults to {Text(kind.GuaranteedItems(heapBytes))} per GiB of heap{pool}. "
+            + "It can be set at run time as a cluster-wide default.";
+    }
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 }
