@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Client.Admin;
 using Ottla.ClusterCopy.Importing;
+using Ottla.Configuration.Effective;
 using Ottla.Mirroring.Model;
 using Ottla.Network;
 using Ottla.Protocol.Primitives;
@@ -83,6 +84,9 @@ internal sealed class MirrorHost
     public required Func<RegistryClient> Registry { get; init; }
 
     public required Func<short> DefaultReplicationFactor { get; init; }
+
+    /// <summary>Returns this broker's config, which has the defaults of topic configs.</summary>
+    public required Func<EffectiveConfig> CurrentConfig { get; init; }
 
     /// <summary>The network platform, without the broker's credentials.</summary>
     public required NetworkPlatform Platform { get; init; }

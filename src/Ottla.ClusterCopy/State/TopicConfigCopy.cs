@@ -1,6 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Configuration.Catalogs;
 using Ottla.Protocol.Primitives;
+using RetentionConfigs = Ottla.Configuration.Changes.RetentionConfigs;
 using StateConfigs = Ottla.Configuration.Effective.StateConfigs;
 
 namespace Ottla.ClusterCopy.State;
@@ -25,21 +26,6 @@ internal static class TopicConfigCopy
     /// The lowest valid `segment.bytes`. Kafka accepted less before 4.0, and such a value is not copied.
     /// </summary>
     private const int SegmentBytesMin = 1 << 20;
-
-    /// <summary>
-    /// These decide which records exist, so they are copied even if their value is a default of the source's brokers.
-    /// </summary>
-    private static readonly string[] _copiedEvenIfDefault =
-    [
-        "cleanup.policy",
-        "delete.retention.ms",
-        "max.compaction.lag.ms",
-        "max.message.bytes",
-        "message.timestamp.type",
-        "min.compaction.lag.ms",
-        "retention.bytes",
-        "retention.ms",
-    ];
 
     /// <summary>The prefixes of configs that depend on a cluster's brokers, remote storage or registry.</summary>
     private static readonly string[] _clusterSpecificPrefixes =
@@ -88,8 +74,9 @@ internal static class TopicConfigCopy
         );
         foreach (var (name, value, source, _, _) in topic.Entries)
         {
+            // The configs that decide which records exist are copied even if they are defaults of the source's brokers.
             var isTopicOverride = source == ConfigSource.DynamicTopic;
-            if (value is null || (!isTopicOverride && !_copiedEvenIfDefault.Contains(name)))
+            if (value is null || (!isTopicOverride && !RetentionConfigs.Names.Contains(name)))
                 continue;
             var isTooSmall = name == "segment.bytes" && int.TryParse(value, out var bytes) && bytes < SegmentBytesMin;
             if (!IsCopied(name) || isTooSmall)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Settings;
 
 namespace Ottla.Configuration.Changes;
@@ -35,7 +36,60 @@ internal static class ImportRules
             return ConfigRefusal.InvalidConfig("A sealed import cannot be opened again.");
         if (after.IsSealed && !after.IsImporting)
             return ConfigRefusal.InvalidConfig("The topic has no import that could be sealed.");
-        return CheckMirrorState(current, next, before, after);
+        return CheckMirrorState(current, next, before, after) ?? CheckRetentionConfigs(current, next, before);
+    }
+
+    /// <summary>Refuses the markers that a tool copies when it clones a mirrored topic from its description.</summary>
+    public static ConfigRefusal? CheckNewTopic(IReadOnlyDictionary<string, string> configs)
+    {
+        var import = ImportState.Of(configs);
+        if (import.Mirror is not null && VersionOf(configs.GetValueOrDefault(ImportState.MirrorStateName)) == 0)
+        {
+            return ConfigRefusal.InvalidConfig(
+                $"Only a mirror can create a topic with {ImportState.OwnerName}={Quote.Of(import.Owner!)}. "
+                    + "The topic would be read-only, and no mirror would fill it. Create it without that config."
+            );
+        }
+
+        return import.IsSealed
+            ? ConfigRefusal.InvalidConfig(
+                $"A new topic cannot have {ImportState.SealedName}. Create it without that config."
+            )
+            : null;
+    }
+
+    /// <summary>
+    /// Refuses a client's change of what a mirrored topic keeps. A mirror that has lost its source could not undo it,
+    /// and the promotion would then delete records. The mirror's state must already be validated.
+    /// </summary>
+    private static ConfigRefusal? CheckRetentionConfigs(
+        IReadOnlyDictionary<string, string> current,
+        IReadOnlyDictionary<string, string> next,
+        ImportState before
+    )
+    {
+        if (before.Mirror is not { } mirror || !current.TryGetValue(ImportState.MirrorStateName, out var state))
+            return null;
+
+        var isChangeOfMirror = state != next.GetValueOrDefault(ImportState.MirrorStateName);
+        var changed = string.Join(", ", RetentionConfigs.Names.Where(IsChanged));
+        if (isChangeOfMirror || changed.Length == 0)
+            return null;
+
+        return ConfigRefusal.InvalidConfig(
+            $"The mirror '{Quote.Of(mirror)}' manages {changed} of this topic, so that the copy keeps the same records "
+                + "as its source. Nothing was changed. Change the source's topic, or promote this one first with "
+                + "ottla mirror --bootstrap-server HOST:PORT --name NAME --promote."
+        );
+
+        bool IsChanged(string name)
+        {
+            var (old, requested) = (current.GetValueOrDefault(name), next.GetValueOrDefault(name));
+
+            // Earlier releases let clients remove the config. This saves such a topic's records without its source.
+            var isRescue = old is null && requested == RetentionConfigs.Unlimited;
+            return !isRescue && !RetentionConfigs.AreEqual(name, old, requested);
+        }
     }
 
     private static ConfigRefusal? CheckMirrorState(

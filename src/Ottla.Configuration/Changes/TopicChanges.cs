@@ -52,6 +52,7 @@ public static class TopicChanges
             ? ChangeMerger.ValidateLengths(configs, EffectiveConfig.None)
                 ?? ValidateValues(configs)
                 ?? ValidateCombination(config, configs)
+                ?? ImportRules.CheckNewTopic(configs)
             : ConfigRefusal.InvalidConfig(
                 $"Null value not supported for topic configs: {string.Join(",", withoutValue)}"
             );

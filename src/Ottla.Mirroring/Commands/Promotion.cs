@@ -102,7 +102,7 @@ internal sealed class Promotion(
         return alreadySealed.Concat(topicsToSeal).Select(topic => topic.Name).ToHashSet();
     }
 
-    /// <summary>Warns about gaps, newly enabled deletion protection and aborted transactions.</summary>
+    /// <summary>Warns about gaps, retention, newly enabled deletion protection and aborted transactions.</summary>
     private void AddOutcomeWarnings(
         List<MirroredTopic> promoted,
         HashSet<string> namesToFinish,
@@ -111,7 +111,9 @@ internal sealed class Promotion(
     {
         // A gap is a range of offsets that the source deleted before they were copied.
         _warnings.AddRange(promoted.SelectMany(MirrorDescription.DescribeGaps));
-        foreach (var topic in promoted.Where(topic => topic.State.IsProtected && namesToFinish.Contains(topic.Name)))
+        var finished = promoted.FindAll(topic => namesToFinish.Contains(topic.Name));
+        _warnings.AddRange(new RetentionWarnings(host.CurrentConfig()).For(finished));
+        foreach (var topic in finished.Where(topic => topic.State.IsProtected))
             _warnings.Add($"Topic {topic.Name} now has {TopicSettings.DeletionProtectionName}=true, as at the source.");
         foreach (var (partition, position) in finishedPositions)
         {

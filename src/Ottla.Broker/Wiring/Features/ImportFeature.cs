@@ -116,6 +116,7 @@ internal sealed class ImportFeature(
                             InProcess = registry.GetOrCreateService().ServeBroker,
                         },
                     DefaultReplicationFactor = DefaultReplicationFactor,
+                    CurrentConfig = () => node.DynamicSettings.Current.Config,
                     Platform = platform,
                     Security = node.Host.SecurityEnvironmentFor(node.Settings),
                     ResolveConfigReferences = text =>
