@@ -106,7 +106,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Clients have used 80 % of the limit on {{ $labels.kind }}. The metric ottla_limit_creator_ratio names them."
+          summary: "Clients have used 80 % of the limit on {{ $labels.kind }}, without what can be evicted. ottla doctor names them and the remedy."
       - alert: OttlaLimitReached
         expr: sum by (job, kind) (increase(ottla_limit_refused_total[5m])) > 0
         labels: {severity: critical}

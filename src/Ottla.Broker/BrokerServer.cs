@@ -458,7 +458,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
     private async Task JoinAsSoleVoter(AdvertisedAddresses addresses, CancellationToken cancellation)
     {
         Invariant.That(_broker is not null);
-        _controller.Subscribe(new UsageReporter(_directories.Limits));
+        _controller.Subscribe(new UsageReporter(_directories.DynamicLimitsOf(_settings)));
         _controller.Subscribe(_clusterMember);
         SubscribeIgnoredConfigWarnings();
         var membership = JoinAsBroker(_broker, addresses);
@@ -511,7 +511,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
             SubscribeIgnoredConfigWarnings();
         }
 
-        _controller.Subscribe(new UsageReporter(_directories.Limits));
+        _controller.Subscribe(new UsageReporter(_directories.DynamicLimitsOf(_settings)));
         _controller.Subscribe(_clusterMember);
         // Start the quorum before serving requests from other nodes. Their connections wait in the accept queue until
         // then.

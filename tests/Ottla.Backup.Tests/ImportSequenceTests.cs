@@ -266,7 +266,7 @@ public sealed class ImportSequenceTests
             await source.Write("orders", $"{value}");
         await _store.BackupInSteps(source);
         await _store.InterruptRestore(target, afterStep: 1);
-        await ReplaceConfigs("1111");
+        await AssertReplacementRefused("Finish the restore");
         Assert.Contains(
             "read-only",
             (await Assert.ThrowsAsync<BrokerException>(() => target.Write("orders", "intruder"))).Message
@@ -275,10 +275,10 @@ public sealed class ImportSequenceTests
 
         await _store.Restore(target);
         Assert.Equal("0=a 1=b", await target.Read("orders"));
-        await ReplaceConfigs("2222");
+        await AssertReplacementRefused("ottla.deletion.protection");
         Assert.Equal(ErrorCode.PolicyViolation, (await target.Admin.DeleteTopics(["orders"]))[0].Error);
 
-        async Task ReplaceConfigs(string value)
+        async Task AssertReplacementRefused(string reason)
         {
             var request = new AlterConfigsRequest();
             request.Resources.Add(
@@ -286,12 +286,18 @@ public sealed class ImportSequenceTests
                 {
                     ResourceType = 2,
                     ResourceName = "orders",
-                    Configs = [new() { Name = "flush.ms", Value = value }],
+                    Configs = [new() { Name = "flush.ms", Value = "1111" }],
                 }
             );
             var api = new Api<AlterConfigsRequest, AlterConfigsResponse>();
-            await target.Admin.Calls.Call("alterConfigs", api, request, _ => ErrorCode.None, CancellationToken.None);
-            await TestWait.Until(() => target.Config("orders", "flush.ms"), current => current == value);
+            var response = await target.Admin.Calls.Call(
+                "alterConfigs",
+                api,
+                request,
+                _ => ErrorCode.None,
+                CancellationToken.None
+            );
+            Assert.Contains(reason, response.Responses[0].ErrorMessage);
         }
     }
 

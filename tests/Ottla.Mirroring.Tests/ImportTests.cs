@@ -145,7 +145,7 @@ public sealed class ImportTests
             replacement,
             default
         );
-        Assert.Equal(ErrorCode.None, replaced.Responses[0].ErrorCode);
+        Assert.Equal(ErrorCode.InvalidConfig, replaced.Responses[0].ErrorCode);
         Assert.Equal(ErrorCode.InvalidConfig, (await cluster.AlterConfig("t", "ottla.import", null)).Error);
         Assert.Contains(Owner, (await AssertRefused(ErrorCode.PolicyViolation, cluster.Produce("t", At(0)))).Message);
         var markers = new WriteTxnMarkersRequest

@@ -18,7 +18,12 @@ namespace Ottla.Broker.Configs;
 /// Only the broker knows its static configs, such as its directories, its thread counts and the settings that a change
 /// interacts with.
 /// </remarks>
-internal sealed class BrokerConfigValidator(PublishedMetadata cluster, DynamicSettings settings, NodeSecurity security)
+internal sealed class BrokerConfigValidator(
+    PublishedMetadata cluster,
+    DynamicSettings settings,
+    NodeSecurity security,
+    DynamicLimits limits
+)
 {
     /// <summary>
     /// Awaiting this moves the caller to the thread pool if validation may read files. Await it before
@@ -59,10 +64,11 @@ internal sealed class BrokerConfigValidator(PublishedMetadata cluster, DynamicSe
         if (CordonRules.Validate(image, resource, changes, outcome.Configs) is { } cordonError)
             return cordonError;
 
+        if (isClusterDefault)
+            return limits.Validate(image, outcome.Configs);
+
         // For a change to this broker's own configs, also check that the resulting security settings work.
         var after = config.With(config.Cluster, outcome.Configs);
-        if (isClusterDefault)
-            return null;
         var securityProblem = security.Validate(after, [.. changes.Select(change => change.Name)]);
         if (securityProblem is null)
             return null;

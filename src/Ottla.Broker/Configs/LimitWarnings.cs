@@ -12,14 +12,13 @@ namespace Ottla.Broker.Configs;
 internal static class LimitWarnings
 {
     /// <summary>
-    /// Returns up to two entries, one for the limits that are reached and one for the limits that are nearly reached,
+    /// Returns one entry each for the limits that are reached, that are nearly reached, and that do not fit the heap,
     /// with a line per limit. An entry is returned only if it is requested by name and is not empty.
     /// </summary>
     public static IEnumerable<ConfigEntry> Describe(StateLimits limits, IReadOnlyCollection<string>? names) =>
         from limit in limits.All
-        where limit.IsNearLimit
-        let entryName = limit.IsReached ? LimitSettings.ReachedName : LimitSettings.NearName
-        group limit.Describe() by entryName into lines
+        from warning in WarningsOf(limit)
+        group warning.Line by warning.EntryName into lines
         where names?.Contains(lines.Key) == true
         select new ConfigEntry(
             lines.Key,
@@ -30,4 +29,12 @@ internal static class LimitWarnings
             ConfigType.String,
             []
         );
+
+    private static IEnumerable<(string EntryName, string Line)> WarningsOf(StateLimit limit)
+    {
+        if (limit.IsNearLimit)
+            yield return (limit.IsReached ? LimitSettings.ReachedName : LimitSettings.NearName, limit.Describe());
+        if (limit.CapWarning is { } line)
+            yield return (LimitSettings.CappedName, line);
+    }
 }

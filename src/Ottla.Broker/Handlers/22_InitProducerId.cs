@@ -32,11 +32,6 @@ internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId
 
     public async ValueTask<InitProducerIdResponse?> Handle(InitProducerIdRequest request, RequestContext context)
     {
-        // Count new producers, so that diagnostics can find an application that keeps creating them. A producer that
-        // sends its current ID only bumps its epoch, and does not count.
-        if (request.ProducerId < 0)
-            context.RecordIncident(new IncidentCause(IncidentKind.NewProducer, Action: ""));
-
         var hasProducerId = request.ProducerId != -1;
         var hasEpoch = request.ProducerEpoch != -1;
         if (request.ProducerId < -1 || hasProducerId != hasEpoch)
@@ -50,6 +45,7 @@ internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId
                 .ConfigureAwait(false);
         }
 
+        CountNewProducer(request, context);
         var allocated = await context
             .AwaitOrFallback(nextProducerId().AsTask(), static () => null)
             .ConfigureAwait(false);
@@ -74,11 +70,24 @@ internal sealed class InitProducerId(Func<ValueTask<ProducerId?>> nextProducerId
                 context.ToCoordinatorCaller()
             )
             .ConfigureAwait(false);
+
+        // A known transactional ID keeps its producer ID, and gets a higher epoch.
+        if (result is { Error: ErrorCode.None, Epoch: 0 })
+            CountNewProducer(request, context);
         if (result.Error == ErrorCode.None)
             return new InitProducerIdResponse { ProducerId = result.Producer.Value, ProducerEpoch = result.Epoch };
         var needsLegacyError =
             result.Error == ErrorCode.ProducerFenced && context.ApiVersion < FirstVersionWithProducerFenced;
         return ErrorResponse(needsLegacyError ? ErrorCode.InvalidProducerEpoch : result.Error);
+    }
+
+    /// <summary>
+    /// Lets diagnostics find an application that keeps creating producers. One that sends its current ID is not new.
+    /// </summary>
+    private static void CountNewProducer(InitProducerIdRequest request, RequestContext context)
+    {
+        if (request.ProducerId < 0)
+            context.RecordIncident(new IncidentCause(IncidentKind.NewProducer, Action: ""));
     }
 
     private static InitProducerIdResponse ErrorResponse(ErrorCode error) =>

@@ -91,6 +91,7 @@ internal sealed class IncrementalAlterConfigsAtNode(
             var requester = new Asker(context.ApiKey.ToString(), context.ClientId, context.ClientHost)
             {
                 User = context.Principal.Name,
+                IsForwarded = context.IsForwarded,
             };
 
             // If this request arrived in an Envelope, a ControllerError of NOT_CONTROLLER makes the forwarding broker

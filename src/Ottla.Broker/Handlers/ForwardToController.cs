@@ -26,6 +26,7 @@ internal sealed class ForwardToController<TRequest, TResponse, TApi>(ControllerL
         var requester = new Asker(context.ApiKey.ToString(), context.ClientId, context.ClientHost)
         {
             User = context.Principal.Name,
+            IsForwarded = context.IsForwarded,
             Principal = context.Principal,
         };
         var (response, refusal) = await controller

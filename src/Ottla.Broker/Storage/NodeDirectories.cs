@@ -45,6 +45,9 @@ internal sealed class NodeDirectories : IDisposable
     /// </summary>
     public required StateLimits Limits { get; init; }
 
+    public DynamicLimits DynamicLimitsOf(BrokerSettings settings) =>
+        new(Limits, settings.Config, settings.Node.IsBroker);
+
     /// <summary>
     /// Locks the directories and verifies their meta.properties. With <paramref name="formatIfNeeded"/>, it first
     /// formats them if none is formatted.
@@ -289,6 +292,7 @@ internal sealed class NodeDirectories : IDisposable
         {
             SecureRandom = host.SecureRandom,
             Limits = Limits,
+            DynamicLimits = DynamicLimitsOf(settings),
             NodeId = settings.NodeId,
             ClusterId = ClusterId,
             Static = settings.Config.Static,

@@ -3,6 +3,7 @@ using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Configuration.Changes;
 
@@ -252,6 +253,9 @@ public static class BrokerChanges
 
         if (change.Name == DoctorSettings.SilenceName && DoctorSettings.ParseSilences(change.Value) is null)
             return DoctorSettings.AllowedSilences;
+
+        if (StateKind.IsConfigName(change.Name) && LimitSettings.Parse(change.Value) is null)
+            return LimitSettings.AllowedValues;
 
         return BalancerSettings.AllowedValuesIfInvalid(change.Name, change.Value)
             ?? TopicRules.AllowedValuesIfInvalid(change.Name, change.Value);

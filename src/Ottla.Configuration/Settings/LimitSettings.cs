@@ -7,7 +7,7 @@ namespace Ottla.Configuration.Settings;
 /// <summary>
 /// The `ottla.limits.*` configs. To avoid running out of memory, a node limits each kind of state that clients can
 /// create, such as partitions, groups and producer IDs. Each limit is derived from the heap size, unless one of these
-/// configs overrides it.
+/// configs overrides it. A cluster-wide dynamic limit overrides the properties.
 /// </summary>
 internal sealed class LimitSettings
 {
@@ -24,6 +24,11 @@ internal sealed class LimitSettings
     /// <summary>Like <see cref="NearName"/>, for the limits at which the broker refuses new state.</summary>
     public const string ReachedName = "ottla.limits.reached";
 
+    /// <summary>Like <see cref="NearName"/>, for the dynamic limits that do not fit into the broker's heap.</summary>
+    public const string CappedName = "ottla.limits.capped";
+
+    public const string AllowedValues = "a whole number from 1 to 2147483647";
+
     /// <summary>
     /// The default `delivery.timeout.ms` of librdkafka, which is how long its producer may retry a batch.
     /// </summary>
@@ -39,6 +44,10 @@ internal sealed class LimitSettings
     /// </summary>
     public int? MaxOf(StateKind kind) => _values.TryGetValue(kind.ConfigName, out var max) ? max : null;
 
+    /// <summary>Returns null for a missing or invalid value.</summary>
+    public static int? Parse(string? text) =>
+        int.TryParse(text, CultureInfo.InvariantCulture, out var value) && value > 0 ? value : null;
+
     internal static LimitSettings Load(StaticConfig config, ConfigDiagnostics findings)
     {
         var settings = new LimitSettings();
@@ -46,10 +55,10 @@ internal sealed class LimitSettings
         {
             if (string.IsNullOrWhiteSpace(config[name]))
                 continue;
-            if (int.TryParse(config[name], CultureInfo.InvariantCulture, out var value) && value > 0)
+            if (Parse(config[name]) is { } value)
                 settings._values[name] = value;
             else
-                findings.AddError(name, "it must be a whole number from 1 to 2147483647");
+                findings.AddError(name, $"it must be {AllowedValues}");
         }
 
         if (settings.ProducerIdleMs <= DeliveryTimeoutMs)

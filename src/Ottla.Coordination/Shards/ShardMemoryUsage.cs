@@ -98,7 +98,9 @@ internal sealed class ShardMemoryUsage(StateLimits? limits)
     {
         if (_limits is null || bytes == 0)
             return;
-        _bytesByKind[kind] = _bytesByKind.GetValueOrDefault(kind) + bytes;
+        if (!_bytesByKind.TryGetValue(kind, out var heldBytes))
+            _limits[kind].Allowance.AddLoadedPartitions(1);
+        _bytesByKind[kind] = heldBytes + bytes;
         _limits[kind].AddUsedBytes(bytes);
     }
 
@@ -106,7 +108,11 @@ internal sealed class ShardMemoryUsage(StateLimits? limits)
     public void Close()
     {
         foreach (var (kind, bytes) in _bytesByKind)
+        {
             _limits?[kind].AddUsedBytes(-bytes);
+            _limits?[kind].Allowance.AddLoadedPartitions(-1);
+        }
+
         _limits = null;
     }
 

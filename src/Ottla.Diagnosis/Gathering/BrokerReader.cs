@@ -37,6 +37,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         ScrubSettings.HistoryName,
         LimitSettings.ReachedName,
         LimitSettings.NearName,
+        LimitSettings.CappedName,
         CleanerStatus.WaitingName,
         UnappliedConfig.StatusName,
         OwnConfig.HttpListenerName,

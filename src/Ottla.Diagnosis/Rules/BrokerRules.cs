@@ -89,14 +89,8 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             {
                 Subjects = SubjectsOfDamage(broker.Id, line),
             };
-        foreach (var line in broker.Configs.Lines(LimitSettings.ReachedName))
-            yield return LimitFinding(
-                Severity.Failure,
-                broker.Id,
-                $"has reached a limit and refuses new state: {line}"
-            );
-        foreach (var line in broker.Configs.Lines(LimitSettings.NearName))
-            yield return LimitFinding(Severity.Warning, broker.Id, $"is near a limit: {line}");
+        foreach (var finding in LimitRules.Check(broker, cluster.Commands))
+            yield return finding;
         if (broker.Activity?.RestartWait is { } reason)
             yield return RestartWaitFinding(broker.Id, reason);
     }
@@ -142,13 +136,4 @@ internal sealed partial class BrokerRules(ClusterSnapshot cluster)
             Remedy = "Start the brokers that it waits for, and accept the loss only if they are gone for good.",
         };
     }
-
-    private static Finding LimitFinding(Severity severity, int broker, string state) =>
-        new(severity, "broker-limit", $"broker {broker} {state}")
-        {
-            Subjects = [Subject.Broker(broker)],
-            Effect = "At the limit, requests that would create more of this state fail.",
-            Remedy =
-                "Raise the limit or the broker's memory. If a client is named, fix it and delete what it left behind.",
-        };
 }

@@ -26,8 +26,14 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     /// <summary>How many checks run within the time after which a producer counts as idle.</summary>
     private const int ChecksPerIdleTimeout = 30;
 
-    /// <summary>Idle timers start once this percentage of the producer limit is used.</summary>
-    private const int TrackIdlePercent = 50;
+    /// <summary>
+    /// Idle timers start once this percentage of the producer limit is used. It is low, so that the first producers are
+    /// evictable before a steady rate of new ones reaches the warning level.
+    /// </summary>
+    private const int TrackIdlePercent = 5;
+
+    /// <summary>Old replayed producers are exempted once this percentage of the producer limit is used.</summary>
+    private const int ExemptPercent = 50;
 
     /// <summary>Eviction starts once this percentage of the producer limit is used.</summary>
     private const int EvictPercent = 90;
@@ -47,10 +53,14 @@ internal sealed class ProducerEviction(HostedDirectories directories)
     );
     private long _usedAtLastRecount;
 
+    /// <summary>Evictable producers raise no warning, so a burst must not have to wait for the next check.</summary>
+    private bool IsEvictionNeeded =>
+        directories.Context.ProducerLimit is { EvictableBytes: > 0 } limit && HasUsageReached(limit, EvictPercent);
+
     /// <summary>Runs the periodic check if it is due, and keeps the exemption of replayed producers current.</summary>
     public void Tick()
     {
-        var isCheckDue = _checkSchedule.IsDue(directories.Context.NowMs);
+        var isCheckDue = _checkSchedule.IsDue(directories.Context.NowMs) || IsEvictionNeeded;
         if (isCheckDue)
         {
             EvictIdleProducers();
@@ -70,11 +80,12 @@ internal sealed class ProducerEviction(HostedDirectories directories)
 
     private void EvictIdleProducers()
     {
-        if (directories.Context.ProducerLimit is not { } limit || !HasUsageReached(limit, TrackIdlePercent))
+        if (directories.Context.ProducerLimit is not { } limit)
             return;
 
         // Counting also starts the idle timers, so it begins before eviction is needed.
-        var countsByIdleSince = StartIdleTimersAndCount();
+        var countsByIdleSince = HasUsageReached(limit, TrackIdlePercent) ? StartIdleTimersAndCount() : [];
+        limit.EvictableBytes = countsByIdleSince.Values.Sum() * limit.Kind.TypicalItemBytes;
         if (!HasUsageReached(limit, EvictPercent) || countsByIdleSince.Count == 0)
             return;
 
@@ -85,6 +96,8 @@ internal sealed class ProducerEviction(HostedDirectories directories)
             log.Producers.StateOrNull?.RemoveWhere(entry => entry.IdleSinceMs <= cutoffMs);
             log.Producers.UpdateNodeProducerCount(log);
         });
+        var stillEvictable = countsByIdleSince.Where(count => count.Key > cutoffMs).Sum(count => count.Value);
+        limit.EvictableBytes = stillEvictable * limit.Kind.TypicalItemBytes;
     }
 
     /// <summary>
@@ -101,7 +114,7 @@ internal sealed class ProducerEviction(HostedDirectories directories)
         // This is wall-clock time, because it is compared with record timestamps.
         var idleCutoffMs = directories.Context.NowMs - directories.Context.ProducerIdleMs;
         var replayed = 0L;
-        if (HasUsageReached(limit, TrackIdlePercent))
+        if (HasUsageReached(limit, ExemptPercent))
             ForEachLog(log => replayed += log.Producers.StateOrNull?.Entries.Count(IsOldAndReplayed) ?? 0);
 
         // The limit is accounted in bytes, with a fixed size for each producer.

@@ -1,7 +1,6 @@
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Changes;
 using Ottla.Configuration.Effective;
-using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Records;
 using Ottla.Protocol.Messages;
@@ -27,6 +26,9 @@ public sealed class ConfigControl
     private readonly ControlState _state;
 
     internal ConfigControl(ControlState state) => _state = state;
+
+    /// <summary>Whether a broker has checked and forwarded the current request.</summary>
+    internal bool IsRequestForwarded { get; set; }
 
     /// <summary>
     /// Applies SET, DELETE, APPEND and SUBTRACT operations. Broker loggers are handled by the broker, not by the
@@ -77,7 +79,7 @@ public sealed class ConfigControl
             var resource = new ConfigResource((ConfigResourceType)altered.ResourceType, altered.ResourceName);
             var result = duplicates.Contains((altered.ResourceType, altered.ResourceName))
                 ? DuplicateResourceError
-                : AlterResource(resource, ReplacementOf(_state.Image, resource, altered), records);
+                : ReplaceResource(resource, altered, records);
             response.Responses.Add(
                 new AlterConfigsResponse.AlterConfigsResourceResponse
                 {
@@ -121,17 +123,30 @@ public sealed class ConfigControl
         if (image.Features.IsElrEnabled && resource == ConfigResource.DefaultBroker)
             changes.RemoveAll(change => change is { Name: MinInsyncReplicas.Name, Operation: ConfigOperation.Delete });
 
-        // Ottla stores some of its own state in configs: the progress of topic imports from another cluster, which
-        // brokers are being emptied, and deletion protection. A tool that does not know these configs omits them, which
-        // must not delete them.
+        // Ottla stores some of its own state in configs, such as which brokers are being emptied. A tool that does not
+        // know these configs omits them, which must not delete them.
+        var current = image.Configs.Of(resource);
         changes.RemoveAll(change =>
-            change.Operation == ConfigOperation.Delete && IsOttlaState(resource.Type, change.Name)
+            change.Operation == ConfigOperation.Delete && ReplacementRules.Survives(resource.Type, change.Name, current)
         );
         return changes;
     }
 
-    private static bool IsOttlaState(ConfigResourceType resourceType, string configName) =>
-        configName == TopicSettings.DeletionProtectionName || StateConfigs.Find(resourceType, configName) is not null;
+    private Verdict ReplaceResource(
+        ConfigResource resource,
+        AlterConfigsRequest.AlterConfigsResource request,
+        List<VersionedRecord> records
+    )
+    {
+        if (resource.Type == ConfigResourceType.Topic)
+        {
+            var names = request.Configs.Select(config => config.Name);
+            if (ReplacementRules.CheckTopic(resource.Name, _state.Image.Configs.Of(resource), names) is { } refusal)
+                return new Verdict(refusal.Error, refusal.Message);
+        }
+
+        return AlterResource(resource, ReplacementOf(_state.Image, resource, request), records);
+    }
 
     /// <summary>Validates the changes of one resource and adds their records.</summary>
     private Verdict AlterResource(ConfigResource resource, List<ConfigChange> changes, List<VersionedRecord> records)
@@ -165,6 +180,9 @@ public sealed class ConfigControl
         if (isBroker && CordonRules.Validate(_state.Image, resource, changes, outcome.Configs) is { } cordonError)
             return new Verdict(cordonError.Error, cordonError.Message);
 
+        if (resource == ConfigResource.DefaultBroker && ValidateLimits(outcome.Configs) is { } limitError)
+            return new Verdict(limitError.Error, limitError.Message);
+
         if (resource.Type == ConfigResourceType.Topic)
         {
             var safetyCheck = CheckInternalTopicSafety(resource.Name, current, outcome.Configs);
@@ -180,6 +198,16 @@ public sealed class ConfigControl
             AddConfigRecords(resource, name, value, records);
 
         return Verdict.Ok;
+    }
+
+    /// <summary>If no broker has checked the limits, the controller assumes that brokers have its heap.</summary>
+    private ConfigRefusal? ValidateLimits(IReadOnlyDictionary<string, string> configs)
+    {
+        if (_state.Settings.DynamicLimits is not { } own)
+            return null;
+
+        var limits = IsRequestForwarded ? own : own with { IsBroker = true };
+        return limits.Validate(_state.Image, configs);
     }
 
     /// <summary>Checks that the resource's type and name are valid and, for a topic, that it exists.</summary>

@@ -17,6 +17,9 @@ public sealed record ControllerSettings
     /// <summary>The limits on metadata that clients create; null if there are none.</summary>
     internal StateLimits? Limits { get; init; }
 
+    /// <summary>Checks changes of the limits; null if there are none.</summary>
+    internal DynamicLimits? DynamicLimits { get; init; }
+
     /// <summary>
     /// The time without a heartbeat after which a broker is fenced (<c>broker.session.timeout.ms</c>).
     /// </summary>

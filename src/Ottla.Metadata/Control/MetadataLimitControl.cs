@@ -162,7 +162,8 @@ internal sealed class MetadataLimitControl(ControlState state)
         var isShortOrDeleted = config.Value is null || config.Value.Length <= ShortValueChars;
         if (resource.Type == ConfigResourceType.Topic && isShortOrDeleted)
             return 0;
-        if (resource.Type == ConfigResourceType.Broker && BrokerConfigs.Catalog.TryGet(config.Name, out _))
+        var isKnown = BrokerConfigs.Catalog.Knows(config.Name) || OwnConfigNames.IsDynamic(config.Name);
+        if (resource.Type == ConfigResourceType.Broker && isKnown)
             return 0;
         var old = state.Image.Configs.Value(resource, config.Name);
         return MetadataSizes.OfConfig(resource, config.Name, config.Value)

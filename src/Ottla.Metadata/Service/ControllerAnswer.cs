@@ -30,6 +30,9 @@ public readonly record struct Asker(string Request, string? ClientId, string? Ho
     /// <summary>The client's principal; null for this node itself.</summary>
     public Principal? Principal { get; init; }
 
+    /// <summary>Whether a broker has forwarded the request, after its own checks.</summary>
+    internal bool IsForwarded { get; init; }
+
     /// <summary>
     /// The client whose controller mutation quota is charged, or null for a request that this node makes itself.
     /// </summary>

@@ -349,6 +349,7 @@ internal sealed class ReplicatedMetadata
 
             // The payer is the client whose mutation quota (KIP-599) is charged.
             controller.Payer = context.Payer;
+            controller.Configs.IsRequestForwarded = context.IsForwarded;
             controller.BeginRequest(context.Principal ?? Principal.Anonymous, now);
             decision = decide(controller);
 

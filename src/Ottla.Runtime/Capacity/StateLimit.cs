@@ -10,7 +10,7 @@ namespace Ottla.Runtime.Capacity;
 /// </summary>
 /// <remarks>
 /// <para>
-/// At the limit, new items are refused. Existing groups or partitions may still grow into a reserve of 25 % above the
+/// At the limit, new items are refused. Existing groups or partitions may still grow into a reserve above the
 /// limit, so that running applications keep working.
 /// </para>
 /// <para>
@@ -31,7 +31,10 @@ internal sealed partial class StateLimit
 {
     public const int WarningPercent = 80;
 
-    /// <summary>The reserve is a quarter of the limit.</summary>
+    /// <summary>A follower that catches up may hold this many times a raised limit on producer IDs.</summary>
+    public const int UncountedFactor = 2;
+
+    /// <summary>The reserve is a quarter of the limit without the pool.</summary>
     private const int ReserveDivisor = 4;
 
     /// <summary>One group or partition may hold a quarter of the unused reserve.</summary>
@@ -40,7 +43,7 @@ internal sealed partial class StateLimit
     /// <summary>Inherited state leaves at least a quarter of the limit for new items.</summary>
     private const int GuaranteedRoomDivisor = 4;
 
-    private readonly bool _hasConfiguredLimit;
+    private readonly CoordinatorPool _pool;
     private readonly ILogger _log;
 
     // Each throttle's MaySay returns true at most once a minute.
@@ -51,32 +54,48 @@ internal sealed partial class StateLimit
     /// Tracks the clients (user and client ID) that create the most state, so that warnings can name them.
     /// </summary>
     private readonly TopCreators _creators;
-    private long _maxBytes;
     private long _usedBytes;
     private long _inheritedBytes;
     private long _refusals;
     private long _lastRefusedBytes;
+    private volatile bool _wasNearLimit;
 
-    internal StateLimit(StateKind kind, int? configuredMaxItems, long heapBytes, TimeProvider time, ILogger log)
+    internal StateLimit(
+        StateKind kind,
+        int? staticMaxItems,
+        long heapBytes,
+        CoordinatorPool pool,
+        TimeProvider time,
+        ILogger log
+    )
     {
-        (Kind, _log) = (kind, log);
-        _hasConfiguredLimit = configuredMaxItems is not null;
-        DefaultMaxItems = kind.DefaultMaxItems(heapBytes);
-        _maxBytes = (long)(configuredMaxItems ?? DefaultMaxItems) * kind.TypicalItemBytes;
+        (Kind, _pool, _log) = (kind, pool, log);
+        StaticMaxItems = staticMaxItems;
+        Allowance = new StateAllowance(kind, heapBytes);
+        Allowance.Configure(staticMaxItems);
         _warningLogThrottle = new SparseLog(time, TimeSpan.FromMinutes(1));
         _refusalLogThrottle = new SparseLog(time, TimeSpan.FromMinutes(1));
-        _creators = new TopCreators(_maxBytes);
+        _creators = new TopCreators(Allowance.Bytes);
     }
 
     public StateKind Kind { get; }
 
-    /// <summary>The limit that is derived from the heap, in items of typical size.</summary>
-    public int DefaultMaxItems { get; }
+    /// <summary>The limit in the node's properties, if any.</summary>
+    public int? StaticMaxItems { get; }
 
-    public long MaxBytes => Volatile.Read(ref _maxBytes);
+    public StateAllowance Allowance { get; }
+
+    /// <summary>One line for operators if the dynamic limit does not fit into this node's heap, or else null.</summary>
+    public string? CapWarning
+    {
+        get => Volatile.Read(ref field);
+        private set => Volatile.Write(ref field, value);
+    }
+
+    public long MaxBytes => Allowance.Bytes + _pool.BytesAvailableTo(this);
 
     /// <summary>The room above the limit for state that already exists and grows.</summary>
-    public long ReserveBytes => MaxBytes / ReserveDivisor;
+    public long ReserveBytes => Allowance.Bytes / ReserveDivisor;
 
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
@@ -85,6 +104,13 @@ internal sealed partial class StateLimit
     /// replayed from a log. The component that sets it keeps it bounded.
     /// </summary>
     public long ExemptBytes
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>The part of <see cref="UsedBytes"/> that will be evicted before the limit is reached.</summary>
+    public long EvictableBytes
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
@@ -100,7 +126,7 @@ internal sealed partial class StateLimit
     /// The most items that may be left out of the count. A restart turns all items into inherited ones, so without this
     /// bound, each restart would make more room. For producer IDs, four times the default is 24 % of the heap.
     /// </summary>
-    public long UncountedItemsMax => Math.Max(2 * MaxItems, 4L * DefaultMaxItems);
+    public long UncountedItemsMax => Math.Max(UncountedFactor * MaxItems, 4L * Allowance.GuaranteedItems);
 
     /// <summary>The limit, in items of typical size.</summary>
     public long MaxItems => MaxBytes / Kind.TypicalItemBytes;
@@ -110,7 +136,8 @@ internal sealed partial class StateLimit
 
     public long RefusalCount => Volatile.Read(ref _refusals);
 
-    public bool IsNearLimit => UsedBytes >= WarningBytes;
+    /// <summary>Whether a refusal is coming. State that is evictable or not counted cannot cause one.</summary>
+    public bool IsNearLimit => UsedBytes - EvictableBytes >= WarningBytes && CountedBytes >= WarningBytes;
 
     /// <summary>
     /// Whether to report the limit as reached: there is no room for one more item, or for the request that was last
@@ -127,7 +154,7 @@ internal sealed partial class StateLimit
     public string RefusalMessage =>
         $"The request would exceed the node's limit of {MaxItems} {Kind.Noun}. Raise {Kind.ConfigName} or the node's memory, or use fewer.";
 
-    private long WarningBytes => MaxBytes * WarningPercent / 100;
+    private long WarningBytes => (long)((double)MaxBytes * WarningPercent / 100);
 
     private long GuaranteedRoomBytes => MaxBytes / GuaranteedRoomDivisor;
 
@@ -136,6 +163,9 @@ internal sealed partial class StateLimit
     {
         get
         {
+            if (InheritedBytes == 0 && ExemptBytes == 0)
+                return UsedBytes;
+
             var inheritedExcess = InheritedBytes - (MaxBytes - GuaranteedRoomBytes);
             var uncounted = Math.Max(ExemptBytes, inheritedExcess);
             return UsedBytes - Math.Min(uncounted, UncountedItemsMax * Kind.TypicalItemBytes);
@@ -169,7 +199,9 @@ internal sealed partial class StateLimit
             return;
         var used = Interlocked.Add(ref _usedBytes, bytes);
         Invariant.That(used >= 0);
-        var hasCrossedWarningLevel = used >= WarningBytes && used - bytes < WarningBytes;
+        var isNearLimit = IsNearLimit;
+        var hasCrossedWarningLevel = isNearLimit && !_wasNearLimit;
+        _wasNearLimit = isNearLimit;
         if (hasCrossedWarningLevel && _warningLogThrottle.MaySay(out _))
             LogNear(_log, Describe(), IsMostlyInherited ? "Raise" : "Fix the application, or raise");
     }
@@ -184,14 +216,17 @@ internal sealed partial class StateLimit
     /// <summary>Reports the total, for state that has a single owner.</summary>
     public void SetUsedBytes(long bytes) => AddUsedBytes(bytes - UsedBytes);
 
-    /// <summary>
-    /// Lowers a limit that is derived from the heap to a fraction of it. A configured limit stays as it is.
-    /// </summary>
-    public void ScaleDefaultLimit(double fraction)
+    /// <summary>Applies a configured limit, or the default for null. It warns if less than requested applies.</summary>
+    public void Configure(int? maxItems, int? requestedItems)
     {
-        Invariant.That(fraction is > 0 and <= 1);
-        if (!_hasConfiguredLimit)
-            Volatile.Write(ref _maxBytes, (long)Math.Ceiling(DefaultMaxItems * fraction) * Kind.TypicalItemBytes);
+        Allowance.Configure(maxItems);
+        var warning =
+            maxItems < requestedItems
+                ? $"{Kind.ConfigName}={requestedItems} does not fit into the node's heap, so {maxItems} applies."
+                : null;
+        if (warning is not null && warning != CapWarning)
+            LogCapped(_log, warning);
+        CapWarning = warning;
     }
 
     /// <summary>Attributes new state to a client, for reports. It does not change <see cref="UsedBytes"/>.</summary>
@@ -228,6 +263,10 @@ internal sealed partial class StateLimit
                 $" {inherited} were loaded from disk or copied from other nodes, and there is room for {room} more.";
         }
 
+        var competitors = string.Join(" and ", _pool.CompetitorsOf(this).Select(kind => kind.Noun));
+        if (competitors.Length > 0)
+            usage += $" The limit is lower than usual, because {competitors} borrow from the same pool.";
+
         var creators = string.Join(
             ", ",
             LargestCreators().Select(top => $"{NameOf(top.Creator)} ({(int)Math.Round(top.Fraction * 100)} %)")
@@ -253,4 +292,7 @@ internal sealed partial class StateLimit
         Message = "Refused new {Noun} at the limit; existing ones are kept. {Usage} ({Suppressed} similar messages suppressed)"
     )]
     private static partial void LogRefused(ILogger logger, string noun, string usage, int suppressed);
+
+    [LoggerMessage(EventId = 1052, Level = LogLevel.Warning, Message = "{Warning} Give the node more memory")]
+    private static partial void LogCapped(ILogger logger, string warning);
 }

@@ -236,7 +236,7 @@ public sealed class StateLimitTests
         using var client = await cluster.Connect(1);
         var whole = await GroupsMax();
         await TransactionClient.FindCoordinator(client, "group", kind: 0);
-        await TestWait.Until(GroupsMax, max => max == Math.Ceiling(whole / 2));
+        await TestWait.Until(GroupsMax, max => Math.Abs(max - whole / 2) <= 1);
         await cluster.Stop(2);
         await TestWait.Until(GroupsMax, max => max == whole);
 
@@ -300,13 +300,81 @@ public sealed class StateLimitTests
     {
         const long heapBytes = 4L << 30;
         Assert.All([StateKind.Partitions, StateKind.Groups], kind =>
-            Assert.True(kind.DefaultMaxItems(heapBytes) > 100_000)
+            Assert.True(kind.GuaranteedItems(heapBytes) > 100_000)
         );
         Assert.InRange(
-            StateKind.All.Sum(kind => (long)kind.DefaultMaxItems(heapBytes) * kind.TypicalItemBytes),
+            StateKind.All.Sum(kind => (long)kind.GuaranteedItems(heapBytes) * kind.TypicalItemBytes),
             0,
             heapBytes * 55 / 100
         );
+    }
+
+    [Theory]
+    [InlineData("commit", "groups")]
+    [InlineData("commit", "offsets")]
+    [InlineData("consumer member", "members")]
+    [InlineData("share group", "share.partitions")]
+    [InlineData("transactional id", "transactional.ids")]
+    [InlineData("producer", "producer.ids")]
+    [InlineData("topic", "partitions")]
+    [InlineData("acl", "acls")]
+    [InlineData("quota", "configs")]
+    [InlineData("scram user", "credentials")]
+    public async Task A_full_limit_is_raised_at_run_time_and_stays_raised_until_the_config_is_deleted(
+        string way,
+        string kind
+    )
+    {
+        await using (var node = await Start(kind))
+        {
+            using var client = await node.Connect();
+            var requests = new StateRequests(client, await Prepare(client));
+            Assert.NotEqual(ErrorCode.None, await Fill(requests, way));
+            Assert.Equal(ErrorCode.InvalidRequest, await SetLimit(client, kind, "0"));
+            Assert.Equal(ErrorCode.None, await SetLimit(client, kind, "50"));
+            await TestWait.Until(() => Metric(node, "max", kind), max => max == 50);
+            Assert.Equal(ErrorCode.None, await requests.Create(way, 100));
+        }
+
+        await using var restarted = await Start(kind);
+        using var again = await restarted.Connect();
+        Assert.Equal(50, await Metric(restarted, "max", kind));
+        Assert.Equal(ErrorCode.None, await SetLimit(again, kind, null));
+        await TestWait.Until(() => Metric(restarted, "max", kind), max => max == Max);
+    }
+
+    [Fact]
+    public async Task A_dedicated_controller_applies_a_raised_limit_and_no_node_accepts_one_that_cannot_fit()
+    {
+        await using var cluster = await TestCluster.Start(
+            ["controller", "broker"],
+            ("ottla.limits.credentials.max", "1")
+        );
+        using var client = await cluster.Connect(2);
+        using var controller = await cluster.ConnectToController(1);
+        var requests = new StateRequests(client, await client.CreateTopic("t"));
+        Assert.Equal(ErrorCode.PolicyViolation, await Fill(requests, "scram user"));
+        Assert.Equal(ErrorCode.None, await SetLimit(controller, "credentials", "2"));
+        await TestWait.Until(() => requests.Create("scram user", 1), error => error == ErrorCode.None);
+
+        Assert.Equal(ErrorCode.InvalidConfig, await SetLimit(client, "groups", $"{int.MaxValue}"));
+        Assert.Equal(ErrorCode.InvalidConfig, await SetLimit(controller, "groups", $"{int.MaxValue}"));
+    }
+
+    private static async Task<ErrorCode> SetLimit(WireClient client, string kind, string? value)
+    {
+        var operation = (sbyte)(value is null ? 1 : 0);
+        var request = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 4 }] };
+        request.Resources[0].Configs =
+        [
+            new()
+            {
+                Name = $"ottla.limits.{kind}.max",
+                ConfigOperation = operation,
+                Value = value,
+            },
+        ];
+        return (await client.Call<IncrementalAlterConfigsResponse>(request, 1)).Responses[0].ErrorCode;
     }
 
     private Task<TestNode> Start(string kind, int max = Max) =>

@@ -54,10 +54,13 @@ internal sealed class StateRequests(WireClient client, Topic topic)
         return (await client.Call<SyncGroupResponse>(request, 3)).ErrorCode;
     }
 
-    private async Task<ErrorCode> Send(string way, int number, string name) =>
+    /// <summary>Sends the request once.</summary>
+    public async Task<ErrorCode> Send(string way, int number, string name) =>
         way switch
         {
             "commit" => await Commit(name),
+            "large commit" => await Commit(name, new string('m', 8000)),
+            "member of many groups" => await JoinConsumerGroup($"members-{number % 200}", name),
             "classic group" => await Join(name),
             "pending member" => await Join("one"),
             "consumer group" => await JoinConsumerGroup(name, "member"),

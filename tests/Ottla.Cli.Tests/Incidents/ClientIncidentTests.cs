@@ -119,6 +119,29 @@ public sealed class ClientIncidentTests
     }
 
     [Fact]
+    public async Task Only_a_new_transactional_ID_counts_as_a_new_producer()
+    {
+        await using var incident = await Incident.Start();
+        var job = incident.Connect("job");
+        incident.Step = () => InitTransactions(job, first: 0);
+        await incident.StaysHealthy(steps: 15);
+        var next = 0;
+        incident.Step = () => InitTransactions(job, first: next += 8);
+        await incident.Finds("client-new-producers", "POOLING");
+    }
+
+    [Fact]
+    public async Task The_remedy_at_the_limit_on_transactional_IDs_works()
+    {
+        await using var incident = await Incident.Start(configs: "ottla.limits.transactional.ids.max=8");
+        var job = incident.Connect("job");
+        await InitTransactions(job, first: 0);
+        await incident.Follow(await incident.Finds("broker-limit", "POOLING"), "NUMBER", "100");
+        await incident.Recovers();
+        await InitTransactions(job, first: 8);
+    }
+
+    [Fact]
     public async Task A_user_without_rights_on_the_cluster_sees_only_its_own_errors()
     {
         await using var incident = await Incident.Start(hasAcls: true);
@@ -211,4 +234,18 @@ public sealed class ClientIncidentTests
             @"ottla doctor --bootstrap-server host:1 --group 'a'\''; $(reboot)\'",
             new Commands("host:1").Of("doctor", "--group", @"a'; $(reboot)\")
         );
+
+    private static async Task InitTransactions(RawClient client, int first)
+    {
+        await client.Send(Apis.FindCoordinator, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["job"] });
+        foreach (var number in Enumerable.Range(first, 8))
+        {
+            var request = new InitProducerIdRequest
+            {
+                TransactionalId = $"job-{number}",
+                TransactionTimeoutMs = 60_000,
+            };
+            await TestWait.Until(() => client.Send(Apis.InitProducerId, request), response => response.ProducerId >= 0);
+        }
+    }
 }

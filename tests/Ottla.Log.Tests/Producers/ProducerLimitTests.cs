@@ -219,6 +219,30 @@ public sealed class ProducerLimitTests
         Assert.Equal(0, _limit.UsedItems);
     }
 
+    [Fact]
+    public void A_steady_rate_that_eviction_keeps_up_with_raises_no_warning()
+    {
+        for (var check = 0; check < 200; check++)
+        {
+            Fill(2 * check, 2);
+            Assert.False(_limit.IsNearLimit, $"Check {check}: {_limit.Describe()}");
+            Tick(CheckMs);
+        }
+    }
+
+    [Fact]
+    public void A_burst_evicts_idle_producers_before_the_next_check_and_active_ones_raise_the_warning()
+    {
+        Fill(0, 50);
+        Tick(CheckMs);
+        Tick(IdleMs);
+        Fill(50, 45);
+        Assert.False(_limit.IsNearLimit);
+        Tick(1);
+        Fill(95, 35);
+        Assert.True(_limit.IsNearLimit);
+    }
+
     private void Replicate(int producer)
     {
         var batch = Batches.From(producer, 0, 0, "x");

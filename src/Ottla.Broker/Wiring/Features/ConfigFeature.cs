@@ -13,7 +13,8 @@ internal sealed class ConfigFeature(NodeParts node, ControllerLink link) : Broke
     private readonly BrokerConfigValidator _validator = new(
         node.PublishedMetadata,
         node.DynamicSettings,
-        node.Security
+        node.Security,
+        node.Directories.DynamicLimitsOf(node.Settings)
     );
 
     /// <summary>

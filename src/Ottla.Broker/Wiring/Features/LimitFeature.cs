@@ -32,10 +32,14 @@ internal sealed class LimitFeature(NodeParts node) : BrokerFeature
         foreach (var partition in topic.Partitions)
         {
             if (partition is not null && partition.Replicas.Contains(self))
-                share.Add(partition.Replicas.Length, isLeader: partition.Leader == self);
+                share.Add(
+                    partition.Replicas.Length,
+                    isLeader: partition.Leader == self,
+                    isPreferredLeader: partition.PreferredReplica == self
+                );
         }
 
         foreach (var kind in kinds)
-            node.Limits[kind].ScaleDefaultLimit(share.Fraction);
+            node.Limits[kind].Allowance.SetShare(share);
     }
 }

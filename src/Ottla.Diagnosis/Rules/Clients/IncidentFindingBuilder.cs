@@ -106,7 +106,7 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
         {
             Effect = "The brokers must remember every producer ID, and a short-lived producer batches little.",
             Cause = $"The client has requested a producer ID {clients.Frequency}.",
-            Remedy = ReuseRemedy,
+            Remedy = $"{ReuseRemedy} A Flink job reuses its producers with the transaction naming strategy POOLING.",
         };
 
     private Finding ConnectionLeakFinding() =>

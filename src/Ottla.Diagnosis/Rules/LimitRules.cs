@@ -1,0 +1,73 @@
+using Ottla.Configuration.Settings;
+using Ottla.Diagnosis.Findings;
+using Ottla.Diagnosis.Snapshots;
+using Ottla.Runtime.Capacity;
+
+namespace Ottla.Diagnosis.Rules;
+
+/// <summary>Turns a broker's warnings about its limits into findings, with a remedy for each kind of state.</summary>
+internal static class LimitRules
+{
+    public static IEnumerable<Finding> Check(BrokerSnapshot broker, Commands commands)
+    {
+        foreach (var line in broker.Configs.Lines(LimitSettings.ReachedName))
+        {
+            var finding = LimitFinding(
+                Severity.Failure,
+                broker.Id,
+                $"has reached a limit and refuses new state: {line}"
+            );
+            yield return WithRemedy(finding, line, commands);
+        }
+
+        foreach (var line in broker.Configs.Lines(LimitSettings.NearName))
+        {
+            var finding = LimitFinding(Severity.Warning, broker.Id, $"is near a limit: {line}");
+            yield return WithRemedy(finding, line, commands);
+        }
+
+        foreach (var line in broker.Configs.Lines(LimitSettings.CappedName))
+            yield return LimitFinding(Severity.Warning, broker.Id, $"applies a lower limit than configured: {line}");
+    }
+
+    private static Finding LimitFinding(Severity severity, int broker, string state) =>
+        new(severity, "broker-limit", $"broker {broker} {state}")
+        {
+            Subjects = [Subject.Broker(broker)],
+            Effect = "At the limit, requests that would create more of this state fail.",
+            Remedy = "Give the broker more memory, or change the limit with ottla configs --alter.",
+        };
+
+    private static Finding WithRemedy(Finding finding, string line, Commands commands)
+    {
+        // The first parentheses end with the config's name. Later text can include client IDs.
+        var usage = line.Split(')')[0];
+        var kind = StateKind.All.FirstOrDefault(kind => usage.EndsWith(kind.ConfigName, StringComparison.Ordinal));
+        if (kind is null)
+            return finding;
+
+        return finding with
+        {
+            Remedy = $"{HowToUseFewer(kind)} You can also add memory, or raise the limit to NUMBER without a restart.",
+            Command = commands.SetBrokerDefault($"{kind.ConfigName}=NUMBER"),
+        };
+    }
+
+    private static string HowToUseFewer(StateKind kind) =>
+        kind.Name switch
+        {
+            "transactional.ids" => "Make the application reuse its IDs, because they stay until "
+                + "transactional.id.expiration.ms has passed. "
+                + "In Flink's KafkaSink, set the transaction naming strategy to POOLING.",
+            "producer.ids" => "Make the application reuse its producers. Idle ones are evicted after "
+                + $"{LimitSettings.ProducerIdleName}.",
+            "groups" or "offsets" => "Reuse group IDs, and delete unused groups with ottla consumer-groups --delete.",
+            "members" => "Stop the consumers that you do not need.",
+            "share.partitions" => "Delete unused share groups with ottla share-groups --delete.",
+            "partitions" => "Delete unused topics with ottla topics --delete.",
+            "acls" => "Remove unused ACLs with ottla acls --remove.",
+            "schemas" => "Delete unused subjects permanently.",
+            "credentials" => "Delete unused users with ottla configs --alter, and expire unused tokens.",
+            _ => $"Delete unused {kind.Noun} with ottla configs --alter.",
+        };
+}
