@@ -4,6 +4,7 @@ using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Broker.Configs;
 
@@ -27,7 +28,8 @@ internal sealed class UnappliedConfigFinder(BrokerSettings settings, ConfigsImag
             where AppliesToThisNode(resource)
             from config in configs.Of(resource)
             where known.Value(resource, config.Key) != config.Value
-            let problem = Review(resource.Type, config.Key, config.Value)
+            let problem = ReviewLimit(resource, config.Key, config.Value)
+                ?? Review(resource.Type, config.Key, config.Value)
             where problem is not null
             group resource.Name by (resource.Type, Name: config.Key, Problem: problem) into same
             select new UnappliedConfig(
@@ -44,6 +46,19 @@ internal sealed class UnappliedConfigFinder(BrokerSettings settings, ConfigsImag
             .GroupBy(config => config.Name)
             .SelectMany(sameName => sameName.Index());
         return [.. ranked.OrderBy(entry => entry.Index).Select(entry => entry.Item)];
+    }
+
+    /// <summary>Apache Kafka and earlier releases store a limit without checking it.</summary>
+    private static StoredConfigProblem? ReviewLimit(ConfigResource resource, string name, string value)
+    {
+        if (resource.Type != ConfigResourceType.Broker || !StateKind.IsConfigName(name))
+            return null;
+        if (resource != ConfigResource.DefaultBroker)
+            return new(StoredConfigProblemKind.Ignored, "it applies only as a cluster-wide default.");
+
+        return LimitSettings.Parse(value) is null
+            ? new(StoredConfigProblemKind.Ignored, $"it must be {LimitSettings.AllowedValues}.")
+            : null;
     }
 
     private StoredConfigProblem? Review(ConfigResourceType type, string name, string value)

@@ -34,4 +34,17 @@ public sealed class UnappliedConfigStatusTests
         Assert.Equal("1048576", reported[0].NearestValue);
         Assert.Equal(5_000, Assert.Single(reported, config => config.Name == "vendor.config").ResourceCount);
     }
+
+    [Theory]
+    [InlineData(true, "100", 0)]
+    [InlineData(true, "many", 1)]
+    [InlineData(false, "100", 1)]
+    public void A_stored_limit_without_effect_is_reported(bool isClusterWide, string value, int reports)
+    {
+        var settings = TestNode.Settings();
+        var resource = isClusterWide ? ConfigResource.DefaultBroker : ConfigResource.Broker(settings.NodeId);
+        var stored = new Dictionary<string, string> { ["ottla.limits.groups.max"] = value };
+        var finder = new UnappliedConfigFinder(settings, new(ConfigsImage.Empty.ByResource.SetItem(resource, stored)));
+        Assert.Equal(reports, finder.Find([resource], ConfigsImage.Empty).Count);
+    }
 }

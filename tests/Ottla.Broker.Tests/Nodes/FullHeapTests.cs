@@ -25,7 +25,7 @@ public sealed class FullHeapTests : IDisposable
     private readonly int _registryPort = ReservedPort.Next();
     private readonly HttpClient _http = new();
 
-    /// <param name="borrower">Fills the pool. Large offsets are the worst case, because their estimate is exact.</param>
+    /// <param name="borrower">Fills the pool. Large offsets are the worst case: their estimate is exact.</param>
     [Theory, Long]
     [InlineData("transactional id")]
     [InlineData("large commit")]
