@@ -78,11 +78,12 @@ internal static partial class LogMessages
     public static partial void CommittedRecordsDiscarded(ILogger logger, string partition, long first, long last);
 
     [LoggerMessage(
-        3311,
-        LogLevel.Information,
-        "{Directory}: copying the leader's whole log again, because compaction may have left the two with different keys."
+        1309,
+        LogLevel.Warning,
+        "{Partition} is copied again from its start. This replica was out of sync, and compaction may have left it with "
+            + "other keys or transaction markers than its leader."
     )]
-    public static partial void CopyingAgain(ILogger logger, string directory);
+    public static partial void CopyingAgain(ILogger logger, string partition);
 
     [LoggerMessage(3007, LogLevel.Information, "{Directory}: truncated to offset {Offset}.")]
     public static partial void Truncated(ILogger logger, string directory, long offset);

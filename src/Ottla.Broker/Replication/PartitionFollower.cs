@@ -214,7 +214,7 @@ internal readonly struct PartitionFollower(Partition partition, ReplicaContext c
 
     private static void CopyAgain(HostedLog hosted, PartitionLog log)
     {
-        LogMessages.CopyingAgain(log.State.Context.Logger, log.Directory);
+        LogMessages.CopyingAgain(log.State.Context.Logger, $"{log.Partition}");
         Truncate(hosted, log, log.LogStartOffset);
     }
 

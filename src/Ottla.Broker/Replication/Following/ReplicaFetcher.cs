@@ -296,8 +296,6 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         }
 
         // An ordinary append is not logged. The cases below have emptied or truncated the log.
-        var leaderHasRemovedTombstones = command.RemovalNotice.RemovedBelowOffset > Offset.Zero;
-        var isLogEmpty = outcome.Position.LogEnd == outcome.Position.LogStart;
         if (command.Action == FollowerAction.TruncateFullyAndStartAt)
         {
             LogRestartedAtLeaderStart(_context.Log, partition.Name, _leaderId, command.TargetOffset);
@@ -306,12 +304,6 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         {
             // The records below the prefix's end are in remote storage, so the local log restarts there.
             LogStartedAfterRemote(_context.Log, partition.Name, prefix.End);
-        }
-        else if (leaderHasRemovedTombstones && isLogEmpty)
-        {
-            // The log was emptied, because the leader has removed tombstones or markers that this replica had not
-            // fetched.
-            LogCopiesAgain(_context.Log, partition.Name, _leaderId, command.RemovalNotice.RemovedBelowOffset);
         }
         else if (command.Action != FollowerAction.Append)
         {
@@ -536,14 +528,6 @@ internal sealed partial class ReplicaFetcher : IFetchLoop, IAsyncDisposable
         Message = "{Partition} replicates from offset {Start}: earlier records are in remote storage"
     )]
     private static partial void LogStartedAfterRemote(ILogger logger, TopicPartition partition, Offset start);
-
-    [LoggerMessage(
-        EventId = 1309,
-        Level = LogLevel.Warning,
-        Message = "{Partition} is copied again from its start. This replica was incomplete, and its leader, node {Leader}, has removed tombstones "
-            + "or transaction markers below offset {UpTo} that it might need"
-    )]
-    private static partial void LogCopiesAgain(ILogger logger, TopicPartition partition, int leader, Offset upTo);
 
     [LoggerMessage(
         EventId = 1306,
