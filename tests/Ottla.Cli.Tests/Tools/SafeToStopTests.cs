@@ -39,6 +39,19 @@ public sealed class SafeToStopTests : IAsyncDisposable
     }
 
     [Fact, Long]
+    public async Task A_node_that_is_still_copying_a_sole_replica_may_stop_and_its_source_may_not()
+    {
+        await _cluster.GrowTo(3);
+        await _cluster.Create("t", [2]);
+        await _cluster.StopLast();
+        var target = new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new("t", 0)] = [3] };
+        await _cluster.Admin.Replicas.Reassign(target, mayChangeFactor: false);
+        await _cluster.WaitForMetadata();
+        await Expect("safe-to-stop --id 3", 0, "Node 3 is safe to stop.");
+        await Expect("safe-to-stop --id 2 --allow-unavoidable", 1, "t-0 would have 0 in-sync replica(s)");
+    }
+
+    [Fact, Long]
     public async Task Of_two_queued_nodes_only_one_may_stop_unless_all_are_stopping()
     {
         await _cluster.GrowTo(3);

@@ -4,6 +4,7 @@ using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.Configuration.Changes;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
 
@@ -142,6 +143,7 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
         var configs = described.ToDictionary(topic => topic.Resource.Name);
         var respondingBrokers = reports.Select(report => report.Broker).Except(countedAsDown).ToList();
         var health = CollectHealth(reports);
+        var moves = await FindMovesThatNodeIsCopying(topics);
 
         List<StopRisk?> risks = [FindUnknownHealthRisk(reports)];
         foreach (var topic in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
@@ -155,10 +157,35 @@ internal sealed class StopCheck(AdminClient admin, int node, List<int> countedAs
             }
 
             foreach (var partition in topic.Partitions)
-                risks.Add(StopRisk.OfPartition(node, topic.Name, partition, minIsr, respondingBrokers, health));
+            {
+                var needed = moves.TryGetValue(new(topic.Name, partition.Index), out var move)
+                    ? MinIsrCap.Of(partition.Replicas.Count, move.Adding.Count, mayHaveElr: false).Apply(minIsr)
+                    : minIsr;
+                risks.Add(StopRisk.OfPartition(node, topic.Name, partition, needed, respondingBrokers, health));
+            }
         }
 
         return risks;
+    }
+
+    /// <summary>
+    /// Returns the reassignments that are adding the node, and in which it has not joined the ISR. Its stop does not
+    /// change their ISR or ELR, so those partitions need no more replicas than before the move.
+    /// </summary>
+    private async Task<Dictionary<TopicPartition, Reassignment>> FindMovesThatNodeIsCopying(List<TopicMetadata> topics)
+    {
+        HashSet<TopicPartition> outOfSync =
+        [
+            .. from topic in topics
+            from partition in topic.Partitions
+            where partition.Replicas.Contains(node) && !partition.InSyncReplicas.Contains(node)
+            select new TopicPartition(topic.Name, partition.Index),
+        ];
+        if (outOfSync.Count == 0)
+            return [];
+
+        var moves = await admin.ListReassignments(context.Cancelled);
+        return moves.Where(move => outOfSync.Contains(move.Key) && move.Value.Adding.Contains(node)).ToDictionary();
     }
 
     private static ReplicaHealth CollectHealth(List<BrokerReport> reports)
