@@ -34,7 +34,8 @@ internal sealed record DynamicLimits(StateLimits Limits, EffectiveConfig Config,
         return ConfigRefusal.InvalidConfig(
             $"{demand.Kind.ConfigName}={demand.DynamicItems} does not fit into the heap of node "
                 + $"{Config.ValueOf("node.id")} ({Amounts.Size(Limits.HeapBytes)}) beside the other limits.{failover} "
-                + $"Set at most {maxItems}, lower another limit, or give the nodes more memory. Nothing was changed."
+                + $"Set at most {maxItems}, lower another limit, or give the nodes more memory. "
+                + "A value near that maximum shrinks the pool that the coordinators' default limits share. Nothing was changed."
         );
     }
 

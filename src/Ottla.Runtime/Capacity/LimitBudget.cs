@@ -28,12 +28,34 @@ internal sealed class LimitBudget(long heapBytes, IReadOnlyList<LimitDemand> dem
     public const int HeapPercentMax = 85;
 
     /// <summary>The pool shrinks if configured limits need its memory.</summary>
-    public long PoolBytes =>
-        (long)Math.Clamp(BytesMax - demands.Sum(LimitBytes), 0, heapBytes / 100 * StateKind.PoolHeapPercent);
+    public long PoolBytes => (long)Math.Clamp(BytesMax - demands.Sum(LimitBytes), 0, PoolBytesMax);
+
+    private long PoolBytesMax => heapBytes / 100 * StateKind.PoolHeapPercent;
 
     private long BytesMax => heapBytes / 100 * HeapPercentMax;
 
     private double NeededBytes => demands.Sum(NeededBytesOf);
+
+    /// <summary>
+    /// The part of the pool that lets the kinds with default limits double. Raising one limit must not take it, because
+    /// that would stop applications which are far below theirs.
+    /// </summary>
+    private double HeadroomBytes
+    {
+        get
+        {
+            var borrowers = demands.Where(demand =>
+                demand is { Kind.IsCoordinatorState: true, StaticItems: null, DynamicItems: null }
+            );
+            return LoansAt(growth: 2) - LoansAt(growth: 1);
+
+            double LoansAt(int growth) =>
+                Math.Min(
+                    PoolBytesMax,
+                    borrowers.Sum(demand => Math.Max(0, growth * demand.UsedBytes - ShareBytes(demand)))
+                );
+        }
+    }
 
     /// <summary>
     /// Each kind's configured limit, or null for its default. A dynamic limit that does not fit is lowered, because it
@@ -59,7 +81,7 @@ internal sealed class LimitBudget(long heapBytes, IReadOnlyList<LimitDemand> dem
     /// </summary>
     public (LimitDemand Demand, int MaxItems)? FindExcess(LimitBudget before)
     {
-        if (NeededBytes <= Math.Max(BytesMax, before.NeededBytes))
+        if (NeededBytes <= Math.Max(BytesMax - HeadroomBytes, before.NeededBytes))
             return null;
 
         var raised = demands.Where(demand => RaisedBytes(demand) > 0);
@@ -67,7 +89,7 @@ internal sealed class LimitBudget(long heapBytes, IReadOnlyList<LimitDemand> dem
         if (culprit is null)
             return null;
 
-        var freeBytes = BytesMax - demands.Where(demand => demand != culprit).Sum(NeededBytesOf);
+        var freeBytes = BytesMax - HeadroomBytes - demands.Where(demand => demand != culprit).Sum(NeededBytesOf);
         return (culprit, ItemsIn(Math.Max(freeBytes, UncheckedBytes(culprit)), culprit));
     }
 

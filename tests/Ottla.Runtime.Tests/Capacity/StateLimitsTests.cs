@@ -87,6 +87,15 @@ public sealed class StateLimitsTests
     }
 
     [Fact]
+    public void The_highest_limit_that_fits_lets_a_kind_that_borrows_double()
+    {
+        Groups.SetUsedBytes(10_000L * Groups.Kind.TypicalItemBytes);
+        var highest = Budget(ids: 200_000).FindExcess(Budget())!.Value.MaxItems;
+        _limits.Apply(Budget(highest));
+        Assert.InRange(Groups.MaxItems, 19_990, 20_010);
+    }
+
+    [Fact]
     public void A_stored_limit_that_does_not_fit_is_capped_with_a_warning_and_blocks_no_other_change()
     {
         var stored = Budget(ids: int.MaxValue);
@@ -106,7 +115,7 @@ public sealed class StateLimitsTests
         var demands = StateKind.All.Select(kind => new LimitDemand(kind, null, configured.GetValueOrDefault(kind))
         {
             Weight = kind.IsCoordinatorState ? 3 : 1,
-            UsedBytes = _limits[kind].UsedBytes,
+            UsedBytes = _limits[kind].UsedBytes / _limits[kind].Allowance.Fraction,
         });
         return new LimitBudget(HeapBytes, [.. demands]);
     }
