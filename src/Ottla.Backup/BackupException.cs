@@ -8,6 +8,9 @@ internal sealed class BackupException(string message) : Exception(message)
     /// <summary>A request to the store failed. This does not imply that a file is damaged.</summary>
     public bool IsStoreFailure { get; init; }
 
+    /// <summary>A retention policy or a legal hold keeps the object from being replaced or deleted.</summary>
+    public bool IsImmutable { get; init; }
+
     /// <summary>A data file does not have the bytes that were saved.</summary>
     public bool IsDamagedData { get; init; }
 

@@ -6,4 +6,11 @@ namespace Ottla.Tiering.Stores;
 /// <remarks>Not an <see cref="IOException"/>, which would take a log directory offline.</remarks>
 /// <param name="message">A clause without a full stop.</param>
 /// <param name="cause">What the store's client threw.</param>
-public sealed class RemoteStorageException(string message, Exception? cause = null) : Exception(message, cause);
+public sealed class RemoteStorageException(string message, Exception? cause = null) : Exception(message, cause)
+{
+    /// <summary>A retention policy or a legal hold protects the object, so a retry would fail too.</summary>
+    internal bool IsImmutable { get; init; }
+
+    /// <summary>The endpoint that issues the store's access tokens has a temporary failure.</summary>
+    internal bool IsTokenOutage { get; init; }
+}

@@ -150,7 +150,16 @@ internal sealed class AzureStore(AzureSettings settings, AzureHost host) : IObje
 
             // The cause is not attached, because its text has the whole response, which can quote a signature.
             var reason = FailureText.Of(failure, settings.CredentialKind);
-            throw new RemoteStorageException($"{method} az://{settings.Container}/{key}: {reason}");
+            throw new RemoteStorageException($"{method} az://{settings.Container}/{key}: {reason}")
+            {
+                IsImmutable =
+                    failure
+                        is RequestFailedException
+                        {
+                            ErrorCode: "BlobImmutableDueToPolicy" or "BlobImmutableDueToLegalHold"
+                        },
+                IsTokenOutage = failure.InnerException is TokenOutageException,
+            };
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Security.Authentication;
+using System.Text.RegularExpressions;
 using Azure;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
@@ -6,7 +7,7 @@ using Ottla.Configuration.Sources;
 namespace Ottla.Tiering.Azure;
 
 /// <summary>Describes a failed request in one line without secrets.</summary>
-internal static class FailureText
+internal static partial class FailureText
 {
     /// <summary>It limits what a server can write to the log.</summary>
     private const int CharsMax = 600;
@@ -43,8 +44,31 @@ internal static class FailureText
         var detail = response.Data["AuthenticationErrorDetail"] as string ?? "";
         return detail.Contains("token is expired", StringComparison.OrdinalIgnoreCase)
             ? $"the token of the {credential} has expired: {reason}"
-            : $"access with the {credential} was denied: {reason}";
+            : $"access with the {credential} was denied: {reason}{Explain(detail)}";
     }
+
+    /// <summary>Azure has one error code for a wrong signature and a wrong time. Only the detail differs.</summary>
+    private static string Explain(string detail)
+    {
+        if (detail.Length == 0)
+            return "";
+
+        var cause = FirstLine(SignedText().Replace(detail, ""));
+        var advice = TimeProblem().IsMatch(cause)
+            ? ". Check this machine's clock, and a token's start and expiry times"
+            : "";
+        return $". {Signature().Replace(cause, Secrets.Hidden)}{advice}";
+    }
+
+    [GeneratedRegex("(Server used following )?string to sign.*", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
+    private static partial Regex SignedText();
+
+    /// <summary>Matches a quoted word, or a long run of Base64.</summary>
+    [GeneratedRegex(@"'[^'\s]+'|[\w+/=%]{30,}")]
+    private static partial Regex Signature();
+
+    [GeneratedRegex(@"\b(date|time)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex TimeProblem();
 
     /// <summary>The later lines of the SDK's messages have the response's headers and body.</summary>
     private static string FirstLine(string message)

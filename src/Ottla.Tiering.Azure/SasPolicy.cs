@@ -10,6 +10,9 @@ namespace Ottla.Tiering.Azure;
 /// <summary>Adds the SAS token to each request. A token file is read each time, so that it can be replaced.</summary>
 internal sealed class SasPolicy(AzureSettings settings, AzureHost host) : HttpPipelinePolicy
 {
+    /// <summary>Earlier versions limit an upload to 256 MiB or less.</summary>
+    private const string LargeUploadsVersion = "2019-12-12";
+
     private readonly BlockingWork _fileThread = new("remote-sas", threads: 1, host.Loops, host.Fault);
 
     public override async ValueTask ProcessAsync(HttpMessage message, ReadOnlyMemory<HttpPipelinePolicy> pipeline)
@@ -18,8 +21,10 @@ internal sealed class SasPolicy(AzureSettings settings, AzureHost host) : HttpPi
             settings.CredentialKind == AzureCredentialKind.SasTokenFile
                 ? await _fileThread.Run(ReadFile, message.CancellationToken).ConfigureAwait(false)
                 : AzureSasToken.Parse(settings.Credential!)!;
+        var isOld = token.ApiVersion is { } version && string.CompareOrdinal(version, LargeUploadsVersion) < 0;
+        var query = isOld ? token.QueryFor(LargeUploadsVersion) : token.Query;
         var url = message.Request.Uri;
-        url.Query = url.Query.Length == 0 ? token.Query : $"{url.Query}&{token.Query}";
+        url.Query = url.Query.Length == 0 ? query : $"{url.Query}&{query}";
         await ProcessNextAsync(message, pipeline).ConfigureAwait(false);
 
         // Azure has no error code for an expired token. The local clock may be wrong, so it only explains a refusal.

@@ -42,7 +42,10 @@ internal sealed class TokenEndpoint(AzureCredentialKind kind, AzureHost host)
         }
         catch (IOException failure)
         {
-            throw new IOException($"cannot get a token for the {FailureText.NameOf(kind)}: {failure.Message}");
+            throw new IOException(
+                $"cannot get a token for the {FailureText.NameOf(kind)}: {failure.Message}",
+                failure as TokenOutageException
+            );
         }
     }
 
@@ -104,11 +107,12 @@ internal sealed class TokenEndpoint(AzureCredentialKind kind, AzureHost host)
         }
         catch (IOException failure)
         {
-            throw new IOException($"{url.Authority} cannot be reached: {failure.Message}");
+            var message = $"{url.Authority} cannot be reached: {failure.Message}";
+            throw failure is TlsException ? new IOException(message) : new TokenOutageException(message);
         }
         catch (OperationCanceledException)
         {
-            throw new IOException($"{url.Authority} did not respond within {TimeoutSeconds} s");
+            throw new TokenOutageException($"{url.Authority} did not respond within {TimeoutSeconds} s");
         }
     }
 
@@ -121,7 +125,8 @@ internal sealed class TokenEndpoint(AzureCredentialKind kind, AzureHost host)
             if (secret.Length > 0)
                 reason = reason.Replace(secret, Secrets.Hidden, StringComparison.Ordinal);
             var outcome = response.Status is 400 or 401 or 403 ? "denied the request" : "failed";
-            throw new IOException($"{server} {outcome} (HTTP {response.Status}): {reason}");
+            var message = $"{server} {outcome} (HTTP {response.Status}): {reason}";
+            throw IsRetriable(response.Status) ? new TokenOutageException(message) : new IOException(message);
         }
 
         if (JwtText.Text(body["access_token"]) is not { Length: > 0 } token)
@@ -131,6 +136,9 @@ internal sealed class TokenEndpoint(AzureCredentialKind kind, AzureHost host)
         var remaining = Seconds(body["expires_on"]) - host.Security.UnixMs / 1000;
         return (token, remaining ?? Seconds(body["expires_in"]));
     }
+
+    /// <summary>The metadata service returns 404 and 410 while it is updated.</summary>
+    private bool IsRetriable(int status) => status is 408 or 429 or >= 500 || (!IsWorkload && status is 404 or 410);
 
     private string? Variable(string name) =>
         host.Variables.GetValueOrDefault(name)?.Trim() is { Length: > 0 } value ? value : null;

@@ -181,6 +181,10 @@ internal sealed record Note(string Kind, string Message)
     public const string Replaced = "replaced";
     public const string AtRisk = "at-risk";
     public const string Clock = "clock";
+    public const string NoCheckpoint = "no-checkpoint";
+
+    /// <summary>Pruning has left what a retention policy or a legal hold protects.</summary>
+    public const string Immutable = "immutable";
 
     /// <summary>
     /// Pruning found a backup that is the last one with a deleted topic, or that a restore still needs.

@@ -44,6 +44,9 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
     /// <summary>The manifest and checkpoint files that stay.</summary>
     private readonly HashSet<RunObject> _markedManifestsAndCheckpoints = [];
 
+    /// <summary>The keys that could not be deleted, because the store protects them.</summary>
+    private readonly HashSet<string> _immutableKeys = [];
+
     public async Task<PruneResult> Run(KeepPolicy policy, bool isDryRun = false)
     {
         if (!isDryRun)
@@ -79,28 +82,38 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
         await MarkResumableCheckpoints(checkpoints, kept);
 
         // Sweep: manifests are deleted before data files, so that an interruption leaves no backup with missing files.
-        List<string> deletedBackupIds =
-        [
-            .. manifests.Except(_markedManifestsAndCheckpoints).Select(stored => stored.Id),
-        ];
+        var expired = manifests.Except(_markedManifestsAndCheckpoints).ToList();
         if (!isDryRun)
         {
             await Delete(
                 manifests.Concat(checkpoints).Except(_markedManifestsAndCheckpoints).Select(stored => stored.Key)
             );
+            // This also marks the manifests that could not be deleted, so those backups stay whole.
             await MarkNewRuns();
         }
 
         var unusedFileSizes = listing.Sizes.Where(file => IsUnusedBackupFile(file.Key)).ToList();
         if (!isDryRun)
             await Delete(unusedFileSizes.Select(file => file.Key));
+
+        var immutableBackups = expired.RemoveAll(stored => _immutableKeys.Contains(stored.Key));
+        var immutableFiles = unusedFileSizes.RemoveAll(file => _immutableKeys.Contains(file.Key));
+        List<Note> notes = [.. retention.Notes];
+        if (immutableBackups + immutableFiles > 0)
+            notes.Add(
+                new Note(
+                    Note.Immutable,
+                    "A retention policy or a legal hold keeps pruning from deleting everything "
+                        + $"(old backups: {immutableBackups}, unused files: {immutableFiles}). Prune again when it has ended."
+                )
+            );
         return new PruneResult(
-            kept.Count,
-            deletedBackupIds,
+            kept.Count + immutableBackups,
+            expired.ConvertAll(stored => stored.Id),
             PrunedRangesOf(filesOfDeletedBackups),
             Files: unusedFileSizes.Count,
             Bytes: unusedFileSizes.Sum(file => file.Value),
-            retention.Notes
+            notes
         );
     }
 
@@ -110,7 +123,9 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
     /// <summary>For each partition, the offsets of the files that only deleted backups listed.</summary>
     private List<PrunedRange> PrunedRangesOf(HashSet<StoredFile> filesOfDeletedBackups)
     {
-        var prunedFiles = filesOfDeletedBackups.Where(file => !_markedFileKeys.Contains(file.Key));
+        var prunedFiles = filesOfDeletedBackups.Where(file =>
+            !_markedFileKeys.Contains(file.Key) && !_immutableKeys.Contains(file.Key)
+        );
         return [.. prunedFiles.GroupBy(file => file.Partition, file => file.File).Select(RangeOf)];
     }
 
@@ -220,6 +235,9 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
     private async Task Delete(IEnumerable<string> keys)
     {
         foreach (var chunk in keys.Chunk(DeletionsAtOnce))
-            await Task.WhenAll(chunk.Select(key => store.Delete(key, cancellation)));
+        {
+            var areDeleted = await Task.WhenAll(chunk.Select(key => store.DeleteUnlessImmutable(key, cancellation)));
+            _immutableKeys.UnionWith(chunk.Where((_, index) => !areDeleted[index]));
+        }
     }
 }

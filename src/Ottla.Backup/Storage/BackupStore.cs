@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Ottla.Backup.Format;
+using Ottla.Runtime.Logging;
 using Ottla.Tiering.Stores;
 
 namespace Ottla.Backup.Storage;
@@ -26,9 +27,16 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
     private const string Extension = ".json";
     private const int AttemptsMax = 4;
 
+    /// <summary>Azure's metadata service can need 70 s for an update.</summary>
+    private static readonly TimeSpan _tokenOutageMax = TimeSpan.FromSeconds(80);
+
+    private readonly SparseLog _waitNotices = new(time, _tokenOutageMax);
     private readonly DeadlineStore _objects = new(objects, time);
 
     public TimeProvider Time => time;
+
+    /// <summary>Receives a message when requests begin to wait for an access token.</summary>
+    public Action<string>? Waiting { get; init; }
 
     /// <summary>Reads and writes the files of manifests that are too large to be stored whole.</summary>
     public IndexFiles IndexFiles => field ??= new(this);
@@ -37,11 +45,37 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
 
     public void Dispose() => _objects.Dispose();
 
-    public Task Put(string key, ReadOnlyMemory<byte> bytes, CancellationToken cancellation) =>
-        Retry($"write {key}", () => _objects.Put(prefix + key, new(bytes), cancellation), cancellation);
+    public async Task Put(string key, ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    {
+        try
+        {
+            await Retry($"write {key}", () => _objects.Put(prefix + key, new(bytes), cancellation), cancellation);
+        }
+        catch (BackupException refused) when (refused.IsImmutable)
+        {
+            // An earlier attempt may have stored the object, although its response was lost.
+            var stored = await Read(key, new byte[bytes.Length + 1], cancellation);
+            if (!stored.Span.SequenceEqual(bytes.Span))
+                throw;
+        }
+    }
 
     public Task Delete(string key, CancellationToken cancellation) =>
         Retry($"delete {key}", () => _objects.Delete(prefix + key, cancellation), cancellation);
+
+    /// <summary>Returns false if a retention policy or a legal hold protects the object.</summary>
+    public async Task<bool> DeleteUnlessImmutable(string key, CancellationToken cancellation)
+    {
+        try
+        {
+            await Delete(key, cancellation);
+            return true;
+        }
+        catch (BackupException refused) when (refused.IsImmutable)
+        {
+            return false;
+        }
+    }
 
     /// <summary>The sizes of all objects below a folder, by key.</summary>
     public async Task<Dictionary<string, long>> ListSizes(string folder, CancellationToken cancellation)
@@ -150,7 +184,8 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
 
     private async Task Retry(string action, Func<Task> request, CancellationToken cancellation)
     {
-        for (var attempt = 1; ; attempt++)
+        var startedAt = time.GetTimestamp();
+        for (var attempt = 1; ; )
         {
             try
             {
@@ -158,12 +193,25 @@ internal sealed class BackupStore(IObjectStore objects, string prefix, TimeProvi
                 return;
             }
             catch (RemoteStorageException failure)
+                when (failure.IsTokenOutage && time.GetElapsedTime(startedAt) < _tokenOutageMax)
             {
-                if (attempt == AttemptsMax)
-                    throw new BackupException($"Cannot {action}: {failure.Message}.") { IsStoreFailure = true };
+                if (_waitNotices.MaySay(out _))
+                    Waiting?.Invoke($"{failure.Message}. Retrying for up to {_tokenOutageMax.TotalSeconds} s.");
+                await Task.Delay(TimeSpan.FromSeconds(1), time, cancellation);
+                continue;
+            }
+            catch (RemoteStorageException failure)
+            {
+                if (attempt == AttemptsMax || failure.IsImmutable || failure.IsTokenOutage)
+                    throw new BackupException($"Cannot {action}: {failure.Message}.")
+                    {
+                        IsStoreFailure = true,
+                        IsImmutable = failure.IsImmutable,
+                    };
             }
 
             var backoffMs = 100 * attempt * attempt;
+            attempt++;
             await Task.Delay(TimeSpan.FromMilliseconds(backoffMs), time, cancellation);
         }
     }

@@ -19,6 +19,9 @@ internal sealed class RunLease : IAsyncDisposable
 
     private static readonly TimeSpan _heartbeatInterval = TimeSpan.FromSeconds(30);
 
+    /// <summary>A run that was canceled or has failed must not wait long for its store.</summary>
+    private static readonly TimeSpan _releaseTimeout = TimeSpan.FromSeconds(10);
+
     private readonly CancellationTokenSource _stopHeartbeats = new();
     private readonly BackupStore _store;
     private readonly string _id;
@@ -55,8 +58,10 @@ internal sealed class RunLease : IAsyncDisposable
                 return $"The lease of backup {lease.Id} is from the future, so a clock is wrong. If no backup runs, delete {lease.Key}.";
             if (ageMs <= Timeout.TotalMilliseconds)
                 return $"Backup {lease.Id} is running, or was killed less than {Timeout.TotalMinutes} minutes ago. "
-                    + "A backup without the right to delete also leaves its lease for that long.";
-            await Release(store, lease.Id, cancellation);
+                    + "A backup without the right to delete, or in an immutable store, also leaves its lease for that long.";
+            if (!await TryRelease(store, lease.Id, cancellation) && !await HasManifest(store, lease.Id, cancellation))
+                return $"Backup {lease.Id} is unfinished, and may be running. Its lease {lease.Key} cannot be revoked "
+                    + "while a retention policy or a legal hold protects it.";
         }
 
         return null;
@@ -71,14 +76,19 @@ internal sealed class RunLease : IAsyncDisposable
         await _stopHeartbeats.CancelAsync();
         await _heartbeatLoop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopHeartbeats.Dispose();
-        await Release(_store, _id, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var timeout = new CancellationTokenSource(_releaseTimeout, _store.Time);
+        Task release = TryRelease(_store, _id, timeout.Token);
+        await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static async Task Release(BackupStore store, string id, CancellationToken cancellation)
-    {
-        await store.Delete(BackupStore.KeyOf(HeartbeatsFolder, id), cancellation);
-        await store.Delete(BackupStore.KeyOf(LeasesFolder, id), cancellation);
-    }
+    /// <summary>Returns false if the lease is immutable. The heartbeat in such a store is never renewed.</summary>
+    private static async Task<bool> TryRelease(BackupStore store, string id, CancellationToken cancellation) =>
+        await store.DeleteUnlessImmutable(BackupStore.KeyOf(HeartbeatsFolder, id), cancellation)
+        && await store.DeleteUnlessImmutable(BackupStore.KeyOf(LeasesFolder, id), cancellation);
+
+    /// <summary>A finished run needs no lease, because its manifest protects its files.</summary>
+    private static async Task<bool> HasManifest(BackupStore store, string id, CancellationToken cancellation) =>
+        (await store.ListRunObjects(BackupStore.ManifestsFolder, cancellation)).Exists(manifest => manifest.Id == id);
 
     private static Task WriteTime(BackupStore store, string folder, string id, CancellationToken cancellation) =>
         store.Put(

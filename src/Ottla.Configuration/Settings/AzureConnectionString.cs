@@ -10,17 +10,16 @@ internal static class AzureConnectionString
         "it must have NAME=VALUE pairs between semicolons, "
         + "with AccountName and AccountKey, or with BlobEndpoint and SharedAccessSignature";
 
-    /// <summary>What `UseDevelopmentStorage=true` means. Microsoft publishes this key for its emulator.</summary>
-    private const string Emulator =
-        "BlobEndpoint=http://127.0.0.1:10000/devstoreaccount1;AccountName=devstoreaccount1;"
-        + "AccountKey=Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";
+    private const string EmulatorAccount = "devstoreaccount1";
+    private const int EmulatorPort = 10_000;
+
+    /// <summary>Microsoft publishes this key for its emulator.</summary>
+    private const string EmulatorKey =
+        "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";
 
     /// <summary>Returns null if the text is malformed, or lacks the account or a credential.</summary>
     public static Dictionary<AzureSetting, string?>? Parse(string text)
     {
-        if (text.TrimEnd(';').Equals("UseDevelopmentStorage=true", StringComparison.OrdinalIgnoreCase))
-            text = Emulator;
-
         var fields = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var pair in text.Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
@@ -29,6 +28,11 @@ internal static class AzureConnectionString
             if (!isPair || !fields.TryAdd(parts[0], parts[1]))
                 return null;
         }
+
+        var namesAccount = fields.ContainsKey("BlobEndpoint") || fields.ContainsKey("AccountName");
+        var usesEmulator = bool.TryParse(fields.GetValueOrDefault("UseDevelopmentStorage"), out var isOn) && isOn;
+        if (usesEmulator && !namesAccount)
+            return OfEmulator(fields.GetValueOrDefault("DevelopmentStorageProxyUri", "http://127.0.0.1"));
 
         var account = fields.GetValueOrDefault("AccountName");
         var endpoint = fields.GetValueOrDefault("BlobEndpoint");
@@ -46,6 +50,19 @@ internal static class AzureConnectionString
             [AzureSetting.AccountName] = account,
             [AzureSetting.AccountKey] = key,
             [AzureSetting.SasToken] = token,
+        };
+    }
+
+    /// <summary>As in Azure's SDKs, only the scheme and the host of the URL count.</summary>
+    private static Dictionary<AzureSetting, string?>? OfEmulator(string hostUrl)
+    {
+        if (!Uri.TryCreate(hostUrl, UriKind.Absolute, out var url))
+            return null;
+        return new()
+        {
+            [AzureSetting.Endpoint] = $"{url.Scheme}://{url.Host}:{EmulatorPort}/{EmulatorAccount}",
+            [AzureSetting.AccountName] = EmulatorAccount,
+            [AzureSetting.AccountKey] = EmulatorKey,
         };
     }
 }

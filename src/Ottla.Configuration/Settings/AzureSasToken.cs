@@ -18,6 +18,16 @@ internal sealed class AzureSasToken
             ? time
             : null;
 
+    /// <summary>The API version under which Azure runs requests with this token, or null if it names none.</summary>
+    public string? ApiVersion => Field("api-version") ?? Field("sv");
+
+    /// <summary>The query with another API version. The signature does not cover that field.</summary>
+    public string QueryFor(string apiVersion)
+    {
+        var fields = Query.Split('&').Where(field => !field.StartsWith("api-version=", StringComparison.Ordinal));
+        return string.Join('&', fields.Append($"api-version={apiVersion}"));
+    }
+
     /// <summary>Returns null if the text is not a SAS token.</summary>
     public static AzureSasToken? Parse(string text)
     {

@@ -52,6 +52,7 @@ public sealed class AzureIdentityTests : IDisposable
             var waiting = UsedToken();
             time.Advance(TimeSpan.FromSeconds(15));
             Assert.Contains("did not respond within 15 s", await FailureOf(waiting));
+            Assert.True((await Assert.ThrowsAsync<Stores.RemoteStorageException>(() => waiting)).IsTokenOutage);
 
             issuer.Respond = _ => new(401, """{"error_description": "hunter2 has expired.\r\nTrace ID: 1"}""");
             time.Advance(TimeSpan.FromSeconds(5));

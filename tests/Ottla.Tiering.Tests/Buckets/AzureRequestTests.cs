@@ -138,6 +138,54 @@ public sealed class AzureRequestTests
         Assert.Equal([5, 2, 0, 2, 1, 1, (byte)'u', 1, (byte)'p'], greetingAndLogin);
     }
 
+    [Theory]
+    [InlineData("sv=2017-07-29&sig=s", "sv=2017-07-29&sig=s&api-version=2019-12-12")]
+    [InlineData("sv=2022-11-02&sig=s", "sv=2022-11-02&sig=s")]
+    public async Task An_old_SAS_token_is_sent_with_a_version_that_allows_large_uploads(string token, string query)
+    {
+        await using var server = await ScriptedServer.Start(_ => new(201));
+        using var store = OpenAzure(server.Url, $"sas.token={token}");
+
+        await store.PutText("key", "text");
+
+        Assert.Equal($"/segments/key?{query}", Assert.Single(server.Requests).Target);
+    }
+
+    [Theory]
+    [InlineData("Request date header too old: 'Fri, 01 Jan 2027 00:00:00 GMT'", true)]
+    [InlineData("Signature not valid in the specified time frame", true)]
+    [InlineData(
+        "The MAC signature 'hunter' is wrong. Server used following string to sign: 'GET x-ms-date hunter'",
+        false
+    )]
+    public async Task A_wrong_clock_is_told_from_a_wrong_signature(string detail, bool blamesClock)
+    {
+        var body =
+            "<Error><Code>AuthenticationFailed</Code><Message>No</Message>"
+            + $"<AuthenticationErrorDetail>{detail}</AuthenticationErrorDetail></Error>";
+        await using var server = await ScriptedServer.Start(_ => new(403, body));
+        using var store = OpenAzure(server.Url);
+
+        var message = await FailureOf(store.ReadText("key"));
+
+        Assert.Equal(blamesClock, message.Contains("clock"));
+        Assert.DoesNotContain("hunter", message);
+    }
+
+    [Theory]
+    [InlineData("BlobImmutableDueToPolicy", true)]
+    [InlineData("BlobImmutableDueToLegalHold", true)]
+    [InlineData("SnapshotsPresent", false)]
+    public async Task An_immutable_blob_is_recognized(string code, bool isImmutable)
+    {
+        await using var server = await ScriptedServer.Start(_ => ScriptedResponse.Error(409, code));
+        using var store = OpenAzure(server.Url);
+
+        var failure = await Assert.ThrowsAsync<RemoteStorageException>(() => store.Delete("key", default));
+
+        Assert.Equal(isImmutable, failure.IsImmutable);
+    }
+
     private static ScriptedResponse Page(string blobs, string next) =>
         new(200, $"<EnumerationResults><Blobs>{blobs}</Blobs><NextMarker>{next}</NextMarker></EnumerationResults>");
 

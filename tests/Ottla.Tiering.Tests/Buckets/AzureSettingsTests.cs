@@ -24,6 +24,10 @@ public sealed class AzureSettingsTests
         "https://b/ SasToken sp=r&sig=s"
     )]
     [InlineData("connection.string=UseDevelopmentStorage=true", "http://127.0.0.1:10000/devstoreaccount1 AccountKey")]
+    [InlineData(
+        "connection.string=UseDevelopmentStorage=true;DevelopmentStorageProxyUri=http://azurite",
+        "http://azurite:10000/devstoreaccount1 AccountKey"
+    )]
     public void The_configs_select_one_endpoint_and_one_credential(string configs, string expected)
     {
         var loaded = Load(Properties(configs));

@@ -161,7 +161,7 @@ internal sealed class BackupReport(CliContext context)
             var label = kind switch
             {
                 Note.Gap => "Gap",
-                Note.Truncated or Note.Replaced or Note.AtRisk or Note.Clock => "Warning",
+                Note.Truncated or Note.Replaced or Note.AtRisk or Note.Clock or Note.Immutable => "Warning",
                 Note.Incomplete => "Incomplete",
                 Note.NotSaved => "Not saved",
                 Note.NotRestored => "Not restored",

@@ -58,7 +58,7 @@ internal sealed class StoreOptions(OptionParser parser)
 
         var store = isS3 ? OpenBucket(parts[0], options, context) : OpenContainer(parts[0], options, context);
         var keyPrefix = string.Concat(parts.Skip(1).Select(part => part + "/"));
-        return new(store, keyPrefix, context.Time);
+        return new(store, keyPrefix, context.Time) { Waiting = context.Warn };
     }
 
     private static BackupStore OpenDirectory(string location, bool mayCreate, CliContext context)
