@@ -57,6 +57,9 @@ public sealed record BrokerHost(
     /// <summary>Java system properties that security settings refer to, such as the path of a JAAS file.</summary>
     public IReadOnlyDictionary<string, string> SystemProperties { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The environment variables, which can set the options of Strimzi's OAuth validator.</summary>
+    internal IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
+
     /// <summary>For nonces, salts and token ids. Only a simulator may replace the cryptographic source.</summary>
     public RandomSource SecureRandom { get; init; } = RandomNumberGenerator.Fill;
 

@@ -34,6 +34,7 @@ public sealed partial class BrokerServer
                 _host.Time,
                 _host.OpenFilesMax,
                 ClusterId,
+                _settings.NodeId.Value,
                 _broker is null ? null : BrokerState
             )
         );

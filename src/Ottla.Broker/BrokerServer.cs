@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Ottla.Broker.Audit;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Cluster.Controllers;
 using Ottla.Broker.Cluster.Lifecycle;
@@ -460,7 +461,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         Invariant.That(_broker is not null);
         _controller.Subscribe(new UsageReporter(_directories.Limits));
         _controller.Subscribe(_clusterMember);
-        SubscribeIgnoredConfigWarnings();
+        SubscribeLoggers();
         var membership = JoinAsBroker(_broker, addresses);
         _controller.Subscribe(_broker.Applier);
         var registered = await _controller
@@ -508,7 +509,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
             // A dedicated controller has no metadata applier, so this subscriber publishes its images and dynamic
             // settings.
             _controller.Subscribe(new CommittedSettings(_publishedMetadata, _dynamicSettings));
-            SubscribeIgnoredConfigWarnings();
+            SubscribeLoggers();
         }
 
         _controller.Subscribe(new UsageReporter(_directories.Limits));
@@ -531,7 +532,7 @@ public sealed partial class BrokerServer : IAsyncDisposable
         // A broker's epoch is the offset of its registration record.
         var registrationEnd = new Offset(membership.Epoch.Value + 1);
         await AwaitStartupStep(_clusterMember.WaitForCommit(registrationEnd), cancellation).ConfigureAwait(false);
-        SubscribeIgnoredConfigWarnings();
+        SubscribeLoggers();
         _controller.Subscribe(_broker.Applier);
         await AwaitStartupStep(_broker.Applier.FirstImageApplied, cancellation).ConfigureAwait(false);
         membership.MarkReady();
@@ -539,10 +540,14 @@ public sealed partial class BrokerServer : IAsyncDisposable
         await AwaitStartupStep(membership.Unfenced, cancellation).ConfigureAwait(false);
     }
 
-    private void SubscribeIgnoredConfigWarnings() =>
+    private void SubscribeLoggers()
+    {
         _controller.Subscribe(
             new IgnoredConfigWarnings(_settings, _host.Logs.CreateLogger(nameof(IgnoredConfigWarnings)))
         );
+        // A broker's first image already has its new registration.
+        _controller.Subscribe(new MetadataChangeLog(_host.Logs, () => _broker is not null || _controller.IsCaughtUp));
+    }
 
     /// <summary>Waits for a startup step, or throws if a fatal error occurs first.</summary>
     private async Task AwaitStartupStep(Task step, CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using System.Text.Unicode;
 using Ottla.Configuration.Containers;
+using Ottla.Configuration.Settings;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Text;
 
@@ -13,9 +14,10 @@ public sealed class StaticConfigBuilder
 {
     private readonly Dictionary<string, StaticValue> _values = new(StringComparer.Ordinal);
 
-    // What the file and the environment have set, whichever source wins, and before references are resolved.
+    // What the file and the environment have set, whichever source wins.
     private readonly Dictionary<string, StaticValue> _fileValues = new(StringComparer.Ordinal);
     private readonly Dictionary<string, StaticValue> _environmentValues = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _referencedVariables = [];
     private readonly List<string> _errors = [];
     private readonly List<string> _warnings = [];
     private ConfigProviders? _providers;
@@ -126,15 +128,11 @@ public sealed class StaticConfigBuilder
         if (!_values.ContainsKey(ConfigProviders.Name))
             return this;
         _providers = ConfigProviders.Of(name => _values.GetValueOrDefault(name)?.Text, files, environment, _errors);
-        foreach (var (name, value) in _values.ToList())
-        {
-            if (name.StartsWith(ConfigProviders.Name, StringComparison.Ordinal))
-                continue;
-            var text = _providers.Resolve(name, value.Text, _errors, _warnings);
-            if (text != value.Text)
-                _values[name] = value with { Text = text, Reference = value.Text };
-        }
-
+        FindReferencedVariables(_providers);
+        Resolve(_values, _providers, _errors, _warnings);
+        // The file's values are only compared. Where they apply, their problems have just been reported.
+        Resolve(_fileValues, _providers, errors: [], warnings: []);
+        RemoveValuesOfMereReferences();
         return this;
     }
 
@@ -146,8 +144,9 @@ public sealed class StaticConfigBuilder
         AddDirectoryErrors(KafkaDirectoryNames.FindConflicts(_values, files));
 
     /// <summary>Adds an error if a variable hides the data that the properties file names.</summary>
+    /// <remarks>Call it after <see cref="ResolveReferences"/>.</remarks>
     internal StaticConfigBuilder CheckDirectoryVariables(IFileSystem files) =>
-        AddDirectoryErrors(HiddenDataDirectory.FindErrors(_values, _fileValues, files));
+        AddDirectoryErrors(HiddenDataDirectory.FindErrors(_values, _fileValues, _referencedVariables, files));
 
     /// <summary>
     /// Sets a value unless a source with higher precedence has set it. With equal precedence, the later call wins.
@@ -170,6 +169,50 @@ public sealed class StaticConfigBuilder
             MissesDataDirectory = _missesDataDirectory,
         };
 
+    private static void Resolve(
+        Dictionary<string, StaticValue> values,
+        ConfigProviders providers,
+        List<string> errors,
+        List<string> warnings
+    )
+    {
+        foreach (var (name, value) in values.ToList())
+        {
+            if (name.StartsWith(ConfigProviders.Name, StringComparison.Ordinal))
+                continue;
+            var text = providers.Resolve(name, value.Text, errors, warnings);
+            if (text != value.Text)
+                values[name] = value with { Text = text, Reference = value.Text };
+        }
+    }
+
+    private void FindReferencedVariables(ConfigProviders providers)
+    {
+        var texts = _values.Values.Concat(_fileValues.Values).Select(value => value.Text).ToList();
+        foreach (var variable in _environmentValues.Values.Select(value => value.Origin.Place))
+        {
+            if (texts.Exists(text => providers.RefersToVariable(text, variable)))
+                _referencedVariables.Add(variable);
+        }
+    }
+
+    /// <summary>Takes back what referenced variables have set, if their names are not those of configs.</summary>
+    private void RemoveValuesOfMereReferences()
+    {
+        foreach (var (name, value) in _environmentValues)
+        {
+            var isReferenced = Applies(name, value) && _referencedVariables.Contains(value.Origin.Place);
+            if (!isReferenced || ReferencedVariables.NamesConfig(name, _values))
+                continue;
+
+            _values.Remove(name);
+            if (_fileValues.TryGetValue(name, out var inFile))
+                _values[name] = inFile;
+        }
+    }
+
+    private bool Applies(string name, StaticValue value) => _values.GetValueOrDefault(name)?.Origin == value.Origin;
+
     private StaticConfigBuilder AddDirectoryErrors(IEnumerable<string> errors)
     {
         foreach (var error in errors)
@@ -186,10 +229,23 @@ public sealed class StaticConfigBuilder
         List<ConfigVariable> variables = [];
         foreach (var (name, value) in _environmentValues)
         {
+            if (!Applies(name, value))
+                continue;
+
             var inFile = _fileValues.GetValueOrDefault(name);
-            var applies = _values.GetValueOrDefault(name)?.Origin == value.Origin;
-            if (applies && inFile?.Text.Trim() != value.Text.Trim())
-                variables.Add(new ConfigVariable(value.Origin.Place, name, value.Text, inFile));
+            var isReferenced = _referencedVariables.Contains(value.Origin.Place);
+            var text = _values[name].Text;
+            var changesValue = isReferenced
+                ? ReferencedVariables.ChangesValue(name, text, _fileValues)
+                : inFile?.Text.Trim() != text.Trim();
+            if (changesValue)
+                variables.Add(
+                    new ConfigVariable(value.Origin.Place, name, value.Text, inFile)
+                    {
+                        HasPublicValue = KnownNames.HasPublicValue(name),
+                        IsReferenced = isReferenced,
+                    }
+                );
         }
 
         return variables;
@@ -204,7 +260,7 @@ public sealed class StaticConfigBuilder
             return;
 
         _errors.Add(
-            Secrets.IsSecret(name)
+            !KnownNames.HasPublicValue(name)
                 ? $"{other.Origin.Place} and {variable} both set {name}. Remove one of them."
                 : $"{other.Origin.Place}={other.Text} and {variable}={value} both set {name}. Remove one of them."
         );
@@ -223,7 +279,7 @@ public sealed class StaticConfigBuilder
             lineByName[property.Name] = property.Line;
             if (property.Fault is { } fault)
                 _errors.Add($"{property.Name}: {fault}. ({origin})");
-            else if (PropertyWarnings.For(property, isUtf8) is { } warning)
+            else if (PropertyWarnings.For(property, isUtf8, KnownNames.HasPublicValue) is { } warning)
                 _warnings.Add($"{warning} ({origin})");
             _fileValues[property.Name] = new StaticValue(property.Value, origin);
             Add(property.Name, property.Value, origin);

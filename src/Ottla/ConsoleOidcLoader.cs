@@ -1,4 +1,5 @@
 using Ottla.Broker;
+using Ottla.Broker.Security;
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
@@ -36,6 +37,12 @@ internal static class ConsoleOidcLoader
         );
         try
         {
+            if (properties.Text(TokenRules.HandlerConfigName) == JavaClasses.StrimziValidator)
+                throw properties.Invalid(
+                    TokenRules.HandlerConfigName,
+                    $"single sign-on needs a listener with Kafka's validator. Name one in {ListenerConfigName}"
+                );
+
             var clientId = properties.Text(Prefix + "client.id")
                 ?? throw properties.Invalid(Prefix + "client.id", "it is required");
             var jaasModule = JaasLogin.OfServer(properties, Mechanism, listener).Module;

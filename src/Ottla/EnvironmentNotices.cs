@@ -50,7 +50,8 @@ internal static partial class EnvironmentNotices
 
         var address = option.Exporter?.Address ?? "HOST:PORT";
         var rules = option.Exporter is { } exporter ? $" and {MetricsSettings.RulesFileName}={exporter.RulesFile}" : "";
-        return $"Ottla has no JMX. To get /metrics for Prometheus, set {OwnConfig.HttpListenerName}={address}{rules}";
+        return $"Ottla has no JMX. To get /metrics for Prometheus, set {OwnConfig.HttpListenerName}={address}{rules}. "
+            + $"With {ConsoleSettings.EnableName}=false, that port serves no console";
     }
 
     [LoggerMessage(EventId = 40, Level = LogLevel.Warning, Message = "{Notice}")]

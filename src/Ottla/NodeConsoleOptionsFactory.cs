@@ -42,13 +42,13 @@ internal sealed class NodeConsoleOptionsFactory(
     private SecurityEnvironment Environment => field ??= host.SecurityEnvironmentFor(settings);
 
     /// <summary>
-    /// Returns the console's options, or null if the node serves none: it is only a controller, or visitors would have
-    /// no identity to connect with.
+    /// Returns the console's options, or null if the node serves none: it is disabled, the node is only a controller,
+    /// or visitors would have no identity to connect with.
     /// </summary>
     /// <exception cref="BrokerStartException">A console setting is invalid.</exception>
     public ConsoleOptions? CreateOptions(WebServer server)
     {
-        if (!_node.IsBroker)
+        if (!_node.IsBroker || !_node.Console.IsEnabled)
             return null;
         var plaintextListener = _node.AdvertisedListeners.FirstOrDefault(listener =>
             listener.Protocol == SecurityProtocol.Plaintext

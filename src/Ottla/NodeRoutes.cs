@@ -23,6 +23,9 @@ internal static class NodeRoutes
         return console is null ? routes : routes.AddConsole(console, logs);
     }
 
+    /// <summary>For a listener that serves only metrics and health checks.</summary>
+    public static Routes None() => new();
+
     private static IEnumerable<SegmentRow> SegmentRows(NodeStatus node, string topic) =>
         node.Segments(topic)
             .Select(found => new SegmentRow(

@@ -55,7 +55,10 @@ internal static partial class NodeWeb
             server.Proxy = node.HttpProxy;
             console = new NodeConsoleOptionsFactory(settings, host, getRunningBroker).CreateOptions(server);
             // IsForAnybody is ottla.console.users=*, which disables the console's own login.
-            var isExposedWithoutLogin = server.IsExposed && node.Console.IsForAnybody && console?.KafkaLogin is null;
+            var isExposedWithoutLogin =
+                server.IsExposed
+                && node.Console is { IsEnabled: true, IsForAnybody: true }
+                && console?.KafkaLogin is null;
             LogConsoleAccess(log, settings, server, console, address.ToString(), isExposedWithoutLogin);
             var metricsToken = NodePages.TokenOf(settings) is { } secret ? new AccessToken(secret) : null;
             if (metricsToken is null && server.IsExposed && AuthorizerCheck.IsConfigured(settings.Config.Static))
@@ -72,7 +75,9 @@ internal static partial class NodeWeb
                 () =>
                 {
                     onKestrelStart();
-                    return NodeRoutes.Create(host.Status, consoleOptions, metricsToken, logs);
+                    return node.Console.IsEnabled
+                        ? NodeRoutes.Create(host.Status, consoleOptions, metricsToken, logs)
+                        : NodeRoutes.None();
                 },
                 NodePages.Of(host.Status, metricsToken, metricRules),
                 isExposedWithoutLogin
@@ -138,7 +143,7 @@ internal static partial class NodeWeb
         var node = settings.Node;
         if (console is null)
         {
-            if (node.IsBroker)
+            if (node.IsBroker && node.Console.IsEnabled)
                 LogWhyNoConsole(log, node, address);
         }
         else if (isExposedWithoutLogin)

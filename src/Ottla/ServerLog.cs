@@ -14,7 +14,10 @@ internal sealed partial class ServerLog
 
     private const string FolderConfig = "ottla.log.dir";
 
+    private static readonly TimeSpan _warningInterval = TimeSpan.FromMinutes(10);
+
     private readonly RollingFile? _file;
+    private readonly RollingFile? _overflow;
     private readonly string? _problem;
 
     public ServerLog(StaticConfig config, IReadOnlyDictionary<string, string> variables, IFileSystem files)
@@ -27,6 +30,7 @@ internal sealed partial class ServerLog
         try
         {
             _file = new RollingFile(files, folder);
+            _overflow = new RollingFile(files, folder, FloodSeparator.OverflowFileName, oldFilesMax: 1);
         }
         catch (IOException fault)
         {
@@ -34,12 +38,27 @@ internal sealed partial class ServerLog
         }
     }
 
-    public ILogOutput[] Outputs => _file is null ? [new StandardOutput()] : [new StandardOutput(), _file];
+    public ILogOutput[] Outputs =>
+        _file is null
+            ? [new StandardOutput()]
+            : [new StandardOutput(), new FloodSeparator(_file, _overflow!, TimeProvider.System)];
 
+    /// <summary>Warns if the file could not be opened, and from now on whenever it cannot be written.</summary>
     public void WarnIfUnusable(ILogger log)
     {
         if (_problem is not null)
             LogWithoutFile(log, _problem);
+
+        // The warning fails to be written too, so without a limit it would cause the next one.
+        var warnings = new SparseLog(TimeProvider.System, _warningInterval);
+        _file?.Failed = Warn;
+        _overflow?.Failed = Warn;
+
+        void Warn(string path, IOException failure)
+        {
+            if (warnings.MaySay(out _))
+                LogNotWritten(log, path, failure.Message.TrimEnd('.'));
+        }
     }
 
     /// <summary>Copies lines of standard error to the file, because some service units discard that stream.</summary>
@@ -59,4 +78,11 @@ internal sealed partial class ServerLog
 
     [LoggerMessage(EventId = 18, Level = LogLevel.Error, Message = "{Line}")]
     private static partial void LogError(ILogger logger, string line);
+
+    [LoggerMessage(
+        EventId = 19,
+        Level = LogLevel.Warning,
+        Message = "Cannot write to {Path}: {Reason}. Until that is fixed, only standard output has all lines"
+    )]
+    private static partial void LogNotWritten(ILogger logger, string path, string reason);
 }

@@ -167,6 +167,7 @@ internal static class Start
                 new AzureStore(container, new(security, Variables.OfProcess(), PoolScheduler.Shared, onFatalError)),
             Status = status,
             SystemProperties = SystemProperties.Parse(arguments.JavaOptions),
+            Variables = Variables.OfProcess(),
             Initial = arguments.Container?.Initial,
             IsMeasured = pushesMetrics || settings.Node.HttpListener is not null,
         };

@@ -107,7 +107,10 @@ internal sealed record StartArguments(string? File, bool HasNoPropertiesFile, Lo
         if (file is null)
             builder.AddEmbeddedDefaults();
         else
-            builder.AddFile(Path.GetFileName(file), ReadFile(file, files)).CheckDirectoryVariables(files);
+            builder.AddFile(Path.GetFileName(file), ReadFile(file, files));
+        builder.ResolveReferences(files, variables);
+        if (file is not null)
+            builder.CheckDirectoryVariables(files);
         return Load(file, builder, files, variables);
     }
 
@@ -135,7 +138,7 @@ internal sealed record StartArguments(string? File, bool HasNoPropertiesFile, Lo
             notes.Add($"The scripts in {InitScriptsDirectory} are not run. Call them in the container's command.");
         var arguments = Load(
             propertiesFiles.FirstOrDefault(),
-            builder.AddContainer(files, variables),
+            builder.AddContainer(files, variables).ResolveReferences(files, variables),
             files,
             variables
         );
@@ -161,7 +164,7 @@ internal sealed record StartArguments(string? File, bool HasNoPropertiesFile, Lo
         IReadOnlyDictionary<string, string> variables
     )
     {
-        builder.ResolveReferences(files, variables).CheckLogDirectories(files);
+        builder.CheckLogDirectories(files);
         var javaOptions = variables.GetValueOrDefault(SystemProperties.Variable);
         return new(file, HasNoPropertiesFile: file is null, BrokerSettings.Load(builder.Build()))
         {

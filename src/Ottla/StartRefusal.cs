@@ -56,7 +56,7 @@ internal static class StartRefusal
         return
         [
             $"{variable.Describe()}. Apache Kafka's scripts and `ottla storage format` ignore this variable. "
-                + $"Unset it, or put its value into {file}.",
+                + $"{variable.Remedy}, or put its value into {file}.",
         ];
     }
 }

@@ -37,6 +37,7 @@ internal static class StartReviewer
         {
             OpenFilesMax = ProcessLimits.OpenFiles(),
             SystemProperties = SystemProperties.Parse(arguments.JavaOptions),
+            Variables = Variables.OfProcess(),
         };
 
         var formatsIfNeeded = arguments.HasNoPropertiesFile || arguments.Container is not null;

@@ -37,6 +37,21 @@ public sealed class ServiceEnvironmentTests
     }
 
     [Fact]
+    public async Task Without_the_console_the_listener_serves_only_metrics_and_health()
+    {
+        using var reader = await WithFormattedNode();
+        await reader.Starts(StartWith("OTTLA_HTTP_LISTENER=127.0.0.1:8080 OTTLA_CONSOLE_ENABLE=false"));
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+
+        (string, int)[] statuses = [("", 404), ("segments?topic=t", 404), ("metrics", 200), ("health/live", 200)];
+        foreach (var (path, status) in statuses)
+        {
+            using var response = await http.GetAsync(new Uri(reader.Real($"http://127.0.0.1:8080/{path}")));
+            Assert.Equal((path, status), (path, (int)response.StatusCode));
+        }
+    }
+
+    [Fact]
     public async Task A_refusal_and_the_check_name_the_same_reasons()
     {
         using var reader = await WithFormattedNode();

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Runtime.Metering;
 
 namespace Ottla.Broker.Metrics;
 
@@ -87,9 +88,9 @@ public sealed class NodeMeter : IDisposable
         public void Add(in Summary summary, params ReadOnlySpan<Label> labels)
         {
             Span<Label> withQuantile = [.. labels, default];
-            for (var i = 0; i < Summary.QuantileLevels.Length; i++)
+            for (var i = 0; i < QuantileLevels.All.Length; i++)
             {
-                withQuantile[^1] = new("quantile", Summary.QuantileLevels[i].Name);
+                withQuantile[^1] = new("quantile", QuantileLevels.All[i].Name);
                 Add(metric.Name, summary.Quantiles[i], withQuantile);
             }
 

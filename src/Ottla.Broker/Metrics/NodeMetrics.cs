@@ -46,6 +46,20 @@ public sealed class NodeMetrics
     /// <summary>Refreshes all sources, and then runs the reader.</summary>
     internal Task Read(Func<Task> read, CancellationToken cancellation) => Read(read, _sources, cancellation);
 
+    /// <summary>Runs an action while no read is in progress. Reads that wait already come first.</summary>
+    internal async Task RunBetweenReads(Action action)
+    {
+        await _readLock.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            action();
+        }
+        finally
+        {
+            _readLock.Release();
+        }
+    }
+
     private async Task Read(Func<Task> read, IEnumerable<IMetricSource> sources, CancellationToken cancellation)
     {
         await _readLock.WaitAsync(cancellation).ConfigureAwait(false);

@@ -10,8 +10,6 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
 {
-    private const string Prefix = "kafka_controller_kafkacontroller_";
-
     /// <summary>The registration states, numbered as in Kafka.</summary>
     private const int Fenced = 10,
         ControlledShutdown = 20,
@@ -47,31 +45,37 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
         Metrics =
         [
             Metric.Gauge(
-                Prefix + "activecontrollercount",
+                MBeanTypes.KafkaController.Value("ActiveControllerCount"),
                 "1 if this node is the active controller, otherwise 0.",
                 () => isActive() ? 1 : 0
             ),
             Metric.Counter(
-                Prefix + "newactivecontrollerscount",
+                MBeanTypes.KafkaController.Value("NewActiveControllersCount"),
                 "Controller elections that this node has observed, including re-elections of the same controller.",
                 () => _snapshotCollector.Value.ControllerElections
             ),
-            Metric.Gauge(Prefix + "activebrokercount", "Number of active (unfenced) brokers.", () =>
-                CountBrokers(Active)
-            ),
-            Metric.Gauge(Prefix + "fencedbrokercount", "Number of registered brokers that are fenced.", () =>
-                CountBrokers(Fenced)
-            ),
-            Metric.Gauge(Prefix + "controlledshutdownbrokercount", "Number of brokers in controlled shutdown.", () =>
-                CountBrokers(ControlledShutdown)
+            Metric.Gauge(
+                MBeanTypes.KafkaController.Value("ActiveBrokerCount"),
+                "Number of active (unfenced) brokers.",
+                () => CountBrokers(Active)
             ),
             Metric.Gauge(
-                Prefix + "brokerregistrationstate",
+                MBeanTypes.KafkaController.Value("FencedBrokerCount"),
+                "Number of registered brokers that are fenced.",
+                () => CountBrokers(Fenced)
+            ),
+            Metric.Gauge(
+                MBeanTypes.KafkaController.Value("ControlledShutdownBrokerCount"),
+                "Number of brokers in controlled shutdown.",
+                () => CountBrokers(ControlledShutdown)
+            ),
+            Metric.Gauge(
+                MBeanTypes.KafkaController.Value("BrokerRegistrationState"),
                 "Registration state of each broker: 10 fenced, 20 in controlled shutdown, 30 active.",
                 AddRegistrationStates
             ),
             Metric.Gauge(
-                Prefix + "timesincelastheartbeatreceivedms",
+                MBeanTypes.KafkaController.Value("TimeSinceLastHeartbeatReceivedMs"),
                 "Time since the active controller received each broker's last heartbeat, in ms.",
                 samples =>
                 {
@@ -80,50 +84,56 @@ internal sealed class ControllerMetrics : IMetricSource, IMetadataSubscriber
                 }
             ),
             Metric.Counter(
-                Prefix + "timedoutbrokerheartbeatcount",
+                MBeanTypes.KafkaController.Value("TimedOutBrokerHeartbeatCount"),
                 "Brokers that this controller fenced after a session timeout.",
                 () => _snapshotCollector.Value.TimedOutBrokers
             ),
-            Metric.Gauge(Prefix + "globaltopiccount", "Number of topics in the cluster.", () => _image.Topics.Count),
-            Metric.Gauge(Prefix + "globalpartitioncount", "Number of partitions in the cluster.", () =>
-                _partitionCounts.All
+            Metric.Gauge(MBeanTypes.KafkaController.Value("GlobalTopicCount"), "Number of topics in the cluster.", () =>
+                _image.Topics.Count
             ),
             Metric.Gauge(
-                Prefix + "offlinepartitionscount",
+                MBeanTypes.KafkaController.Value("GlobalPartitionCount"),
+                "Number of partitions in the cluster.",
+                () => _partitionCounts.All
+            ),
+            Metric.Gauge(
+                MBeanTypes.KafkaController.Value("OfflinePartitionsCount"),
                 "Number of offline partitions (partitions without a leader).",
                 () => _partitionCounts.Offline
             ),
             Metric.Gauge(
-                Prefix + "preferredreplicaimbalancecount",
+                MBeanTypes.KafkaController.Value("PreferredReplicaImbalanceCount"),
                 "Number of partitions whose leader is not the preferred replica.",
                 () => _partitionCounts.Imbalanced
             ),
             Metric.Gauge(
-                Prefix + "lastappliedrecordoffset",
+                MBeanTypes.KafkaController.Value("LastAppliedRecordOffset"),
                 "Offset of the last metadata record that this controller applied.",
                 () => _image.Provenance.EndOffset.Value - 1
             ),
             // The image holds only committed records, so this value equals the applied offset above.
-            Metric.Gauge(Prefix + "lastcommittedrecordoffset", "Offset of the last committed metadata record.", () =>
-                _image.Provenance.EndOffset.Value - 1
+            Metric.Gauge(
+                MBeanTypes.KafkaController.Value("LastCommittedRecordOffset"),
+                "Offset of the last committed metadata record.",
+                () => _image.Provenance.EndOffset.Value - 1
             ),
             Metric.Gauge(
-                Prefix + "lastappliedrecordtimestamp",
+                MBeanTypes.KafkaController.Value("LastAppliedRecordTimestamp"),
                 "Timestamp of the last applied metadata record, in ms since the Unix epoch.",
                 () => _image.LastTimestampMs
             ),
             Metric.Gauge(
-                Prefix + "lastappliedrecordlagms",
+                MBeanTypes.KafkaController.Value("LastAppliedRecordLagMs"),
                 "Age of the last applied metadata record, in ms. An idle cluster writes a record every 500 ms.",
                 () => time.GetUtcNow().ToUnixTimeMilliseconds() - _image.LastTimestampMs
             ),
             Metric.Counter(
-                "kafka_controller_controllerstats_uncleanleaderelections_total",
+                MBeanTypes.ControllerStats.Meter("UncleanLeaderElectionsPerSec"),
                 "Unclean leader elections by this controller. The new leader may be missing records.",
                 () => Volatile.Read(ref _uncleanElections)
             ),
             Metric.Counter(
-                "kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total",
+                MBeanTypes.ControllerStats.Meter("ElectionFromEligibleLeaderReplicasPerSec"),
                 "Leaders that this controller elected from the eligible leader replicas: outside the ISR, but without data loss (KIP-966).",
                 () => Volatile.Read(ref _elrElections)
             ),

@@ -1,6 +1,7 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Replication;
+using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
 
 namespace Ottla.Broker.Monitoring;
@@ -54,6 +55,12 @@ internal sealed class ExporterMetrics(PublishedMetadata cluster, Partitions part
                 partition.InSyncCount < partition.State.Replicas.Length ? 1 : 0
             ),
         ];
+
+    public static IMetricSource[] IfEnabled(
+        PublishedMetadata cluster,
+        Partitions partitions,
+        MetricsSettings settings
+    ) => settings.HasKafkaExporterSeries ? [new ExporterMetrics(cluster, partitions, settings.PartitionsMax)] : [];
 
     private void AddBrokerCount(ISamples samples)
     {

@@ -31,31 +31,31 @@ internal sealed class FetcherMetrics : IMetricSource
         Metrics =
         [
             Metric.Gauge(
-                "kafka_server_replicafetchermanager_maxlag",
+                MBeanTypes.ReplicaFetcherManager.Value("MaxLag"),
                 "Largest lag of any follower replica on this broker, in committed records.",
                 samples => samples.Add(MaxLag(), allFetchers)
             ),
             Metric.Gauge(
-                "kafka_server_replicafetchermanager_failedpartitionscount",
+                MBeanTypes.ReplicaFetcherManager.Value("FailedPartitionsCount"),
                 "Number of partitions that this broker fails to fetch from their leaders. The broker "
                     + "log has the cause.",
                 samples => samples.Add(CountFailedPartitions(), allFetchers)
             ),
             Metric.Gauge(
-                "kafka_server_replicafetchermanager_minfetchrate",
+                MBeanTypes.ReplicaFetcherManager.Value("MinFetchRate"),
                 "Requests per second of the slowest replica fetcher; 0 if there is none.",
                 samples => samples.Add(_minRequestRate, allFetchers)
             ),
             CounterPerFetcher(
-                "requests",
+                "RequestsPerSec",
                 "Fetch requests of this replica fetcher that received a response.",
                 static fetcher => fetcher.Requests
             ),
-            CounterPerFetcher("bytes", "Record bytes that this replica fetcher received.", static fetcher =>
+            CounterPerFetcher("BytesPerSec", "Record bytes that this replica fetcher received.", static fetcher =>
                 fetcher.Bytes
             ),
             Metric.Gauge(
-                "kafka_server_fetcherlagmetrics_consumerlag",
+                MBeanTypes.FetcherLagMetrics.Value("ConsumerLag"),
                 "Lag of a follower replica, in committed records.",
                 samples => AddPartitionLags(samples, partitionsMax)
             ),
@@ -116,7 +116,7 @@ internal sealed class FetcherMetrics : IMetricSource
     }
 
     private Metric CounterPerFetcher(string name, string help, Func<FetcherSnapshot, long> read) =>
-        Metric.Counter($"kafka_server_fetcherstats_{name}_total", help, samples =>
+        Metric.Counter(MBeanTypes.FetcherStats.Meter(name), help, samples =>
         {
             foreach (var fetcher in _snapshots)
                 samples.Add(

@@ -3,6 +3,7 @@ using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Groups;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Shares.State;
+using Ottla.Configuration.Settings;
 
 namespace Ottla.Broker.Monitoring;
 
@@ -13,9 +14,6 @@ namespace Ottla.Broker.Monitoring;
 /// </remarks>
 internal sealed class GroupMetrics : IMetricSource
 {
-    private const string ManagerPrefix = "kafka_coordinator_group_groupmetadatamanager_";
-    private const string CoordinatorPrefix = "kafka_server_group_coordinator_metrics_";
-
     /// <summary>
     /// Reads the coordinator's metrics. If that takes too long, it is overdue and the scrape uses the previous values.
     /// </summary>
@@ -45,82 +43,102 @@ internal sealed class GroupMetrics : IMetricSource
         GroupCoordinator groups,
         PartitionLookups lookups,
         PublishedMetadata cluster,
-        int offsetsMax,
+        MetricsSettings settings,
         TimeProvider time
     )
     {
         _endOffsets = new EndOffsetCollector(lookups, cluster, time);
-        _reportedOffsetsMax = offsetsMax;
+        _reportedOffsetsMax = settings.HasKafkaExporterSeries ? settings.GroupOffsetsMax : 0;
         _timeLagEstimator = new TimeLagEstimator(_endOffsets, lookups, time);
         _collector = new(_snapshot, () => groups.Figures(_reportedOffsetsMax), time);
-        Metrics = [.. CreateCoordinatorMetrics(groups), .. CreateLagMetrics()];
+        Metrics = [.. CreateCoordinatorMetrics(groups), .. settings.HasKafkaExporterSeries ? CreateLagMetrics() : []];
     }
 
     /// <summary>The metrics that Kafka's group coordinator has too.</summary>
     private Metric[] CreateCoordinatorMetrics(GroupCoordinator groups) =>
         [
-            Metric.Gauge(ManagerPrefix + "numgroups", "Number of classic groups.", () => CountClassicGroups(null)),
+            Metric.Gauge(MBeanTypes.GroupMetadataManager.Value("NumGroups"), "Number of classic groups.", () =>
+                CountClassicGroups(null)
+            ),
             .. ClassicStates.Select(state =>
                 Metric.Gauge(
-                    $"{ManagerPrefix}numgroups{state.ToLowerInvariant()}",
+                    MBeanTypes.GroupMetadataManager.Value($"NumGroups{state}"),
                     $"Number of classic groups in state {state}.",
                     () => CountClassicGroups(state)
                 )
             ),
             Metric.Gauge(
-                ManagerPrefix + "numoffsets",
+                MBeanTypes.GroupMetadataManager.Value("NumOffsets"),
                 "Number of committed offsets that this coordinator stores.",
                 () => _snapshot.Offsets
             ),
             Metric.Gauge(
-                CoordinatorPrefix + "offset_count",
+                MBeanTypes.GroupCoordinatorMetrics.Attribute("offset-count"),
                 "Number of committed offsets that this coordinator stores.",
                 () => _snapshot.Offsets
             ),
-            Metric.Gauge(CoordinatorPrefix + "group_count", "Number of groups, by protocol.", AddGroupCounts),
-            Metric.Gauge(CoordinatorPrefix + "classic_group_count", "Number of classic groups, by state.", samples =>
-                AddStateCounts(samples, GroupKind.Classic, ClassicStates)
+            Metric.Gauge(
+                MBeanTypes.GroupCoordinatorMetrics.Attribute("group-count"),
+                "Number of groups, by protocol.",
+                AddGroupCounts
             ),
             Metric.Gauge(
-                CoordinatorPrefix + "consumer_group_count",
+                MBeanTypes.GroupCoordinatorMetrics.Attribute("classic-group-count"),
+                "Number of classic groups, by state.",
+                samples => AddStateCounts(samples, GroupKind.Classic, ClassicStates)
+            ),
+            Metric.Gauge(
+                MBeanTypes.GroupCoordinatorMetrics.Attribute("consumer-group-count"),
                 "Number of consumer groups (KIP-848), by state.",
                 samples => AddStateCounts(samples, GroupKind.Consumer, ConsumerStates)
             ),
-            Metric.Gauge(CoordinatorPrefix + "share_group_count", "Number of share groups, by state.", samples =>
-                AddStateCounts(samples, GroupKind.Share, ShareStates)
+            Metric.Gauge(
+                MBeanTypes.GroupCoordinatorMetrics.Attribute("share-group-count"),
+                "Number of share groups, by state.",
+                samples => AddStateCounts(samples, GroupKind.Share, ShareStates)
             ),
-            Metric.Gauge(CoordinatorPrefix + "streams_group_count", "Number of streams groups, by state.", samples =>
-                AddStateCounts(samples, GroupKind.Streams, StreamsStates)
-            ),
-            Metric.Counter(CoordinatorPrefix + "share_group_rebalance_count", "Rebalances of share groups.", () =>
-                groups.Events.ShareRebalances
-            ),
-            Metric.Counter(CoordinatorPrefix + "streams_group_rebalance_count", "Rebalances of streams groups.", () =>
-                groups.Events.StreamsRebalances
-            ),
-            Metric.Counter(CoordinatorPrefix + "offset_commit_count", "Offsets committed by groups.", () =>
-                groups.Events.Commits
+            Metric.Gauge(
+                MBeanTypes.GroupCoordinatorMetrics.Attribute("streams-group-count"),
+                "Number of streams groups, by state.",
+                samples => AddStateCounts(samples, GroupKind.Streams, StreamsStates)
             ),
             Metric.Counter(
-                CoordinatorPrefix + "offset_expiration_count",
+                MBeanTypes.GroupCoordinatorMetrics.AttributeWithRate("share-group-rebalance-count"),
+                "Rebalances of share groups.",
+                () => groups.Events.ShareRebalances
+            ),
+            Metric.Counter(
+                MBeanTypes.GroupCoordinatorMetrics.AttributeWithRate("streams-group-rebalance-count"),
+                "Rebalances of streams groups.",
+                () => groups.Events.StreamsRebalances
+            ),
+            Metric.Counter(
+                MBeanTypes.GroupCoordinatorMetrics.AttributeWithRate("offset-commit-count"),
+                "Offsets committed by groups.",
+                () => groups.Events.Commits
+            ),
+            Metric.Counter(
+                MBeanTypes.GroupCoordinatorMetrics.AttributeWithRate("offset-expiration-count"),
                 "Committed offsets that expired because their group was empty for offsets.retention.minutes.",
                 () => groups.Events.Expirations
             ),
             Metric.Counter(
-                CoordinatorPrefix + "offset_deletion_count",
+                MBeanTypes.GroupCoordinatorMetrics.AttributeWithRate("offset-deletion-count"),
                 "Committed offsets deleted by request, individually or with their group.",
                 () => groups.Events.Deletions
             ),
-            Metric.Counter(CoordinatorPrefix + "group_completed_rebalance_count", "Rebalances of classic groups.", () =>
-                groups.Events.ClassicRebalances
+            Metric.Counter(
+                MBeanTypes.GroupCoordinatorMetrics.AttributeWithRate("group-completed-rebalance-count"),
+                "Rebalances of classic groups.",
+                () => groups.Events.ClassicRebalances
             ),
             Metric.Counter(
-                CoordinatorPrefix + "consumer_group_rebalance_count",
+                MBeanTypes.GroupCoordinatorMetrics.AttributeWithRate("consumer-group-rebalance-count"),
                 "Rebalances of consumer groups (KIP-848).",
                 () => groups.Events.ConsumerRebalances
             ),
             Metric.Gauge(
-                CoordinatorPrefix + "num_partitions",
+                MBeanTypes.GroupCoordinatorMetrics.Attribute("num-partitions"),
                 "Number of __consumer_offsets partitions that this node coordinates.",
                 AddPartitionCounts
             ),

@@ -29,12 +29,12 @@ internal sealed class LogMetrics(
     public IReadOnlyList<Metric> Metrics =>
         field ??= [
             Metric.Gauge(
-                "kafka_log_logmanager_offlinelogdirectorycount",
+                MBeanTypes.LogManager.Value("OfflineLogDirectoryCount"),
                 "Number of offline (failed) log directories.",
                 () => logs.All.Count(static directory => !directory.IsOnline)
             ),
             Metric.Gauge(
-                "kafka_log_logmanager_logdirectoryoffline",
+                MBeanTypes.LogManager.Value("LogDirectoryOffline"),
                 "1 for each log directory that is offline.",
                 samples => AddFlag(samples, static directory => !directory.IsOnline)
             ),
@@ -59,65 +59,65 @@ internal sealed class LogMetrics(
                 samples => AddSpace(samples, static space => space.TotalBytes)
             ),
             Metric.Gauge(
-                "kafka_log_logmanager_cordonedlogdirectorycount",
+                MBeanTypes.LogManager.Value("CordonedLogDirectoryCount"),
                 "Number of cordoned log directories, which accept no new replicas.",
                 () => logs.All.Count(static directory => directory.IsCordoned)
             ),
             Metric.Gauge(
-                "kafka_log_logmanager_logdirectorycordoned",
+                MBeanTypes.LogManager.Value("LogDirectoryCordoned"),
                 "1 for each log directory that is cordoned and accepts no new replicas.",
                 samples => AddFlag(samples, static directory => directory.IsCordoned)
             ),
             Metric.Gauge(
-                "kafka_server_assignmentsmanager_queuedreplicatodirassignments",
+                MBeanTypes.AssignmentsManager.Value("QueuedReplicaToDirAssignments"),
                 "Number of replicas whose current log directory has not yet been reported to the controller.",
                 () => unreportedAssignments()
             ),
             Metric.Gauge(
-                "kafka_log_logcleanermanager_uncleanable_partitions_count",
+                MBeanTypes.LogCleanerManager.Value("uncleanable-partitions-count"),
                 "Number of partitions that the log cleaner marked as uncleanable, by log directory.",
                 AddUncleanableCounts
             ),
             Metric.Gauge(
-                "kafka_log_logcleanermanager_uncleanable_bytes",
+                MBeanTypes.LogCleanerManager.Value("uncleanable-bytes"),
                 "Size of the partitions that the log cleaner marked as uncleanable, in bytes.",
                 AddUncleanableBytes
             ),
             Metric.Gauge(
-                "kafka_log_logcleanermanager_max_dirty_percent",
+                MBeanTypes.LogCleanerManager.Value("max-dirty-percent"),
                 "Percentage of uncompacted bytes in the log that most needs compaction.",
                 () => logs.Cleaner.Dirtiest * 100
             ),
             Metric.Gauge(
-                "kafka_log_logcleanermanager_time_since_last_run_ms",
+                MBeanTypes.LogCleanerManager.Value("time-since-last-run-ms"),
                 "Time since the log cleaner last checked for logs to compact, in ms.",
                 () => logs.Cleaner.SinceLastLookMs
             ),
             Metric.Gauge(
-                "kafka_log_logcleaner_max_clean_time_secs",
+                MBeanTypes.LogCleaner.Value("max-clean-time-secs"),
                 "Duration of the longest compaction, in seconds.",
                 () => logs.Cleaner.LongestMs / 1000.0
             ),
             Metric.Gauge(
-                "kafka_log_logcleaner_max_compaction_delay_secs",
+                MBeanTypes.LogCleaner.Value("max-compaction-delay-secs"),
                 "Time by which max.compaction.lag.ms was exceeded when the last compaction started, in seconds.",
                 () => logs.Cleaner.Last.OverdueMs / 1000.0
             ),
             Metric.Gauge(
-                "kafka_log_logcleaner_cleaner_recopy_percent",
+                MBeanTypes.LogCleaner.Value("cleaner-recopy-percent"),
                 "Percentage of the bytes read by the last compaction that it had to rewrite.",
                 () => logs.Cleaner.Last.RecopiedShare * 100
             ),
             Metric.Gauge(
-                "kafka_log_logcleaner_max_buffer_utilization_percent",
+                MBeanTypes.LogCleaner.Value("max-buffer-utilization-percent"),
                 "Percentage of log.cleaner.dedupe.buffer.size that the last compaction used.",
                 () => logs.Cleaner.Last.MemoryShare * 100
             ),
-            Metric.Counter("kafka_utils_throttler_cleaner_io_count", "Bytes read and written by compaction.", () =>
+            Metric.Counter(MBeanTypes.Throttler.Meter("cleaner-io"), "Bytes read and written by compaction.", () =>
                 logs.Cleaner.BytesMoved
             ),
             Metric.Summary(
-                "kafka_log_logflushstats_logflushrateandtimems",
+                MBeanTypes.LogFlushStats.Timer("LogFlushRateAndTimeMs"),
                 "Duration of log flushes, in ms.",
                 samples =>
                 {

@@ -1,6 +1,7 @@
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Replication;
 using Ottla.Log;
+using Ottla.Runtime.MBeans;
 
 namespace Ottla.Broker.Monitoring;
 
@@ -20,45 +21,53 @@ internal sealed class PartitionMetrics : IMetricSource
         Metrics =
         [
             PartitionGauge(
-                "cluster_partition_replicascount",
+                MBeanTypes.Partition.Value("ReplicasCount"),
                 "Number of replicas of a partition that this broker leads.",
                 static partition => partition.State.Replicas
             ),
             PartitionGauge(
-                "cluster_partition_insyncreplicascount",
+                MBeanTypes.Partition.Value("InSyncReplicasCount"),
                 "ISR size of a partition that this broker leads.",
                 static partition => partition.State.InSync
             ),
             PartitionGauge(
-                "cluster_partition_underreplicated",
+                MBeanTypes.Partition.Value("UnderReplicated"),
                 "1 if a partition that this broker leads is under-replicated.",
                 static partition => partition.State.IsUnderReplicated ? 1 : 0
             ),
             PartitionGauge(
-                "cluster_partition_underminisr",
+                MBeanTypes.Partition.Value("UnderMinIsr"),
                 "1 if the ISR is smaller than min.insync.replicas, so writes with acks=all are rejected.",
                 static partition => partition.State.IsUnderMinIsr ? 1 : 0
             ),
             PartitionGauge(
-                "cluster_partition_atminisr",
+                MBeanTypes.Partition.Value("AtMinIsr"),
                 "1 if the ISR size equals min.insync.replicas, so one more lost replica " + "blocks acks=all.",
                 static partition => partition.State.IsAtMinIsr ? 1 : 0
             ),
             LogGauge(
-                "cluster_partition_laststableoffsetlag",
+                MBeanTypes.Partition.Value("LastStableOffsetLag"),
                 "Records between the last stable offset and the high watermark, held back by open transactions.",
                 static (partition, log) => partition.HighWatermark.Value - partition.LastStableOffset(log).Value
             ),
-            LogGauge("log_log_logendoffset", "Log end offset: the offset of the next record.", static (_, log) =>
-                log.LogEndOffset.Value
-            ),
-            LogGauge("log_log_logstartoffset", "Log start offset: the offset of the first record.", static (_, log) =>
-                log.LogStartOffset.Value
-            ),
-            LogGauge("log_log_numlogsegments", "Number of segments in the log.", static (_, log) => log.SegmentCount),
-            LogGauge("log_log_size", "Total size of the log's segments, in bytes.", static (_, log) => log.SizeInBytes),
             LogGauge(
-                "log_log_retentionsizeinpercent",
+                MBeanTypes.Log.Value("LogEndOffset"),
+                "Log end offset: the offset of the next record.",
+                static (_, log) => log.LogEndOffset.Value
+            ),
+            LogGauge(
+                MBeanTypes.Log.Value("LogStartOffset"),
+                "Log start offset: the offset of the first record.",
+                static (_, log) => log.LogStartOffset.Value
+            ),
+            LogGauge(MBeanTypes.Log.Value("NumLogSegments"), "Number of segments in the log.", static (_, log) =>
+                log.SegmentCount
+            ),
+            LogGauge(MBeanTypes.Log.Value("Size"), "Total size of the log's segments, in bytes.", static (_, log) =>
+                log.SizeInBytes
+            ),
+            LogGauge(
+                MBeanTypes.Log.Value("RetentionSizeInPercent"),
                 "Log size as a percentage of retention.bytes; 0 if there is no size limit.",
                 static (_, log) =>
                     log.Settings.RetentionBytes > 0 ? log.SizeInBytes * 100 / log.Settings.RetentionBytes : 0
@@ -80,8 +89,8 @@ internal sealed class PartitionMetrics : IMetricSource
         return ValueTask.CompletedTask;
     }
 
-    private Metric PartitionGauge(string name, string help, Func<Partition, double> value) =>
-        Metric.Gauge("kafka_" + name, help, samples =>
+    private Metric PartitionGauge(MetricName name, string help, Func<Partition, double> value) =>
+        Metric.Gauge(name, help, samples =>
         {
             foreach (var partition in _reported)
             {
@@ -94,8 +103,8 @@ internal sealed class PartitionMetrics : IMetricSource
             }
         });
 
-    private Metric LogGauge(string name, string help, Func<Partition, PartitionLog, double> value) =>
-        Metric.Gauge("kafka_" + name, help, samples =>
+    private Metric LogGauge(MetricName name, string help, Func<Partition, PartitionLog, double> value) =>
+        Metric.Gauge(name, help, samples =>
         {
             foreach (var partition in _reported)
             {

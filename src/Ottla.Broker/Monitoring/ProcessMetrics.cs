@@ -1,5 +1,6 @@
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Network.Connections;
+using Ottla.Runtime.MBeans;
 using Ottla.Runtime.Network;
 using Ottla.Runtime.Platform;
 
@@ -8,8 +9,6 @@ namespace Ottla.Broker.Monitoring;
 /// <summary>The standard Prometheus `process_...` metrics, and Kafka's process-level metrics.</summary>
 internal sealed class ProcessMetrics : IMetricSource
 {
-    private const string ServerPrefix = "kafka_server_kafkaserver_";
-
     private static readonly string[] _ioCounterNames =
     [
         "rchar",
@@ -33,8 +32,16 @@ internal sealed class ProcessMetrics : IMetricSource
     /// <param name="time">The clock.</param>
     /// <param name="openFilesMax">Files and sockets that the process may have open.</param>
     /// <param name="clusterId">The ID of the node's cluster.</param>
+    /// <param name="nodeId">The ID of the node.</param>
     /// <param name="state">Returns the broker state, numbered as in Kafka. Null on a dedicated controller.</param>
-    public ProcessMetrics(ITransport transport, TimeProvider time, int openFilesMax, string clusterId, Func<int>? state)
+    public ProcessMetrics(
+        ITransport transport,
+        TimeProvider time,
+        int openFilesMax,
+        string clusterId,
+        int nodeId,
+        Func<int>? state
+    )
     {
         (_transport, _time) = (transport, time);
         var age = ProcessUsage.Age(time);
@@ -42,6 +49,7 @@ internal sealed class ProcessMetrics : IMetricSource
         // Until a scrape has measured an interval, the idle ratio covers the whole life of the process.
         if (transport.Busy is { } busySinceStart)
             _idleRatio = Math.Clamp(1 - busySinceStart / age, 0, 1);
+        var appInfoOfNode = MBeanTypes.AppInfo with { Last = [("id", $"{nodeId}")] };
         var createdAt = time.GetTimestamp();
         _lastScrape = (transport.Busy ?? TimeSpan.Zero, createdAt);
         Metrics =
@@ -68,31 +76,34 @@ internal sealed class ProcessMetrics : IMetricSource
                 startTimeMs / 1000d
             ),
             Metric.Gauge(
-                "kafka_server_app_info_start_time_ms",
+                MBeanTypes.AppInfo.Attribute("start-time-ms").AlsoAs(appInfoOfNode.Attribute("StartTimeMs")),
                 "Start time of the node, in ms since the Unix epoch.",
                 () => startTimeMs
             ),
             Metric.Gauge(
-                "kafka_server_app_info_version_info",
+                MBeanTypes.AppInfo.TextAttribute("version").AlsoAs(appInfoOfNode.TextAttribute("Version")),
                 "Always 1. The label holds the version of Ottla.",
                 static samples => samples.Add(1, new Label("version", Software.Version))
             ),
-            Metric.Gauge(ServerPrefix + "clusterid_info", "Always 1. The label holds the cluster ID.", samples =>
-                samples.Add(1, new Label("clusterId", clusterId))
+            Metric.Gauge(
+                MBeanTypes.KafkaServer.Text("ClusterId"),
+                "Always 1. The label holds the cluster ID.",
+                samples => samples.Add(1, new Label("clusterId", clusterId))
             ),
             Metric.Gauge("process_max_fds", "Limit on open file descriptors (files and sockets).", () => openFilesMax),
             Metric.Gauge(
-                "kafka_network_socketserver_networkprocessoravgidlepercent",
+                MBeanTypes.SocketServer.Value("NetworkProcessorAvgIdlePercent"),
                 "Fraction of time (0 to 1) that the network thread was idle since the last scrape.",
                 AddIdleRatio
             ),
+            // Under a rules file, the rates of the following meter take its place.
             Metric.Gauge(
-                "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+                new MetricName("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", MBeans: []),
                 "Fraction of time (0 to 1) that the network thread, which also handles requests, was idle since the last scrape.",
                 AddIdleRatio
             ),
             Metric.Counter(
-                "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count",
+                MBeanTypes.KafkaRequestHandlerPool.TimeMeter("RequestHandlerAvgIdlePercent"),
                 "Time that the network thread, which also handles requests, was idle, in nanoseconds.",
                 samples =>
                 {
@@ -107,7 +118,7 @@ internal sealed class ProcessMetrics : IMetricSource
             [
                 .. Metrics,
                 Metric.Gauge(
-                    ServerPrefix + "brokerstate",
+                    MBeanTypes.KafkaServer.Value("BrokerState"),
                     "Broker state: 1 starting, 3 running, 6 and 7 shutting down.",
                     () => state()
                 ),
@@ -131,14 +142,18 @@ internal sealed class ProcessMetrics : IMetricSource
     }
 
     private Metric IoCounterGauge(string name) =>
-        Metric.Gauge($"{ServerPrefix}linux_disk_{name}", $"The {name} counter from /proc/self/io.", samples =>
-        {
-            foreach (var (counterName, value) in _ioCounters)
+        Metric.Gauge(
+            MBeanTypes.KafkaServer.Value($"linux-disk-{name.Replace('_', '-')}"),
+            $"The {name} counter from /proc/self/io.",
+            samples =>
             {
-                if (counterName == name)
-                    samples.Add(value);
+                foreach (var (counterName, value) in _ioCounters)
+                {
+                    if (counterName == name)
+                        samples.Add(value);
+                }
             }
-        });
+        );
 
     /// <summary>
     /// Ottla handles requests on its network thread, so both of Kafka's idle metrics have this value. There is no

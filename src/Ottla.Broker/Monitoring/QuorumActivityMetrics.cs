@@ -12,11 +12,6 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class QuorumActivityMetrics : IMetricSource
 {
-    private const string RaftPrefix = "kafka_server_raft_metrics_";
-    private const string ChannelPrefix = "kafka_server_raft_channel_metrics_";
-    private const string EventPrefix = "kafka_controller_controllereventmanager_";
-    private const string BrokerPrefix = "kafka_server_broker_metadata_metrics_";
-
     private readonly TimeProvider _time;
     private TimeSpan _uptime;
 
@@ -41,12 +36,12 @@ internal sealed class QuorumActivityMetrics : IMetricSource
             Rate("fetch", "Metadata records that this node fetches from the leader", () => meter.FetchedRecords),
             .. ChannelMetrics(links),
             Metric.Counter(
-                BrokerPrefix + "metadata_load_error_count",
+                MBeanTypes.BrokerMetadataMetrics.Attribute("metadata-load-error-count"),
                 "Times that this node found its metadata log or a snapshot damaged.",
                 () => damage.FoundCount
             ),
             Metric.Counter(
-                BrokerPrefix + "metadata_apply_error_count",
+                MBeanTypes.BrokerMetadataMetrics.Attribute("metadata-apply-error-count"),
                 "Errors in applying metadata. It stays 0, because a node exits at the first one.",
                 static () => 0
             ),
@@ -64,39 +59,57 @@ internal sealed class QuorumActivityMetrics : IMetricSource
 
     private static Metric[] ChannelMetrics(LinkCounters links) =>
         [
-            Metric.Gauge(ChannelPrefix + "connection_count", "Number of open connections to quorum voters.", () =>
-                links.OpenedCount - links.ClosedCount
+            Metric.Gauge(
+                MBeanTypes.RaftChannelMetrics.Attribute("connection-count"),
+                "Number of open connections to quorum voters.",
+                () => links.OpenedCount - links.ClosedCount
             ),
-            Metric.Counter(ChannelPrefix + "connection_creation_total", "Connections opened to quorum voters.", () =>
-                links.OpenedCount
+            Metric.Counter(
+                MBeanTypes.RaftChannelMetrics.AttributeWithRate("connection-creation-total"),
+                "Connections opened to quorum voters.",
+                () => links.OpenedCount
             ),
-            Metric.Counter(ChannelPrefix + "connection_close_total", "Connections to quorum voters that ended.", () =>
-                links.ClosedCount
+            Metric.Counter(
+                MBeanTypes.RaftChannelMetrics.AttributeWithRate("connection-close-total"),
+                "Connections to quorum voters that ended.",
+                () => links.ClosedCount
             ),
-            Metric.Counter(ChannelPrefix + "request_total", "Requests sent to quorum voters.", () => links.Requests),
-            Metric.Counter(ChannelPrefix + "outgoing_byte_total", "Request bytes sent to quorum voters.", () =>
-                links.BytesOut
+            Metric.Counter(
+                MBeanTypes.RaftChannelMetrics.AttributeWithRate("request-total"),
+                "Requests sent to quorum voters.",
+                () => links.Requests
             ),
-            Metric.Counter(ChannelPrefix + "response_total", "Responses from quorum voters.", () => links.Responses),
-            Metric.Counter(ChannelPrefix + "incoming_byte_total", "Response bytes from quorum voters.", () =>
-                links.BytesIn
+            Metric.Counter(
+                MBeanTypes.RaftChannelMetrics.AttributeWithRate("outgoing-byte-total"),
+                "Request bytes sent to quorum voters.",
+                () => links.BytesOut
+            ),
+            Metric.Counter(
+                MBeanTypes.RaftChannelMetrics.AttributeWithRate("response-total"),
+                "Responses from quorum voters.",
+                () => links.Responses
+            ),
+            Metric.Counter(
+                MBeanTypes.RaftChannelMetrics.AttributeWithRate("incoming-byte-total"),
+                "Response bytes from quorum voters.",
+                () => links.BytesIn
             ),
         ];
 
     private Metric[] ControllerEventMetrics(QuorumMeter meter, MetadataDamageReporter damage) =>
         [
             EventTimes(
-                "eventqueuetimems",
+                "EventQueueTimeMs",
                 "Time that a request or a periodic task waited for the controller, in ms.",
                 meter.EventQueueTimes
             ),
             EventTimes(
-                "eventqueueprocessingtimems",
+                "EventQueueProcessingTimeMs",
                 "Time that the controller spent on a request or a periodic task, without the commit, in ms.",
                 meter.EventProcessingTimes
             ),
             Metric.Counter(
-                "kafka_controller_kafkacontroller_metadataerrorcount",
+                MBeanTypes.KafkaController.Value("MetadataErrorCount"),
                 "Internal errors in this controller's requests, and times that it found its metadata damaged.",
                 () => meter.FailedEvents + damage.FoundCount
             ),
@@ -105,30 +118,32 @@ internal sealed class QuorumActivityMetrics : IMetricSource
     private Metric EventTimes(string name, string help, Histogram times)
     {
         var summary = new RecentSummary(TimeSpan.MicrosecondsPerMillisecond);
-        return Metric.Summary(EventPrefix + name, help, samples => samples.Add(summary.Read(SnapshotOf(times), _time)));
+        return Metric.Summary(MBeanTypes.ControllerEventManager.Histogram(name), help, samples =>
+            samples.Add(summary.Read(SnapshotOf(times), _time))
+        );
     }
 
     private Metric Rate(string name, string subject, Func<long> count)
     {
         var rate = new MovingRate(TimeSpan.FromMinutes(1), zeroAt: TimeSpan.Zero);
-        return Metric.Gauge($"{RaftPrefix}{name}_records_rate", $"{subject}, per second.", () =>
+        return Metric.Gauge(MBeanTypes.RaftMetrics.Attribute($"{name}-records-rate"), $"{subject}, per second.", () =>
             rate.Read(count(), _uptime)
         );
     }
 
     private Metric[] Latencies(string name, string subject, Histogram times) =>
         [
-            Latency($"{name}_latency_avg", $"Average {subject}", times, static recent =>
+            Latency($"{name}-latency-avg", $"Average {subject}", times, static recent =>
                 (double)recent.Sum / recent.Count
             ),
-            Latency($"{name}_latency_max", $"Longest {subject}", times, static recent => recent.Quantile(1)),
+            Latency($"{name}-latency-max", $"Longest {subject}", times, static recent => recent.Quantile(1)),
         ];
 
     /// <summary>It has no series before the first measurement, where Kafka reports NaN.</summary>
     private Metric Latency(string name, string subject, Histogram times, Func<Distribution, double> microsecondsOf)
     {
         var window = new RecentSummary(unit: 1);
-        return Metric.Gauge(RaftPrefix + name, $"{subject}, in ms.", samples =>
+        return Metric.Gauge(MBeanTypes.RaftMetrics.Attribute(name), $"{subject}, in ms.", samples =>
         {
             var recent = SnapshotOf(times);
             window.KeepRecent(recent, _time);

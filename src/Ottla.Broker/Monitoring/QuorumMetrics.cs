@@ -13,11 +13,6 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class QuorumMetrics : IMetricSource
 {
-    private const string RaftPrefix = "kafka_server_raft_metrics_";
-    private const string LoaderPrefix = "kafka_server_metadataloader_";
-    private const string SnapshotPrefix = "kafka_server_snapshotemitter_";
-    private const string BrokerPrefix = "kafka_server_broker_metadata_metrics_";
-
     private readonly ControllerService _metadataReplica;
     private readonly Func<MetadataImage> _getAppliedImage;
     private readonly bool _hasStaticVoters;
@@ -59,101 +54,113 @@ internal sealed class QuorumMetrics : IMetricSource
         Metrics =
         [
             Metric.Gauge(
-                RaftPrefix + "current_state_info",
+                MBeanTypes.RaftMetrics.TextAttribute("current-state"),
                 "Always 1. The label holds this node's state in the quorum.",
                 samples => samples.Add(1, new Label("state", _quorumState.Role.ToString().ToLowerInvariant()))
             ),
-            Metric.Gauge(RaftPrefix + "current_leader", "ID of the quorum leader; -1 if it is unknown.", () =>
-                _quorumState.Leader.Value
+            Metric.Gauge(
+                MBeanTypes.RaftMetrics.Attribute("current-leader"),
+                "ID of the quorum leader; -1 if it is unknown.",
+                () => _quorumState.Leader.Value
             ),
             Metric.Gauge(
-                RaftPrefix + "current_vote",
+                MBeanTypes.RaftMetrics.Attribute("current-vote"),
                 "ID of the node that this node voted for in the current epoch; -1 if it has not voted.",
                 () => _quorumState.Vote.Value
             ),
             Metric.Gauge(
-                BrokerPrefix + "ignored_static_voters",
+                MBeanTypes.BrokerMetadataMetrics.Attribute("ignored-static-voters"),
                 "1 if controller.quorum.voters is ignored because the quorum is dynamic.",
                 () => IgnoredStaticVoters
             ),
             Metric.Gauge(
-                "kafka_controller_kafkacontroller_ignoredstaticvoters",
+                MBeanTypes.KafkaController.Value("IgnoredStaticVoters"),
                 "1 if controller.quorum.voters is ignored because the quorum is dynamic.",
                 () => IgnoredStaticVoters
             ),
-            Metric.Gauge(RaftPrefix + "current_epoch", "Current quorum epoch.", () => _quorumState.Epoch.Value),
+            Metric.Gauge(MBeanTypes.RaftMetrics.Attribute("current-epoch"), "Current quorum epoch.", () =>
+                _quorumState.Epoch.Value
+            ),
             Metric.Gauge(
-                RaftPrefix + "high_watermark",
+                MBeanTypes.RaftMetrics.Attribute("high-watermark"),
                 "High watermark of the metadata log (the first uncommitted offset), as known to this node.",
                 () => _quorumState.HighWatermark.Value
             ),
-            Metric.Gauge(RaftPrefix + "log_end_offset", "End offset of this node's metadata log.", () =>
-                _quorumState.LogEnd.Value
-            ),
-            Metric.Gauge(RaftPrefix + "number_of_voters", "Number of voters in the quorum.", () => _quorumState.Voters),
             Metric.Gauge(
-                RaftPrefix + "number_of_observers",
+                MBeanTypes.RaftMetrics.Attribute("log-end-offset"),
+                "End offset of this node's metadata log.",
+                () => _quorumState.LogEnd.Value
+            ),
+            Metric.Gauge(MBeanTypes.RaftMetrics.Attribute("number-of-voters"), "Number of voters in the quorum.", () =>
+                _quorumState.Voters
+            ),
+            Metric.Gauge(
+                MBeanTypes.RaftMetrics.Attribute("number-of-observers"),
                 "Number of observers (nodes that replicate but do not vote). Only the leader knows this.",
                 () => _quorumState.Observers
             ),
-            Metric.Gauge(RaftPrefix + "log_end_epoch", "Epoch of the last batch in this node's metadata log.", () =>
-                _metadataMetrics.LatestEpoch.Value
+            Metric.Gauge(
+                MBeanTypes.RaftMetrics.Attribute("log-end-epoch"),
+                "Epoch of the last batch in this node's metadata log.",
+                () => _metadataMetrics.LatestEpoch.Value
             ),
             Metric.Gauge(
-                RaftPrefix + "uncommitted_voter_change",
+                MBeanTypes.RaftMetrics.Attribute("uncommitted-voter-change"),
                 "1 while this node knows of an uncommitted change to the voter set.",
                 () => _metadataMetrics.HasVoterChange ? 1 : 0
             ),
             Metric.Counter(
-                LoaderPrefix + "handleloadsnapshotcount",
+                MBeanTypes.MetadataLoader.Value("HandleLoadSnapshotCount"),
                 "Metadata snapshots that this node has loaded since startup.",
                 () => _metadataMetrics.SnapshotsLoaded
             ),
             Metric.Gauge(
-                SnapshotPrefix + "latestsnapshotgeneratedbytes",
+                MBeanTypes.SnapshotEmitter.Value("LatestSnapshotGeneratedBytes"),
                 "Size of the last metadata snapshot that this node wrote, in bytes; 0 before the first.",
                 () => _metadataMetrics.SnapshotBytes
             ),
             Metric.Gauge(
-                SnapshotPrefix + "latestsnapshotgeneratedagems",
+                MBeanTypes.SnapshotEmitter.Value("LatestSnapshotGeneratedAgeMs"),
                 "Time since this node last wrote a metadata snapshot, or since startup if it wrote none, in ms.",
                 () => _metadataMetrics.SnapshotAgeMs
             ),
             Metric.Gauge(
-                LoaderPrefix + "currentcontrollerid",
+                MBeanTypes.MetadataLoader.Value("CurrentControllerId"),
                 "ID of the active controller; -1 if it is unknown.",
                 () => _quorumState.Leader.Value
             ),
-            Metric.Gauge(LoaderPrefix + "currentmetadataversion", "The cluster's metadata.version.", () =>
-                AppliedImage.Features.VersionOrMinimum.Level
+            Metric.Gauge(
+                MBeanTypes.MetadataLoader.Value("CurrentMetadataVersion"),
+                "The cluster's metadata.version.",
+                () => AppliedImage.Features.VersionOrMinimum.Level
             ),
             Metric.Gauge(
-                LoaderPrefix + "finalizedlevel",
+                MBeanTypes.MetadataLoader.Value("FinalizedLevel"),
                 "Finalized level of each feature in the cluster.",
                 AddFinalizedLevels
             ),
             Metric.Gauge(
-                "kafka_server_node_metrics_minimum_supported_level",
+                MBeanTypes.NodeMetrics.Attribute("minimum-supported-level"),
                 "Lowest level of each feature that this node supports.",
                 static samples => AddSupportedLevels(samples, static levels => levels.Min)
             ),
             Metric.Gauge(
-                "kafka_server_node_metrics_maximum_supported_level",
+                MBeanTypes.NodeMetrics.Attribute("maximum-supported-level"),
                 "Highest level of each feature that this node supports.",
                 static samples => AddSupportedLevels(samples, static levels => levels.Max)
             ),
             Metric.Gauge(
-                BrokerPrefix + "last_applied_record_offset",
+                MBeanTypes.BrokerMetadataMetrics.Attribute("last-applied-record-offset"),
                 "Offset of the last metadata record that this node applied.",
                 () => AppliedImage.Provenance.EndOffset.Value - 1
             ),
             Metric.Gauge(
-                BrokerPrefix + "last_applied_record_timestamp",
+                MBeanTypes.BrokerMetadataMetrics.Attribute("last-applied-record-timestamp"),
                 "Timestamp of the last applied metadata record, in ms since the Unix epoch.",
                 () => AppliedImage.LastTimestampMs
             ),
             Metric.Gauge(
-                BrokerPrefix + "last_applied_record_lag_ms",
+                MBeanTypes.BrokerMetadataMetrics.Attribute("last-applied-record-lag-ms"),
                 "Age of the last applied metadata record, in ms. An idle cluster writes a record every 500 ms.",
                 () => time.GetUtcNow().ToUnixTimeMilliseconds() - AppliedImage.LastTimestampMs
             ),

@@ -2,6 +2,7 @@ using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Quotas;
 using Ottla.Configuration.Definitions;
 using Ottla.Metadata.Quotas;
+using Ottla.Runtime.MBeans;
 
 namespace Ottla.Broker.Monitoring;
 
@@ -19,21 +20,31 @@ internal sealed class QuotaMetrics(ClientQuotas quotas) : IMetricSource
     public IReadOnlyList<Metric> Metrics =>
         field ??= [
             Metric.Gauge(
-                "kafka_server_quota_byte_rate",
+                NameOf("byte-rate"),
                 "Recent produce or fetch rate of the clients that share a quota, in bytes per second.",
                 samples => AddPerEntity(samples, static use => use.Kind == QuotaKind.RequestTime ? null : use.PerSecond)
             ),
             Metric.Gauge(
-                "kafka_server_quota_request_time",
+                NameOf("request-time"),
                 "Request processing time of the clients that share a quota, as a percentage of one thread.",
                 samples => AddPerEntity(samples, static use => use.Kind == QuotaKind.RequestTime ? use.PerSecond : null)
             ),
             Metric.Gauge(
-                "kafka_server_quota_throttle_time",
+                NameOf("throttle-time"),
                 "Average throttle time of the clients that share a quota, in ms. Only throttled requests count.",
                 samples => AddPerEntity(samples, static use => use.ThrottleMs)
             ),
         ];
+
+    /// <summary>The type of a quota's MBean varies, and is in the label `resource`.</summary>
+    public static MetricName NameOf(string attribute)
+    {
+        var name = new MBeanType("kafka.server", "quota").Attribute(attribute);
+        return name with
+        {
+            MBeans = [name.MBeans![0] with { First = [], ToProperty = ToProperty, IsNamedByClients = true }],
+        };
+    }
 
     public ValueTask Refresh(CancellationToken cancellation)
     {
@@ -57,6 +68,14 @@ internal sealed class QuotaMetrics(ClientQuotas quotas) : IMetricSource
             )
             .DistinctBy(static use => use.Subject)
             .Take(EntitiesMax);
+
+    private static (string Key, string Value) ToProperty(string label, string value) =>
+        label switch
+        {
+            "resource" => ("type", value),
+            "user" => (label, Uri.EscapeDataString(value)),
+            _ => ("client-id", value),
+        };
 
     private void AddPerEntity(ISamples samples, Func<QuotaUsage, double?> valueOf)
     {

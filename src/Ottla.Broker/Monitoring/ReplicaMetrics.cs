@@ -11,10 +11,6 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class ReplicaMetrics : IMetricSource
 {
-    private const string Prefix = "kafka_server_replicamanager_";
-
-    private const string SessionPrefix = "kafka_server_fetchsessioncache_";
-
     /// <summary>The time beyond `transaction.max.timeout.ms` after which Kafka counts a transaction as late.</summary>
     private const long LateTransactionPaddingMs = 5 * 60_000;
 
@@ -41,56 +37,68 @@ internal sealed class ReplicaMetrics : IMetricSource
         (_partitions, _transactionTimeoutMsMax, _time) = (partitions, transactionMsMax, time);
         Metrics =
         [
-            Metric.Gauge(Prefix + "partitioncount", "Number of partitions with a replica on this broker.", () =>
-                _counts.All
-            ),
-            Metric.Gauge(Prefix + "leadercount", "Number of partitions that this broker leads.", () => _counts.Led),
             Metric.Gauge(
-                Prefix + "offlinereplicacount",
+                MBeanTypes.ReplicaManager.Value("PartitionCount"),
+                "Number of partitions with a replica on this broker.",
+                () => _counts.All
+            ),
+            Metric.Gauge(
+                MBeanTypes.ReplicaManager.Value("LeaderCount"),
+                "Number of partitions that this broker leads.",
+                () => _counts.Led
+            ),
+            Metric.Gauge(
+                MBeanTypes.ReplicaManager.Value("OfflineReplicaCount"),
                 "Number of replicas on this broker whose log directory is offline.",
                 () => _counts.Offline
             ),
             Metric.Gauge(
-                Prefix + "underreplicatedpartitions",
+                MBeanTypes.ReplicaManager.Value("UnderReplicatedPartitions"),
                 "Number of under-replicated partitions that this broker leads.",
                 () => _counts.UnderReplicated
             ),
             Metric.Gauge(
-                Prefix + "underminisrpartitioncount",
+                MBeanTypes.ReplicaManager.Value("UnderMinIsrPartitionCount"),
                 "Number of partitions led by this broker whose ISR is smaller than min.insync.replicas. They reject acks=all.",
                 () => _counts.UnderMinIsr
             ),
             Metric.Gauge(
-                Prefix + "atminisrpartitioncount",
+                MBeanTypes.ReplicaManager.Value("AtMinIsrPartitionCount"),
                 "Number of partitions led by this broker whose ISR size equals min.insync.replicas.",
                 () => _counts.AtMinIsr
             ),
             Metric.Gauge(
-                Prefix + "reassigningpartitions",
+                MBeanTypes.ReplicaManager.Value("ReassigningPartitions"),
                 "Number of partitions led by this broker that are being reassigned.",
                 () => _counts.Reassigning
             ),
-            Metric.Gauge(Prefix + "produceridcount", "Number of producer IDs tracked by this broker's logs.", () =>
-                _counts.Producers
+            Metric.Gauge(
+                MBeanTypes.ReplicaManager.Value("ProducerIdCount"),
+                "Number of producer IDs tracked by this broker's logs.",
+                () => _counts.Producers
             ),
             Metric.Counter(
-                Prefix + "isrshrinks_total",
+                MBeanTypes.ReplicaManager.Meter("IsrShrinksPerSec"),
                 "Removals of a running replica from the ISR of a partition that this broker leads.",
                 () => isrChanges.Shrinks
             ),
-            Metric.Counter(Prefix + "isrexpands_total", "ISR expansions in partitions that this broker leads.", () =>
-                isrChanges.Expands
+            Metric.Counter(
+                MBeanTypes.ReplicaManager.Meter("IsrExpandsPerSec"),
+                "ISR expansions in partitions that this broker leads.",
+                () => isrChanges.Expands
             ),
-            Metric.Counter(Prefix + "failedisrupdates_total", "ISR updates that the controller did not accept.", () =>
-                isrChanges.FailedUpdates
+            Metric.Counter(
+                MBeanTypes.ReplicaManager.Meter("FailedIsrUpdatesPerSec"),
+                "ISR updates that the controller did not accept.",
+                () => isrChanges.FailedUpdates
             ),
             Metric.Gauge(
-                Prefix + "partitionswithlatetransactionscount",
+                MBeanTypes.ReplicaManager.Value("PartitionsWithLateTransactionsCount"),
                 "Number of partitions with a hanging transaction: open for longer than transaction.max.timeout.ms plus five minutes (see ottla transactions).",
                 () => _counts.WithLateTransaction
             ),
             Metric.Counter(
-                "kafka_server_delayedfetchmetrics_expires_total",
+                MBeanTypes.DelayedFetchMetrics.Meter("ExpiresPerSec"),
                 "Delayed fetch requests whose wait time expired, by fetcher type.",
                 samples =>
                 {
@@ -99,22 +107,22 @@ internal sealed class ReplicaMetrics : IMetricSource
                 }
             ),
             Metric.Counter(
-                "kafka_server_delayedproducemetrics_expires_total",
+                MBeanTypes.DelayedProduceMetrics.Meter("ExpiresPerSec"),
                 "Produce requests that timed out waiting for followers (REQUEST_TIMED_OUT), counted per partition.",
                 () => expirations.ProducePartitions
             ),
             Metric.Gauge(
-                SessionPrefix + "numincrementalfetchsessions",
+                MBeanTypes.FetchSessionCache.Value("NumIncrementalFetchSessions"),
                 "Number of consumer and follower fetch sessions (KIP-227).",
                 () => sessions.SessionCount
             ),
             Metric.Gauge(
-                SessionPrefix + "numincrementalfetchpartitionscached",
+                MBeanTypes.FetchSessionCache.Value("NumIncrementalFetchPartitionsCached"),
                 "Number of partitions in all fetch sessions.",
                 () => sessions.PartitionCount
             ),
             Metric.Counter(
-                SessionPrefix + "incrementalfetchsessionevictions_total",
+                MBeanTypes.FetchSessionCache.Meter("IncrementalFetchSessionEvictionsPerSec"),
                 "Fetch sessions evicted to make room for new ones.",
                 () => sessions.Evictions
             ),

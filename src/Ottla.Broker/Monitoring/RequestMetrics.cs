@@ -12,8 +12,6 @@ namespace Ottla.Broker.Monitoring;
 /// </remarks>
 internal sealed class RequestMetrics : IMetricSource
 {
-    private const string Prefix = "kafka_network_requestmetrics_";
-
     private readonly RequestMeter _meter;
     private readonly TimeProvider _time;
 
@@ -36,71 +34,75 @@ internal sealed class RequestMetrics : IMetricSource
         (_meter, _time) = (meter, time);
         Metrics =
         [
-            Metric.Counter(Prefix + "requests_total", "Requests completed, by API and version.", AddRequestCounts),
             Metric.Counter(
-                Prefix + "errors_total",
+                MBeanTypes.RequestMetrics.Meter("RequestsPerSec"),
+                "Requests completed, by API and version.",
+                AddRequestCounts
+            ),
+            Metric.Counter(
+                MBeanTypes.RequestMetrics.Meter("ErrorsPerSec"),
                 "Errors returned in responses. Each partition or group in a response counts separately.",
                 AddErrorCounts
             ),
             // A request's time is recorded in TimesWithoutWait if it completed without waiting, and otherwise in Waits.
             // The total and local times merge both. The other summaries have only one histogram.
             SummaryPerApi(
-                "totaltimems",
+                "TotalTimeMs",
                 "Time from receiving the last byte of a request until its response is ready, in ms.",
                 static statistics => (statistics.TimesWithoutWait, statistics.Waits?.Total)
             ),
             SummaryPerApi(
-                "localtimems",
+                "LocalTimeMs",
                 "Time that this broker spent processing a request, in ms.",
                 static statistics => (statistics.TimesWithoutWait, statistics.Waits?.Local)
             ),
             SummaryPerApi(
-                "remotetimems",
+                "RemoteTimeMs",
                 "Time that a request waited for replicas, producers or group members, in ms.",
                 static statistics => (null, statistics.Waits?.Remote)
             ),
             SummaryPerApi(
-                "throttletimems",
+                "ThrottleTimeMs",
                 "Time that clients were throttled for exceeding a quota, in ms.",
                 static statistics => (null, statistics.ThrottleTimes)
             ),
             SummaryPerApi(
-                "requestqueuetimems",
+                "RequestQueueTimeMs",
                 "Time that a request waited for earlier Produce requests of its connection to be committed, in ms.",
                 static statistics => (null, statistics.RequestQueueTimes)
             ),
             SummaryPerApi(
-                "responsequeuetimems",
+                "ResponseQueueTimeMs",
                 "Time that a response which needs no commit waited for earlier responses of its connection, in ms.",
                 static statistics => (null, statistics.ResponseQueueTimes)
             ),
             Metric.Gauge(
-                "kafka_network_requestchannel_requestqueuesize",
+                MBeanTypes.RequestChannel.Value("RequestQueueSize"),
                 "Number of connections whose next request waits for earlier Produce requests to be committed.",
                 () => meter.QueuedCount(ConnectionQueue.Requests)
             ),
             Metric.Gauge(
-                "kafka_network_requestchannel_responsequeuesize",
+                MBeanTypes.RequestChannel.Value("ResponseQueueSize"),
                 "Number of responses that need no commit and wait for earlier responses of their connection.",
                 () => meter.QueuedCount(ConnectionQueue.Responses)
             ),
             SummaryPerApi(
-                "responsesendtimems",
+                "ResponseSendTimeMs",
                 "Time spent sending a response to the client, in ms.",
                 static statistics => (null, statistics.SendTimes)
             ),
             Metric.Gauge(
-                "kafka_server_delayedoperationpurgatory_numdelayedoperations",
+                MBeanTypes.DelayedOperationPurgatory.Value("NumDelayedOperations"),
                 "Number of delayed requests that are waiting for records or replicas.",
                 AddDelayedCounts
             ),
             Metric.Gauge(
-                "kafka_server_delayedoperationpurgatory_purgatorysize",
+                MBeanTypes.DelayedOperationPurgatory.Value("PurgatorySize"),
                 "Number of delayed requests. Each counts once, regardless of its number of partitions.",
                 AddDelayedCounts
             ),
             SummaryPerApi(
-                "requestbytes",
+                "RequestBytes",
                 "Request size, in bytes.",
                 static statistics => (statistics.RequestSizes, null),
                 divisor: 1
@@ -174,7 +176,7 @@ internal sealed class RequestMetrics : IMetricSource
     }
 
     /// <summary>Creates a summary metric with one series per API, by merging up to two histograms of each.</summary>
-    /// <param name="name">The name after the prefix.</param>
+    /// <param name="name">The name of the MBean.</param>
     /// <param name="help">A one-line description.</param>
     /// <param name="histograms">
     /// Selects the histograms to merge; either may be null. Requests that are in neither count as 0.
@@ -187,7 +189,7 @@ internal sealed class RequestMetrics : IMetricSource
         string help,
         Func<ApiStatistics, (Histogram? One, Histogram? Other)> histograms,
         double divisor = TimeSpan.MicrosecondsPerMillisecond
-    ) => Metric.Summary(Prefix + name, help, samples =>
+    ) => Metric.Summary(MBeanTypes.RequestMetrics.Histogram(name), help, samples =>
         {
             foreach (var (api, statistics) in _apis)
             {

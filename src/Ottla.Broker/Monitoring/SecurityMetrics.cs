@@ -12,18 +12,18 @@ internal sealed class SecurityMetrics(NodeSecurity security) : IMetricSource
     public IReadOnlyList<Metric> Metrics =>
         field ??= [
             Logins(
-                "successful_authentication",
+                "successful-authentication",
                 LoginOutcome.Succeeded,
                 "Connections that completed their TLS handshake or SASL login."
             ),
             Logins(
-                "failed_authentication",
+                "failed-authentication",
                 LoginOutcome.Failed,
                 "Connections whose TLS handshake or SASL login failed."
             ),
-            Logins("successful_reauthentication", LoginOutcome.Reauthenticated, "Successful SASL re-authentications."),
+            Logins("successful-reauthentication", LoginOutcome.Reauthenticated, "Successful SASL re-authentications."),
             Logins(
-                "failed_reauthentication",
+                "failed-reauthentication",
                 LoginOutcome.ReauthenticationFailed,
                 "Failed SASL re-authentications, and requests after the end of a session."
             ),
@@ -70,7 +70,7 @@ internal sealed class SecurityMetrics(NodeSecurity security) : IMetricSource
         ];
 
     private Metric Logins(string name, LoginOutcome outcome, string help) =>
-        Metric.Counter($"kafka_server_socket_server_metrics_{name}_total", help, samples =>
+        Metric.Counter(MBeanTypes.SocketServerMetrics.AttributeWithRate($"{name}-total"), help, samples =>
         {
             foreach (var listener in security.Listeners)
                 samples.Add(listener.CountOf(outcome), new Label("listener", listener.Name));

@@ -12,10 +12,6 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class ShareMetrics : IMetricSource
 {
-    private const string GroupPrefix = "kafka_server_sharegroupmetrics_";
-    private const string SessionPrefix = "kafka_server_sharesessioncache_";
-    private const string CoordinatorPrefix = "kafka_server_share_coordinator_metrics_";
-
     /// <summary>Computes the quantiles of recent load times. The unit converts microseconds to milliseconds.</summary>
     private readonly RecentSummary _loadTimes = new(unit: 1000);
     private readonly TimeLimitedCollector<(int Active, int Loading)> _statePartitionCounts;
@@ -26,12 +22,12 @@ internal sealed class ShareMetrics : IMetricSource
         Metrics =
         [
             Metric.Counter(
-                GroupPrefix + "recordacknowledgements_total",
+                MBeanTypes.ShareGroupMetrics.Meter("RecordAcknowledgementsPerSec"),
                 "Records acknowledged by share consumers, by type.",
                 samples => AddAcknowledgements(samples, counters)
             ),
             Metric.Summary(
-                GroupPrefix + "partitionloadtimems",
+                MBeanTypes.ShareGroupMetrics.Histogram("PartitionLoadTimeMs"),
                 "Time to load the state of a share partition at its leader, in ms.",
                 samples =>
                 {
@@ -40,22 +36,26 @@ internal sealed class ShareMetrics : IMetricSource
                     samples.Add(_loadTimes.Read(distribution, time));
                 }
             ),
-            Metric.Gauge(SessionPrefix + "sharesessionscount", "Number of share sessions.", () => sessions.All.Length),
-            Metric.Gauge(SessionPrefix + "sharepartitionscount", "Number of partitions in all share sessions.", () =>
-                sessions.All.Sum(static session => session.PartitionsToFetch.Length)
+            Metric.Gauge(MBeanTypes.ShareSessionCache.Value("ShareSessionsCount"), "Number of share sessions.", () =>
+                sessions.All.Length
+            ),
+            Metric.Gauge(
+                MBeanTypes.ShareSessionCache.Value("SharePartitionsCount"),
+                "Number of partitions in all share sessions.",
+                () => sessions.All.Sum(static session => session.PartitionsToFetch.Length)
             ),
             Metric.Counter(
-                SessionPrefix + "sharesessionevictions_total",
+                MBeanTypes.ShareSessionCache.Meter("ShareSessionEvictionsPerSec"),
                 "Share sessions that ended because their connection was closed.",
                 () => counters.EvictedSessions
             ),
             Metric.Counter(
-                CoordinatorPrefix + "write_total",
+                MBeanTypes.ShareCoordinatorMetrics.AttributeWithRate("write-total"),
                 "Writes of share partition state at this coordinator.",
                 () => coordinator.Writes
             ),
             Metric.Gauge(
-                CoordinatorPrefix + "num_partitions",
+                MBeanTypes.ShareCoordinatorMetrics.Attribute("num-partitions"),
                 "Number of __share_group_state partitions that this node coordinates.",
                 samples =>
                 {

@@ -6,8 +6,6 @@ namespace Ottla.Broker.Monitoring;
 /// <summary>Kafka's tiered storage metrics, for the broker and by topic, and the use of the read cache.</summary>
 internal sealed class TieringMetrics : IMetricSource
 {
-    private const string Prefix = "kafka_server_brokertopicmetrics_";
-
     private readonly RemoteLogManager _manager;
     private readonly Func<IEnumerable<TieredPartition>> _partitions;
     private readonly int _topicsMax;
@@ -23,68 +21,78 @@ internal sealed class TieringMetrics : IMetricSource
         (_manager, _partitions, _topicsMax) = (manager, partitions, topicsMax);
         Metrics =
         [
-            TotalAndPerTopicCounter("remotecopybytes", "Bytes of segments copied to remote storage.", static counts =>
-                counts.Bytes(RemoteOperation.Copy)
+            TotalAndPerTopicCounter(
+                "RemoteCopyBytesPerSec",
+                "Bytes of segments copied to remote storage.",
+                static counts => counts.Bytes(RemoteOperation.Copy)
             ),
             TotalAndPerTopicCounter(
-                "remotecopyrequests",
+                "RemoteCopyRequestsPerSec",
                 "Attempts to copy a segment to remote storage.",
                 static counts => counts.Requests(RemoteOperation.Copy)
             ),
-            TotalAndPerTopicCounter("remotecopyerrors", "Copies to remote storage that failed.", static counts =>
+            TotalAndPerTopicCounter("RemoteCopyErrorsPerSec", "Copies to remote storage that failed.", static counts =>
                 counts.Errors(RemoteOperation.Copy)
             ),
-            TotalAndPerTopicCounter("remotefetchbytes", "Record bytes served from remote storage.", static counts =>
-                counts.Bytes(RemoteOperation.Fetch)
-            ),
-            TotalAndPerTopicCounter("remotefetchrequests", "Reads of records from remote storage.", static counts =>
-                counts.Requests(RemoteOperation.Fetch)
+            TotalAndPerTopicCounter(
+                "RemoteFetchBytesPerSec",
+                "Record bytes served from remote storage.",
+                static counts => counts.Bytes(RemoteOperation.Fetch)
             ),
             TotalAndPerTopicCounter(
-                "remotefetcherrors",
+                "RemoteFetchRequestsPerSec",
+                "Reads of records from remote storage.",
+                static counts => counts.Requests(RemoteOperation.Fetch)
+            ),
+            TotalAndPerTopicCounter(
+                "RemoteFetchErrorsPerSec",
                 "Remote reads that failed or returned wrong bytes.",
                 static counts => counts.Errors(RemoteOperation.Fetch)
             ),
-            TotalAndPerTopicCounter("remotedeleterequests", "Attempts to delete a remote segment.", static counts =>
-                counts.Requests(RemoteOperation.Delete)
-            ),
-            TotalAndPerTopicCounter("remotedeleteerrors", "Deletions of remote segments that failed.", static counts =>
-                counts.Errors(RemoteOperation.Delete)
+            TotalAndPerTopicCounter(
+                "RemoteDeleteRequestsPerSec",
+                "Attempts to delete a remote segment.",
+                static counts => counts.Requests(RemoteOperation.Delete)
             ),
             TotalAndPerTopicCounter(
-                "buildremotelogauxstaterequests",
+                "RemoteDeleteErrorsPerSec",
+                "Deletions of remote segments that failed.",
+                static counts => counts.Errors(RemoteOperation.Delete)
+            ),
+            TotalAndPerTopicCounter(
+                "BuildRemoteLogAuxStateRequestsPerSec",
                 "Attempts to start a follower from remote storage.",
                 static counts => counts.Requests(RemoteOperation.Restore)
             ),
             TotalAndPerTopicCounter(
-                "buildremotelogauxstateerrors",
+                "BuildRemoteLogAuxStateErrorsPerSec",
                 "Starts of a follower from remote storage that failed.",
                 static counts => counts.Errors(RemoteOperation.Restore)
             ),
             TotalAndPerTopicGauge(
-                "remotelogsizebytes",
+                "RemoteLogSizeBytes",
                 "Bytes in remote storage, of the partitions that this broker leads.",
                 static usage => usage.Bytes
             ),
             TotalAndPerTopicGauge(
-                "remotelogmetadatacount",
+                "RemoteLogMetadataCount",
                 "Remote segments of the partitions that this broker leads.",
                 static usage => usage.Segments
             ),
             TotalAndPerTopicGauge(
-                "remotecopylagbytes",
+                "RemoteCopyLagBytes",
                 "Bytes of closed segments that are not copied yet.",
                 static usage => usage.CopyLagBytes
             ),
-            TotalAndPerTopicGauge("remotecopylagsegments", "Closed segments that are not copied yet.", static usage =>
+            TotalAndPerTopicGauge("RemoteCopyLagSegments", "Closed segments that are not copied yet.", static usage =>
                 usage.CopyLagSegments
             ),
             TotalAndPerTopicGauge(
-                "remotedeletelagbytes",
+                "RemoteDeleteLagBytes",
                 "Bytes of remote segments that wait for deletion.",
                 static usage => usage.DeleteLagBytes
             ),
-            TotalAndPerTopicGauge("remotedeletelagsegments", "Remote segments that wait for deletion.", static usage =>
+            TotalAndPerTopicGauge("RemoteDeleteLagSegments", "Remote segments that wait for deletion.", static usage =>
                 usage.DeleteLagSegments
             ),
             Metric.Gauge(
@@ -116,7 +124,7 @@ internal sealed class TieringMetrics : IMetricSource
         [.. partitions.Select(static partition => partition.Usage()).OfType<RemoteUsage>()];
 
     private Metric TotalAndPerTopicCounter(string name, string help, Func<RemoteCounters, long> value) =>
-        Metric.Counter($"{Prefix}{name}_total", help, samples =>
+        Metric.Counter(MBeanTypes.BrokerTopicMetrics.Meter(name), help, samples =>
         {
             samples.Add(value(_manager.Activity.Total));
             foreach (var (topic, _) in _topics.Take(_topicsMax))
@@ -127,7 +135,7 @@ internal sealed class TieringMetrics : IMetricSource
         });
 
     private Metric TotalAndPerTopicGauge(string name, string help, Func<RemoteUsage, long> value) =>
-        Metric.Gauge(Prefix + name, help, samples =>
+        Metric.Gauge(MBeanTypes.BrokerTopicMetrics.Value(name), help, samples =>
         {
             samples.Add(_topics.Sum(topic => topic.Led.Sum(value)));
             foreach (var (topic, led) in _topics.Take(_topicsMax))

@@ -7,8 +7,6 @@ namespace Ottla.Broker.Monitoring;
 /// <summary>Kafka's BrokerTopicMetrics: incoming and outgoing traffic, for the whole broker and by topic.</summary>
 internal sealed class TopicMetrics : IMetricSource
 {
-    private const string Prefix = "kafka_server_brokertopicmetrics_";
-
     private readonly Partitions _partitions;
     private readonly int _topicsMax;
     private readonly List<(string Name, TrafficCounts Counts)> _topics = [];
@@ -21,88 +19,88 @@ internal sealed class TopicMetrics : IMetricSource
         (_partitions, _topicsMax) = (partitions, topicsMax);
         Metrics =
         [
-            TopicCounter("bytesin", "Record bytes received from producers.", static counts => counts.BytesIn),
-            TopicCounter("bytesout", "Record bytes sent to consumers.", static counts => counts.BytesOut),
-            TopicCounter("messagesin", "Records received from producers.", static counts => counts.MessagesIn),
-            TopicCounter("totalproducerequests", "Produce requests, counted once per partition.", static counts =>
+            TopicCounter("BytesInPerSec", "Record bytes received from producers.", static counts => counts.BytesIn),
+            TopicCounter("BytesOutPerSec", "Record bytes sent to consumers.", static counts => counts.BytesOut),
+            TopicCounter("MessagesInPerSec", "Records received from producers.", static counts => counts.MessagesIn),
+            TopicCounter("TotalProduceRequestsPerSec", "Produce requests, counted once per partition.", static counts =>
                 counts.ProduceRequests
             ),
             TopicCounter(
-                "totalfetchrequests",
+                "TotalFetchRequestsPerSec",
                 "Fetch requests, counted once per partition in the response.",
                 static counts => counts.FetchRequests
             ),
             TopicCounter(
-                "failedproducerequests",
+                "FailedProduceRequestsPerSec",
                 "Produce requests that failed with a broker-side error, counted once per partition.",
                 static counts => counts.FailedProduceRequests
             ),
             TopicCounter(
-                "failedfetchrequests",
+                "FailedFetchRequestsPerSec",
                 "Fetch requests that failed to read the log, counted once per partition.",
                 static counts => counts.FailedFetchRequests
             ),
             ShareCounter(
-                "totalsharefetchrequests",
+                "TotalShareFetchRequestsPerSec",
                 "ShareFetch requests, counted once per partition in the response.",
                 static counts => counts.ShareFetchRequests
             ),
             ShareCounter(
-                "failedsharefetchrequests",
+                "FailedShareFetchRequestsPerSec",
                 "ShareFetch requests that failed, counted once per partition.",
                 static counts => counts.FailedShareFetchRequests
             ),
             ShareCounter(
-                "totalshareacknowledgementrequests",
+                "TotalShareAcknowledgementRequestsPerSec",
                 "Requests that acknowledge records, counted once per partition.",
                 static counts => counts.ShareAcknowledgements
             ),
             ShareCounter(
-                "failedshareacknowledgementrequests",
+                "FailedShareAcknowledgementRequestsPerSec",
                 "Acknowledgements that failed, counted once per partition.",
                 static counts => counts.FailedShareAcknowledgements
             ),
             TopicCounter(
-                "bytesrejected",
+                "BytesRejectedPerSec",
                 "Bytes of batches rejected for exceeding the topic's size limit.",
                 static counts => counts.BytesRejected
             ),
             BrokerCounter(
-                "producemessageconversions",
+                "ProduceMessageConversionsPerSec",
                 "Produced records converted to another message format. It stays 0, because old formats are refused.",
                 static _ => 0
             ),
             BrokerCounter(
-                "fetchmessageconversions",
+                "FetchMessageConversionsPerSec",
                 "Fetched records converted to another message format. It stays 0, because they are sent as stored.",
                 static _ => 0
             ),
-            BrokerCounter("invalidmessagecrcrecords", "Batches rejected as corrupt.", static counts =>
+            BrokerCounter("InvalidMessageCrcRecordsPerSec", "Batches rejected as corrupt.", static counts =>
                 counts.CorruptBatches
             ),
             BrokerCounter(
-                "invalidoffsetorsequencerecords",
+                "InvalidOffsetOrSequenceRecordsPerSec",
                 "Batches rejected for invalid offsets or sequence numbers.",
                 static counts => counts.MisnumberedBatches
             ),
             BrokerCounter(
-                "nokeycompactedtopicrecords",
+                "NoKeyCompactedTopicRecordsPerSec",
                 "Records rejected by compacted topics because they have no key.",
                 static counts => counts.KeylessRecords
             ),
-            BrokerCounter("replicationbytesin", "Bytes that this broker fetched as a follower.", static counts =>
+            BrokerCounter("ReplicationBytesInPerSec", "Bytes that this broker fetched as a follower.", static counts =>
                 counts.ReplicationBytesIn
             ),
-            BrokerCounter("replicationbytesout", "Bytes that this broker sent to followers.", static counts =>
+            BrokerCounter("ReplicationBytesOutPerSec", "Bytes that this broker sent to followers.", static counts =>
                 counts.ReplicationBytesOut
             ),
             BrokerCounter(
-                "reassignmentbytesin",
+                "ReassignmentBytesInPerSec",
                 "Bytes that this broker fetched for replicas that a reassignment is adding.",
                 static counts => counts.ReassignmentBytesIn
             ),
             BrokerCounter(
-                "reassignmentbytesout",
+                "ReassignmentBytesOutPerSec",
                 "Bytes that this broker sent to replicas that a reassignment is adding.",
                 static counts => counts.ReassignmentBytesOut
             ),
@@ -129,10 +127,10 @@ internal sealed class TopicMetrics : IMetricSource
     }
 
     private Metric BrokerCounter(string name, string help, Func<TrafficCounts, long> value) =>
-        Metric.Counter($"{Prefix}{name}_total", help, samples => samples.Add(value(_all)));
+        Metric.Counter(MBeanTypes.BrokerTopicMetrics.Meter(name), help, samples => samples.Add(value(_all)));
 
     private Metric TopicCounter(string name, string help, Func<TrafficCounts, long> value) =>
-        Metric.Counter($"{Prefix}{name}_total", help, samples =>
+        Metric.Counter(MBeanTypes.BrokerTopicMetrics.Meter(name), help, samples =>
         {
             samples.Add(value(_all));
             foreach (var (topic, counts) in _topics)
@@ -141,7 +139,7 @@ internal sealed class TopicMetrics : IMetricSource
 
     /// <summary>Most topics have no share consumers, so only those with a count get a series.</summary>
     private Metric ShareCounter(string name, string help, Func<TrafficCounts, long> value) =>
-        Metric.Counter($"{Prefix}{name}_total", help, samples =>
+        Metric.Counter(MBeanTypes.BrokerTopicMetrics.Meter(name), help, samples =>
         {
             samples.Add(value(_all));
             foreach (var (topic, counts) in _topics.Where(topic => value(topic.Counts) > 0))

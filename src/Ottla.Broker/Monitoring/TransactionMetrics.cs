@@ -11,9 +11,6 @@ namespace Ottla.Broker.Monitoring;
 /// </summary>
 internal sealed class TransactionMetrics : IMetricSource
 {
-    private const string MarkerPrefix = "kafka_coordinator_transaction_transactionmarkerchannelmanager_";
-    private const string VerificationPrefix = "kafka_server_addpartitionstotxnmanager_";
-
     private readonly RecentSummary _times = new(unit: 1000);
 
     public TransactionMetrics(
@@ -24,24 +21,24 @@ internal sealed class TransactionMetrics : IMetricSource
     ) =>
         Metrics = [
             Metric.Gauge(
-                MarkerPrefix + "unknowndestinationqueuesize",
+                MBeanTypes.TransactionMarkerChannelManager.Value("UnknownDestinationQueueSize"),
                 "Number of transaction markers waiting for a partition leader or for a retry.",
                 () => markers.ParkedCount
             ),
             Metric.Gauge(
-                MarkerPrefix + "logappendretryqueuesize",
+                MBeanTypes.TransactionMarkerChannelManager.Value("LogAppendRetryQueueSize"),
                 "Number of transactions whose markers are written but whose completion is not yet in the transaction log.",
                 () => coordinator.PendingCompletionRetries
             ),
             LoadTime("avg", "Average", coordinator, Enumerable.Average),
             LoadTime("max", "Longest", coordinator, static times => times.Max()),
             Metric.Counter(
-                VerificationPrefix + "verificationfailurerate_count",
+                MBeanTypes.AddPartitionsToTxnManager.Meter("VerificationFailureRate"),
                 "Failed verifications that a partition is part of a transaction.",
                 () => verifier.Failures
             ),
             Metric.Summary(
-                VerificationPrefix + "verificationtimems",
+                MBeanTypes.AddPartitionsToTxnManager.Histogram("VerificationTimeMs"),
                 "Time to verify with the coordinator that a partition is part of a transaction, in ms.",
                 samples =>
                 {
@@ -61,7 +58,7 @@ internal sealed class TransactionMetrics : IMetricSource
         Func<IEnumerable<long>, double> aggregate
     ) =>
         Metric.Gauge(
-            $"kafka_server_transaction_coordinator_metrics_partition_load_time_{name}",
+            MBeanTypes.TransactionCoordinatorMetrics.Attribute($"partition-load-time-{name}"),
             $"{adjective} load time of the __transaction_state partitions that this node coordinates, in ms.",
             samples =>
             {

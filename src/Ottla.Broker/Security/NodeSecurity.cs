@@ -30,6 +30,7 @@ internal sealed partial class NodeSecurity : IDisposable
 {
     private readonly SecurityEnvironment _environment;
     private readonly SecurityLog _log;
+    private readonly IReadOnlyDictionary<string, string> _variables;
     private readonly SaslServerParts _saslParts;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, ListenerSecurity> _listeners = [];
@@ -50,7 +51,9 @@ internal sealed partial class NodeSecurity : IDisposable
             Workers = new CryptoWorkers(host.Loops, cryptoWorkerCount),
             Errors = errors,
         };
+        _variables = host.Variables;
         Audit = audit;
+        Changes = new ChangeLog(host.Logs, audit);
         _log = new SecurityLog(host.Logs, host.Time, Audit);
         Certificates = new CertificateWatcher(host.Time, _log.Authentication);
         TokenSecret = DelegationTokenSecret.Of(_config.Static);
@@ -82,6 +85,8 @@ internal sealed partial class NodeSecurity : IDisposable
 
     /// <summary>Null if the audit log is disabled.</summary>
     public AuditLog? Audit { get; }
+
+    public ChangeLog Changes { get; }
 
     public CertificateWatcher Certificates { get; }
 
@@ -437,12 +442,36 @@ internal sealed partial class NodeSecurity : IDisposable
 
     private JwtValidator CreateAndRegisterJwtValidator(SecurityProperties properties, JaasModule module)
     {
-        var validator = new JwtValidator(properties, module, _log.Authentication);
+        var usesStrimzi = properties.Text(TokenRules.HandlerConfigName) == JavaClasses.StrimziValidator;
+        TokenRules rules = usesStrimzi ? ReadStrimziRules(properties, module) : new KafkaTokenRules(properties, module);
+        var validator = new JwtValidator(rules, _environment, _log.Authentication);
         _jwtValidators.Add(validator);
         var acceptsUnsignedTokens = validator.Keys is null;
         if (acceptsUnsignedTokens)
             LogUnsigned(_log.Authentication, properties.PrefixedName("*"));
         return validator;
+    }
+
+    private StrimziTokenRules ReadStrimziRules(SecurityProperties properties, JaasModule module)
+    {
+        var options = new StrimziOptions(properties, module, _variables);
+        string[] kafkaSettings =
+        [
+            "jwks.endpoint.url",
+            "expected.issuer",
+            "expected.audience",
+            "sub.claim.name",
+            "clock.skew.seconds",
+        ];
+        var unused = kafkaSettings
+            .Select(name => properties.NameOf($"sasl.oauthbearer.{name}"))
+            .Where(name => _config.Static[name] is not null)
+            .Concat(StrimziOptionCheck.FindWithoutEffect(options));
+        foreach (var name in unused)
+            LogUnusedByStrimzi(_log.Authentication, name, properties.PrefixedName("*"));
+
+        var isDynamic = _config.ResolveTextOf(options.Source)?.Trim() != _config.Static[options.Source]?.Trim();
+        return new StrimziTokenRules(options, isDynamic);
     }
 
     /// <summary>
@@ -510,4 +539,11 @@ internal sealed partial class NodeSecurity : IDisposable
         Message = "{Settings}: unsigned tokens are accepted, so anyone can log in as any user"
     )]
     private static partial void LogUnsigned(ILogger logger, string settings);
+
+    [LoggerMessage(
+        EventId = 1630,
+        Level = LogLevel.Warning,
+        Message = "{Name} has no effect on the tokens that {Settings} accepts, as with Strimzi's plug-in"
+    )]
+    private static partial void LogUnusedByStrimzi(ILogger logger, string name, string settings);
 }

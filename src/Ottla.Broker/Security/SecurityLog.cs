@@ -22,6 +22,9 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
 
     private const int LinesPerSecondMax = 200;
 
+    /// <summary>A client that retries in a loop adds nothing new after this many equal lines in a minute.</summary>
+    private const int RepeatsPerMinuteMax = 20;
+
     private readonly ILogger _authorizerLog = logs.CreateLogger(AuthorizerLogger);
     private readonly LineRateLimiter _loginLimiter = new(time),
         _denialLimiter = new(time),
@@ -50,7 +53,14 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
                 $"Authentication failed: {reason}"
             )
         );
-        if (WritesTextLines && _loginLimiter.TryAdmit(Authentication, LogLevel.Information))
+        if (
+            WritesTextLines
+            && _loginLimiter.TryAdmit(
+                Authentication,
+                LogLevel.Information,
+                $"{peer.Address} {Quote.Of(user)} {method} {reason}"
+            )
+        )
             LogLoginFailed(
                 Authentication,
                 user is null ? "" : $" for user {Quote.Of(user)}",
@@ -86,7 +96,14 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
         var action = deniedClient.Listener == RegistrySettings.ListenerName ? "SchemaRegistry" : api.ToString();
         var detail = $"Denied {operation.ProtocolName()}: {decision.Explanation}";
         audit?.Write(new AuditEvent(AuditKind.Denial, deniedClient, action, $"{type}:{name}", "denied", detail));
-        if (WritesTextLines && _denialLimiter.TryAdmit(_authorizerLog, LogLevel.Information))
+        if (
+            WritesTextLines
+            && _denialLimiter.TryAdmit(
+                _authorizerLog,
+                LogLevel.Information,
+                $"{deniedClient.Principal} {deniedClient.Address} {action} {Quote.Of(name)}"
+            )
+        )
             WriteTextLine(deniedClient, LogLevel.Information, "Denied");
 
         void WriteTextLine(AuditSource source, LogLevel level, string result) =>
@@ -142,19 +159,35 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
     )]
     private static partial void LogDropped(ILogger logger, int count, int limit);
 
-    /// <summary>Limits the lines of one kind in each second.</summary>
+    [LoggerMessage(
+        EventId = 1631,
+        Level = LogLevel.Information,
+        Message = "{Count} repeated lines were dropped: the limit is {Limit} equal lines per minute"
+    )]
+    private static partial void LogRepeatsDropped(ILogger logger, int count, int limit);
+
+    /// <summary>Limits the lines of one kind in each second, and equal lines in each minute.</summary>
     private sealed class LineRateLimiter(TimeProvider time)
     {
+        /// <summary>It bounds memory. Further events are limited only per second.</summary>
+        private const int EventsMax = 1_000;
+
         private readonly Lock _gate = new();
+        private readonly Dictionary<string, int> _countsThisMinute = [];
+        private long _minuteStart = time.GetTimestamp();
         private long _secondStart = time.GetTimestamp();
         private int _attemptsThisSecond;
 
-        public bool TryAdmit(ILogger logger, LogLevel level)
+        /// <param name="eventKey">It is the same for equal lines. If it is null, they may be repeated.</param>
+        public bool TryAdmit(ILogger logger, LogLevel level, string? eventKey = null)
         {
             if (!logger.IsEnabled(level))
                 return false;
             lock (_gate)
             {
+                if (eventKey is not null && IsRepeatedTooOften(logger, eventKey))
+                    return false;
+
                 if (time.GetElapsedTime(_secondStart).TotalSeconds >= 1)
                 {
                     if (_attemptsThisSecond > LinesPerSecondMax)
@@ -164,6 +197,23 @@ internal sealed partial class SecurityLog(ILoggerFactory logs, TimeProvider time
 
                 return ++_attemptsThisSecond <= LinesPerSecondMax;
             }
+        }
+
+        private bool IsRepeatedTooOften(ILogger logger, string eventKey)
+        {
+            if (time.GetElapsedTime(_minuteStart).TotalMinutes >= 1)
+            {
+                var dropped = _countsThisMinute.Values.Sum(repeats => Math.Max(0, repeats - RepeatsPerMinuteMax));
+                if (dropped > 0)
+                    LogRepeatsDropped(logger, dropped, RepeatsPerMinuteMax);
+                _countsThisMinute.Clear();
+                _minuteStart = time.GetTimestamp();
+            }
+
+            var count = _countsThisMinute.GetValueOrDefault(eventKey) + 1;
+            if (count > 1 || _countsThisMinute.Count < EventsMax)
+                _countsThisMinute[eventKey] = count;
+            return count > RepeatsPerMinuteMax;
         }
     }
 }

@@ -13,16 +13,21 @@ internal sealed record SigningKey(AsymmetricSecurityKey Key, JsonWebKey Publishe
 
     /// <summary>Returns the RSA and EC signature keys of a JSON Web Key Set, which may have none.</summary>
     /// <exception cref="JsonException">The text is not a key set.</exception>
-    public static SigningKey[] ReadSet(string json)
+    public static SigningKey[] ReadSet(string json, KeyUse use)
     {
         // The library would read an error response as an empty set, which withdraws all keys.
         using var document = JsonDocument.Parse(json);
         if (!document.RootElement.TryGetProperty("keys", out var list) || list.ValueKind != JsonValueKind.Array)
             throw new JsonException();
+        var keys = new JsonWebKeySet(json).Keys.Where(key => use != KeyUse.Signature || key.Use == "sig").ToList();
+        // The library skips a key that has another use.
+        if (use == KeyUse.Any)
+            keys.ForEach(key => key.Use = null);
+
         // Each key is converted in a set of its own, so that the result stays paired with its description.
         return
         [
-            .. from published in new JsonWebKeySet(json).Keys
+            .. from published in keys
             from key in new JsonWebKeySet { Keys = { published } }
                 .GetSigningKeys()
                 .OfType<AsymmetricSecurityKey>()

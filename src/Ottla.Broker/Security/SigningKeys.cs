@@ -1,7 +1,5 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using Ottla.Security.Jaas;
-using Ottla.Security.OAuth;
 using Ottla.Security.Settings;
 
 namespace Ottla.Broker.Security;
@@ -9,52 +7,41 @@ namespace Ottla.Broker.Security;
 /// <summary>The public keys of an identity provider (JWKS).</summary>
 /// <remarks>
 /// Any thread. The keys are fetched at startup, at a fixed interval, and when a token names an unknown key. While the
-/// provider fails, the last keys stay in use. An empty key set withdraws them.
+/// provider fails, the last keys stay in use for their lifetime. An empty key set withdraws them.
 /// </remarks>
 internal sealed partial class SigningKeys : IDisposable
 {
-    public const string UrlConfigName = "sasl.oauthbearer.jwks.endpoint.url";
-
-    /// <summary>The minimum interval between refreshes for an unknown key id, which any client can present.</summary>
-    private static readonly TimeSpan _unknownKeyRefreshInterval = TimeSpan.FromSeconds(10);
-
-    private readonly SecurityProperties _properties;
-    private readonly OAuthEndpoint _endpoint;
+    private readonly KeySource _source;
+    private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly ITimer _timer;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
-    private volatile SigningKey[] _keys = [];
+    private volatile FetchedKeys _fetched = new([], At: 0);
     private Task<string?>? _latestRefresh;
     private long? _lastUnknownKeyRefreshAt;
 
-    /// <exception cref="SecurityConfigException">The URL is invalid or not allowed.</exception>
-    public SigningKeys(SecurityProperties properties, JaasModule module, ILogger log)
+    public SigningKeys(KeySource source, TimeProvider time, ILogger log)
     {
-        (_properties, _log) = (properties, log);
-        _endpoint = new OAuthEndpoint(properties, UrlConfigName, "sasl.oauthbearer.jwks.endpoint.retry.", module);
-        var interval = properties.Duration("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3_600_000);
-        _timer = properties.Environment.Time.CreateTimer(_ => Refresh(), null, interval, interval);
+        (_source, _time, _log) = (source, time, log);
+        _timer = time.CreateTimer(_ => Refresh(), null, source.RefreshInterval, source.RefreshInterval);
     }
 
-    public bool IsEmpty => _keys.Length == 0;
+    public bool IsEmpty => UnexpiredKeys().Length == 0;
 
     /// <summary>Whether the keys come from a local file instead of a provider.</summary>
-    public bool IsFile => _endpoint.Url.IsFile;
+    public bool IsFile => _source.Endpoint.Url.IsFile;
 
-    /// <summary>
-    /// Starts the first fetch. This method waits for the result only if the URL names a local file, because a
-    /// provider's outage must not keep a node from starting.
-    /// </summary>
-    /// <exception cref="SecurityConfigException">The file has no keys.</exception>
+    /// <summary>Starts the first fetch, and waits for it if the keys are required at the start.</summary>
+    /// <exception cref="SecurityConfigException">The required keys are not available.</exception>
     public async Task Load()
     {
         var fetching = Refresh();
-        if (!IsFile)
+        if (!_source.IsRequiredAtStart)
             return;
         var failure = await fetching.ConfigureAwait(false);
         if (failure is not null)
-            throw _properties.Invalid(UrlConfigName, failure);
+            throw new SecurityConfigException(_source.Name, failure);
     }
 
     /// <summary>
@@ -63,13 +50,18 @@ internal sealed partial class SigningKeys : IDisposable
     /// </summary>
     public async ValueTask<SigningKey[]> Find(string? keyId)
     {
+        if (_source.RequiresKeyId && string.IsNullOrEmpty(keyId))
+            return [];
         if (Matching() is { Length: > 0 } known)
             return known;
         await RefreshForUnknownKey().ConfigureAwait(false);
         return Matching();
 
-        SigningKey[] Matching() =>
-            Array.FindAll(_keys, key => string.IsNullOrEmpty(keyId) || key.Published.Kid == keyId);
+        SigningKey[] Matching()
+        {
+            var keys = Array.FindAll(UnexpiredKeys(), key => string.IsNullOrEmpty(keyId) || key.Published.Kid == keyId);
+            return _source.RequiresKeyId ? [.. keys.TakeLast(1)] : keys;
+        }
     }
 
     public void Dispose()
@@ -84,12 +76,11 @@ internal sealed partial class SigningKeys : IDisposable
     /// </summary>
     private Task<string?> RefreshForUnknownKey()
     {
-        var time = _properties.Environment.Time;
         lock (_gate)
         {
-            if (_lastUnknownKeyRefreshAt is { } last && time.GetElapsedTime(last) < _unknownKeyRefreshInterval)
+            if (_lastUnknownKeyRefreshAt is { } last && _time.GetElapsedTime(last) < _source.UnknownKeyPause)
                 return _latestRefresh!;
-            _lastUnknownKeyRefreshAt = time.GetTimestamp();
+            _lastUnknownKeyRefreshAt = _time.GetTimestamp();
             return Refresh();
         }
     }
@@ -107,6 +98,12 @@ internal sealed partial class SigningKeys : IDisposable
         }
     }
 
+    private SigningKey[] UnexpiredKeys()
+    {
+        var (keys, fetchedAt) = _fetched;
+        return _time.GetElapsedTime(fetchedAt) < _source.Lifetime ? keys : [];
+    }
+
     private async Task<string?> Fetch()
     {
         // Leave the caller's thread, which holds the lock.
@@ -114,10 +111,11 @@ internal sealed partial class SigningKeys : IDisposable
         string failure;
         try
         {
-            _keys = SigningKey.ReadSet(
-                await _endpoint.Request(form: null, authorization: null, _stopping.Token).ConfigureAwait(false)
-            );
-            if (_keys.Length > 0)
+            var json = await _source
+                .Endpoint.Request(form: null, _source.Authorize(), _stopping.Token)
+                .ConfigureAwait(false);
+            _fetched = new FetchedKeys(SigningKey.ReadSet(json, _source.Use), _time.GetTimestamp());
+            if (!IsEmpty)
                 return null;
             failure = "the key set has no RSA or EC key for signatures";
         }
@@ -133,9 +131,9 @@ internal sealed partial class SigningKeys : IDisposable
         if (_stopping.IsCancellationRequested)
             return failure;
         if (IsEmpty)
-            LogNoKeys(_log, _properties.NameOf(UrlConfigName), failure);
+            LogNoKeys(_log, _source.Name, failure);
         else
-            LogKept(_log, _properties.NameOf(UrlConfigName), failure);
+            LogKept(_log, _source.Name, failure);
         return failure;
     }
 
@@ -152,4 +150,6 @@ internal sealed partial class SigningKeys : IDisposable
         Message = "{Property}: {Failure}. The previous keys stay in use"
     )]
     private static partial void LogKept(ILogger logger, string property, string failure);
+
+    private sealed record FetchedKeys(SigningKey[] Keys, long At);
 }

@@ -42,12 +42,12 @@ internal sealed class PushedMetrics : IMetricSource
                 WriteClientSamples
             ),
             Metric.Gauge(
-                "kafka_server_client_metrics_instance_count",
+                MBeanTypes.ClientMetrics.Attribute("instance-count"),
                 "Number of clients that recently pushed metrics.",
                 () => ClientCount
             ),
             Metric.Counter(
-                "kafka_server_client_metrics_unknown_subscription_request_count",
+                MBeanTypes.ClientMetrics.AttributeWithRate("unknown-subscription-request-count"),
                 "Metric pushes with an outdated subscription ID. The client then requests the current subscription.",
                 () => Volatile.Read(ref _unknownSubscriptions)
             ),

@@ -87,7 +87,7 @@ internal sealed class BrokerRole
                     new(node.PublishedMetadata, groups.Coordinator, transactions.Coordinator, Topics.Creation)
                 ),
             ],
-            node.Security.Audit,
+            node.Security.Changes,
             node.PublishedMetadata,
             node.Host.Time
         );

@@ -75,7 +75,7 @@ internal static class ControllerApis
             Serve.With<UpdateRaftVoterRequest, UpdateRaftVoterResponse, UpdateRaftVoter>(new(quorum)),
         ];
 
-        var audited = AuditedEndpoint.Wrap(handlers, node.Security.Audit, node.PublishedMetadata, node.Host.Time);
+        var audited = AuditedEndpoint.Wrap(handlers, node.Security.Changes, node.PublishedMetadata, node.Host.Time);
         var endpoints = AccessRules.Guard(
             audited,
             hasAuthorizer: node.Security.Authorizer is not null,

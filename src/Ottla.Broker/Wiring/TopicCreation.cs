@@ -75,8 +75,7 @@ internal sealed partial class TopicCreation(
     private readonly SparseLog _rejectionWarningLimiter = new(time, TimeSpan.FromSeconds(30));
     private volatile TopicRules? _cachedPolicyRules;
 
-    /// <summary>Null if the node has no audit log.</summary>
-    public AuditLog? Audit { get; init; }
+    public required ChangeLog Changes { get; init; }
 
     /// <summary>
     /// Whether the topic is created on first use. False if a mirror is set up to copy a topic of this name from another
@@ -306,18 +305,21 @@ internal sealed partial class TopicCreation(
 
     private void AuditCreation(AuditSource? auditSource, CreateTopicsRequest.CreatableTopic topic, ErrorCode error)
     {
-        if (Audit is null || auditSource is null || error == ErrorCode.TopicAlreadyExists)
+        if (auditSource is null || error == ErrorCode.TopicAlreadyExists)
             return;
         var (resource, detail, _) = TopicAudits.CreationChange(topic);
-        Audit.Write(
-            new(
-                AuditKind.Change,
-                auditSource,
-                nameof(CreateTopics),
-                resource,
-                AuditedEndpoint.OutcomeOf(error),
-                $"automatic {detail}"
-            )
+        Changes.Write(
+            ApiKey.CreateTopics,
+            [
+                new(
+                    AuditKind.Change,
+                    auditSource,
+                    nameof(CreateTopics),
+                    resource,
+                    AuditedEndpoint.OutcomeOf(error),
+                    $"automatic {detail}"
+                ),
+            ]
         );
     }
 

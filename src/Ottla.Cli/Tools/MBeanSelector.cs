@@ -1,19 +1,18 @@
-using System.Globalization;
 using Ottla.Cli.Options;
+using Ottla.Runtime.MBeans;
+using Ottla.Runtime.Metering;
 
 namespace Ottla.Cli.Tools;
 
 /// <summary>Looks up JMX MBean values in Prometheus samples.</summary>
 /// <remarks>
-/// The domain, type and name of an MBean form the metric name: `kafka.server:type=ReplicaManager,name=PartitionCount`
-/// is `kafka_server_replicamanager_partitioncount`. Its other properties, such as `topic=orders`, are labels.
+/// <see cref="MBeanType"/> gives the metric and the attributes of an MBean, as it does for the node.
 /// </remarks>
 /// <param name="beans">The requested MBean names.</param>
 /// <param name="attributes">The requested attributes, or null for all.</param>
 internal sealed class MBeanSelector(IReadOnlyList<string> beans, IReadOnlyList<string>? attributes)
 {
-    private const string ValueAttribute = "Value";
-    private const string CountAttribute = "Count";
+    private const string QuantileLabel = "quantile";
 
     /// <summary>
     /// Returns the requested values, named `BEAN:ATTRIBUTE`, or all samples unchanged if no MBean was requested.
@@ -48,43 +47,47 @@ internal sealed class MBeanSelector(IReadOnlyList<string> beans, IReadOnlyList<s
         ILookup<string, Sample> samplesByMetric
     )
     {
-        var (baseName, beanLabels) = ToMetricAndLabels(bean);
-        foreach (var (metric, attribute) in CandidateMetrics(baseName))
-        {
-            foreach (var sample in samplesByMetric[metric])
-            {
-                if (!sample.HasLabels(beanLabels))
-                    continue;
+        var (domain, properties) = ParseName(bean);
+        var valuesByKey = properties.ToLookup(property => property.Key, property => property.Value);
+        var type = new MBeanType(domain, valuesByKey["type"].FirstOrDefault(""));
+        var name = valuesByKey["name"].FirstOrDefault("");
 
-                // A quantile label marks a percentile of a timer. A sample with any other extra label belongs to a
-                // different MBean, such as a per-topic one.
-                var extraLabels = sample.Labels.Keys.Except(beanLabels.Keys).ToList();
-                if (extraLabels.Count == 0)
-                    yield return (attribute, sample.Value);
-                else if (extraLabels is ["quantile"])
-                    yield return (Percentile(sample.Labels["quantile"]), sample.Value);
-            }
-        }
+        // An MBean's name does not show its kind, so each kind is tried.
+        var histogram = type.Histogram(name);
+        MetricName[] candidates = [type.Value(name), type.Text(name), type.Meter(name)];
+        var percentiles =
+            from sample in SamplesOf(histogram)
+            from attribute in histogram.MBeans![0].Attributes
+            where IsQuantileOf(sample, attribute)
+            select (attribute.Name, sample.Value);
+        var values =
+            from metric in candidates
+            let attribute = metric.MBeans![0].Attributes[0]
+            from sample in SamplesOf(metric)
+            where !sample.Labels.ContainsKey(QuantileLabel)
+            select (
+                attribute.Name,
+                attribute.Derivation == Derivation.Text ? sample.Labels.Values.FirstOrDefault("") : sample.Value
+            );
+
+        // The count of a histogram is named like that of a meter.
+        return percentiles.Concat(values);
+
+        IEnumerable<Sample> SamplesOf(MetricName metric) =>
+            samplesByMetric[metric.Text].Where(sample => properties.SetEquals(PropertiesOf(sample, metric.MBeans![0])));
     }
 
-    /// <summary>
-    /// Lists the metrics that may hold an MBean's attributes. An MBean's name does not say whether it is a gauge, a
-    /// timer or a meter.
-    /// </summary>
-    private static IEnumerable<(string Metric, string Attribute)> CandidateMetrics(string baseName)
+    private static bool IsQuantileOf(Sample sample, MBeanAttribute attribute) =>
+        attribute.Derivation == Derivation.Quantile
+        && sample.Labels.GetValueOrDefault(QuantileLabel) == QuantileLevels.All[attribute.QuantileIndex].Name;
+
+    private static IEnumerable<(string Key, string Value)> PropertiesOf(Sample sample, MBeanMapping mapping)
     {
-        // A gauge's value, or a timer's percentiles.
-        yield return (baseName, ValueAttribute);
-
-        // A timer's count.
-        yield return ($"{baseName}_count", CountAttribute);
-
-        // A meter's count: BytesInPerSec becomes bytesin_total.
-        if (baseName.EndsWith("persec", StringComparison.Ordinal))
-            yield return ($"{baseName[..^"persec".Length]}_total", CountAttribute);
+        var labels = sample.Labels.Where(label => label.Key != QuantileLabel).Select(label => (label.Key, label.Value));
+        return mapping.NameOf(labels).Properties.Select(property => (property.Key, property.Value.Trim('"')));
     }
 
-    private static (string Name, Dictionary<string, string> Labels) ToMetricAndLabels(string bean)
+    private static (string Domain, HashSet<(string Key, string Value)> Properties) ParseName(string bean)
     {
         var colon = bean.IndexOf(':', StringComparison.Ordinal);
         var pairs = bean[(colon + 1)..].Split(',').Select(property => property.Split('=', 2)).ToList();
@@ -93,26 +96,7 @@ internal sealed class MBeanSelector(IReadOnlyList<string> beans, IReadOnlyList<s
                 $"--object-name {bean} is not a valid MBean name: expected DOMAIN:type=TYPE,name=NAME"
             );
 
-        var properties = pairs.ConvertAll(pair => (Key: pair[0], Value: pair[1]));
-        var valuesByKey = properties.ToLookup(property => property.Key, property => property.Value);
-        var domain = bean[..colon].Replace('.', '_');
-        string[] nameParts = [domain, .. valuesByKey["type"], .. valuesByKey["name"]];
-        var labels = properties
-            .Where(property => property.Key is not ("type" or "name"))
-            .ToDictionary(property => ToPrometheusName(property.Key), property => property.Value);
-        return (ToPrometheusName(string.Join('_', nameParts)), labels);
-    }
-
-    private static string ToPrometheusName(string name) => name.Replace('-', '_').ToLowerInvariant();
-
-    /// <summary>Names a quantile as JMX does: 0.5 is the 50thPercentile, and 0.999 the 999thPercentile.</summary>
-    private static string Percentile(string quantile)
-    {
-        var digits = quantile.StartsWith("0.", StringComparison.Ordinal) ? quantile[2..] : quantile;
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"{(digits.Length == 1 ? $"{digits}0" : digits)}thPercentile"
-        );
+        return (bean[..colon], [.. pairs.Select(pair => (pair[0], pair[1].Trim('"')))]);
     }
 
     private sealed record Sample(string Name, Dictionary<string, string> Labels, string Value)
@@ -139,9 +123,6 @@ internal sealed class MBeanSelector(IReadOnlyList<string> beans, IReadOnlyList<s
 
             return new Sample(text[..brace], labels, value);
         }
-
-        public bool HasLabels(Dictionary<string, string> required) =>
-            required.All(label => Labels.TryGetValue(label.Key, out var actual) && actual == label.Value);
 
         private static string Unescape(string labelValue) =>
             labelValue.Replace("\\\"", "\"", StringComparison.Ordinal).Replace("\\\\", "\\", StringComparison.Ordinal);

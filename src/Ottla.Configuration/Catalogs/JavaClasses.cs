@@ -3,6 +3,11 @@ namespace Ottla.Configuration.Catalogs;
 /// <summary>Checks configs that name Java classes, which Ottla cannot load, and suggests alternatives.</summary>
 public static class JavaClasses
 {
+    /// <summary>Strimzi's OAuth validator, whose behavior is built in.</summary>
+    internal const string StrimziValidator = "io.strimzi.kafka.oauth.server.JaasServerOauthValidatorCallbackHandler";
+
+    /// <summary>It gives the same principals as the default builder.</summary>
+    private const string StrimziPrincipalBuilder = "io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder";
     private const string DefaultReporter = "org.apache.kafka.common.metrics.JmxReporter";
     private const string DefaultPrincipalBuilder =
         "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
@@ -25,7 +30,7 @@ public static class JavaClasses
             "client.quota.callback.class" =>
                 "Ottla cannot run this Java class. Remove the setting and set quotas for users and client ids: configs --alter --entity-type users --add-config "
                     + "producer_byte_rate=...",
-            "principal.builder.class" when value.Trim() != DefaultPrincipalBuilder =>
+            "principal.builder.class" when value.Trim() is not (DefaultPrincipalBuilder or StrimziPrincipalBuilder) =>
                 "Ottla cannot run this Java class. Remove the setting, and use ssl.principal.mapping.rules or sasl.kerberos.principal.to.local.rules",
             _ => null,
         };

@@ -41,6 +41,18 @@ internal sealed class ConfigDiagnostics(StaticConfig config)
     public void AddRedactedError(string name, string reason) =>
         Add(name, $"{name}={Secrets.Hidden} is not allowed: {reason}. ({OriginOf(name)})");
 
+    /// <summary>Reads one of Ottla's switches, and reports an invalid value.</summary>
+    public bool ReadSwitch(string name, bool byDefault)
+    {
+        if (config[name]?.Trim() is not { Length: > 0 } text)
+            return byDefault;
+        if (bool.TryParse(text, out var isOn))
+            return isOn;
+
+        AddError(name, "it must be true or false");
+        return byDefault;
+    }
+
     public void Warn(string text) => Warnings.Add(config.Redact(text));
 
     public string? OriginOf(string name) => config.OriginOf(name)?.ToString();

@@ -11,6 +11,7 @@ public sealed record ConsoleSettings
     public const string ClientConfigName = "ottla.console.client.config";
     public const string RegistryUrlName = "ottla.console.registry.url";
     public const string OidcPrefix = "ottla.console.oidc.";
+    internal const string EnableName = "ottla.console.enable";
 
     /// <summary>The value of `ottla.console.users` that allows access without a login.</summary>
     private const string AllowAllUsers = "*";
@@ -29,24 +30,33 @@ public sealed record ConsoleSettings
     /// </summary>
     public bool IsForAnybody { get; init; }
 
+    /// <summary>`ottla.console.enable`. If it is false, the HTTP listener serves only metrics and health.</summary>
+    internal bool IsEnabled { get; init; } = true;
+
     internal static ConsoleSettings Load(StaticConfig config, ConfigDiagnostics diagnostics)
     {
+        var isEnabled = diagnostics.ReadSwitch(EnableName, byDefault: true);
+        if (!isEnabled)
+            WarnOfUnusedSettings(config, diagnostics);
+
         var allowsAllUsers = config[UsersName]?.Trim() == AllowAllUsers;
         return new()
         {
-            IsReadOnly = LoadReadOnly(config, diagnostics),
+            IsEnabled = isEnabled,
+            IsReadOnly = diagnostics.ReadSwitch(ReadOnlyName, byDefault: false),
             IsForAnybody = allowsAllUsers,
             Users = allowsAllUsers ? [] : LoadUsers(config, diagnostics),
         };
     }
 
-    private static bool LoadReadOnly(StaticConfig config, ConfigDiagnostics diagnostics)
+    private static void WarnOfUnusedSettings(StaticConfig config, ConfigDiagnostics diagnostics)
     {
-        if (config[ReadOnlyName]?.Trim() is not { Length: > 0 } text)
-            return false;
-        if (!bool.TryParse(text, out var isReadOnly))
-            diagnostics.AddError(ReadOnlyName, "it must be true or false");
-        return isReadOnly;
+        foreach (var (name, value) in config.Values)
+        {
+            var isForConsole = name != EnableName && name.StartsWith("ottla.console.", StringComparison.Ordinal);
+            if (isForConsole && value.Origin.Kind != OriginKind.BuiltIn)
+                diagnostics.Warn($"{name} has no effect, because {EnableName} is false. ({value.Origin})");
+        }
     }
 
     private static List<ConsoleUser> LoadUsers(StaticConfig config, ConfigDiagnostics diagnostics)

@@ -12,6 +12,7 @@ public sealed record MetricsSettings
     public const string PartitionsMaxName = "ottla.metrics.partitions.max";
     public const string GroupOffsetsMaxName = "ottla.metrics.group.offsets.max";
     internal const string RulesFileName = "ottla.metrics.rules.file";
+    internal const string KafkaExporterName = "ottla.metrics.kafka.exporter.enable";
 
     /// <summary>
     /// `ottla.metrics.partitions.max`: the maximum number of partitions, and of topics, that get their own metric
@@ -28,6 +29,9 @@ public sealed record MetricsSettings
     /// <summary>`ottla.metrics.rules.file`: the path of a rules file of Prometheus's JMX exporter, or null.</summary>
     internal string? RulesFile { get; init; }
 
+    /// <summary>`ottla.metrics.kafka.exporter.enable`: whether a broker has the series of kafka_exporter.</summary>
+    internal bool HasKafkaExporterSeries { get; init; } = true;
+
     internal static MetricsSettings Load(StaticConfig config, ConfigDiagnostics findings)
     {
         var defaults = new MetricsSettings();
@@ -36,6 +40,7 @@ public sealed record MetricsSettings
             PartitionsMax = Read(PartitionsMaxName, defaults.PartitionsMax),
             GroupOffsetsMax = Read(GroupOffsetsMaxName, defaults.GroupOffsetsMax),
             RulesFile = config[RulesFileName]?.Trim() is { Length: > 0 } path ? path : null,
+            HasKafkaExporterSeries = findings.ReadSwitch(KafkaExporterName, byDefault: true),
         };
 
         int Read(string name, int defaultValue)

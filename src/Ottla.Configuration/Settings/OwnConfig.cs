@@ -50,6 +50,11 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             "If set, /metrics and /segments require this bearer token. Use the same one on all nodes."
         ),
         new(
+            ConsoleSettings.EnableName,
+            "true",
+            "Whether the HTTP listener serves the console. If false, it serves only /metrics and /health."
+        ),
+        new(
             ConsoleSettings.ListenerName,
             null,
             "The SASL listener on which console users log in as Kafka principals. Defaults to the first one for clients that enables PLAIN or SCRAM."
@@ -238,6 +243,12 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             MetricsSettings.RulesFileName,
             null,
             "A rules file of Prometheus's JMX exporter, which gives the metrics at /metrics their names and labels."
+        ),
+        new(
+            MetricsSettings.KafkaExporterName,
+            "true",
+            "Whether a broker also serves the series of kafka_exporter: `kafka_brokers`, `kafka_topic_partition*` and "
+                + "`kafka_consumergroup_*`. Set it to false if you run that exporter."
         ),
         new(
             MetricsSettings.PartitionsMaxName,

@@ -4,7 +4,7 @@ using Ottla.Configuration.Effective;
 namespace Ottla.Configuration.Settings;
 
 /// <summary>
-/// Rejects unknown config names that look like security settings, because ignoring a misspelled one could leave a
+/// Rejects unknown config names that are probably misspelled security settings, because ignoring one could leave a
 /// listener unprotected.
 /// </summary>
 /// <remarks>
@@ -13,16 +13,7 @@ namespace Ottla.Configuration.Settings;
 /// </remarks>
 internal static class SecurityNameCheck
 {
-    private static readonly string[] _securityPrefixes =
-    [
-        "ssl.",
-        "sasl.",
-        "delegation.token.",
-        "authorizer.",
-        "super.",
-        "allow.everyone.",
-        "ottla.ssl.",
-    ];
+    private const string OldTokenSecretName = "delegation.token.master.key";
 
     public static void Validate(EffectiveConfig config, NodeSettings node, ConfigDiagnostics diagnostics)
     {
@@ -35,60 +26,41 @@ internal static class SecurityNameCheck
         foreach (var name in config.Static.Values.Keys)
         {
             var baseName = ListenerConfigs.BaseNameOf(name);
-            var isKnown =
-                BrokerConfigs.Catalog.Knows(baseName)
-                || OwnConfig.IsKnown(name)
-                || name is AuthorizerCheck.SuperUsers or AuthorizerCheck.AllowEveryone;
-            if (isKnown)
+            if (KnownNames.Contains(name))
             {
                 // A known security config has no effect either if the listener in its prefix is misspelled.
                 var hasListenerPrefix = baseName != name;
-                if (isSecured && hasListenerPrefix && IsSecurityConfig(baseName))
+                if (isSecured && hasListenerPrefix && SecuritySpelling.IsSecurityConfig(baseName))
                     CheckListener(name, config, node, diagnostics);
             }
             else
             {
-                CheckUnknownName(name, baseName, isSecured, diagnostics);
+                CheckUnknownName(name, isSecured, diagnostics);
             }
         }
     }
 
-    private static void CheckUnknownName(string name, string baseName, bool isSecured, ConfigDiagnostics diagnostics)
+    private static void CheckUnknownName(string name, bool isSecured, ConfigDiagnostics diagnostics)
     {
-        if (IsLeftoverOfImage(name))
-            return;
-
-        var nearest = BrokerConfigs.FindSimilarName(baseName);
-        var resemblesSecurityConfig =
-            IsSecurityConfig(baseName)
-            || IsSecurityConfig(nearest ?? "")
-            || name.EndsWith("jaas.config", StringComparison.Ordinal);
-        var isAlwaysRejected = nearest == AuthorizerCheck.Name || IsHttpSecurityConfig(name);
-        if (isAlwaysRejected || (isSecured && resemblesSecurityConfig))
-            diagnostics.AddRedactedError(name, "it is not a known security setting" + AdviceFor(baseName, nearest));
+        var intended = SecuritySpelling.FindIntended(name);
+        var isOwnTlsName = name.StartsWith("ottla.ssl.", StringComparison.Ordinal);
+        var isMistake = intended is not null || isOwnTlsName || name == OldTokenSecretName;
+        var isAlwaysRejected =
+            intended is AuthorizerCheck.Name or ConsoleSettings.EnableName || IsHttpSecurityConfig(name);
+        if (isAlwaysRejected || (isSecured && isMistake))
+            diagnostics.AddRedactedError(name, $"it is not a known security setting; {AdviceFor(name, intended)}");
     }
 
-    private static string AdviceFor(string name, string? nearest)
+    private static string AdviceFor(string name, string? intended)
     {
-        if (name == "delegation.token.master.key")
-            return "; Kafka 4 has renamed it to delegation.token.secret.key";
-        return nearest is null ? "; correct its name or remove it" : $"; the nearest is {nearest}";
+        if (name == OldTokenSecretName)
+            return "Kafka 4 has renamed it to delegation.token.secret.key";
+        if (intended is null)
+            return "correct its name or remove it";
+        return name.EndsWith(intended, StringComparison.Ordinal)
+            ? $"write {ListenerConfigs.Prefix}LISTENER. before {intended}"
+            : $"the nearest is {intended}";
     }
-
-    /// <summary>
-    /// The scripts of Kafka's container images derive the stores' configs from variables, and also write those
-    /// variables into the properties file under these names.
-    /// </summary>
-    private static bool IsLeftoverOfImage(string name) =>
-        name
-            is "ssl.keystore.filename"
-                or "ssl.truststore.filename"
-                or "ssl.keystore.credentials"
-                or "ssl.truststore.credentials"
-                or "ssl.key.credentials";
-
-    private static bool IsSecurityConfig(string name) =>
-        _securityPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static bool IsHttpSecurityConfig(string name) =>
         name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal)

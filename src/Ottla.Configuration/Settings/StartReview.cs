@@ -13,5 +13,12 @@ internal sealed record StartReview(LoadedSettings Loaded)
     /// <summary>The number of connections that the process's limit on open files allows.</summary>
     public int ConnectionsMax { get; init; } = int.MaxValue;
 
-    public IEnumerable<string> AllErrors => Loaded.Errors.Concat(Errors).Select(Loaded.Config.Redact).Distinct();
+    public UnresolvedConfigs Unresolved { get; } = new(Loaded.Config);
+
+    public IEnumerable<string> AllErrors =>
+        Loaded
+            .Errors.Concat(Errors)
+            .Where(error => !Unresolved.MayCause(error))
+            .Select(Loaded.Config.Redact)
+            .Distinct();
 }

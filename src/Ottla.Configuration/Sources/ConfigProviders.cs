@@ -23,6 +23,7 @@ public sealed class ConfigProviders
     private const string ClassPrefix = "org.apache.kafka.common.config.provider.";
 
     private readonly Dictionary<string, Provider> _providers = new(StringComparer.Ordinal);
+    private readonly List<string> _refusedProviders = [];
     private readonly IFileSystem _files;
     private readonly IReadOnlyDictionary<string, string> _environment;
 
@@ -66,6 +67,7 @@ public sealed class ConfigProviders
             };
             if (kind is null)
             {
+                result._refusedProviders.Add(name);
                 errors.Add(
                     $"{prefix}class={Quote.Of(className)} is not allowed: Ottla supports only the EnvVarConfigProvider, FileConfigProvider and DirectoryConfigProvider of "
                         + $"{ClassPrefix[..^1]}."
@@ -74,10 +76,14 @@ public sealed class ConfigProviders
             }
 
             var error = ReadProviderParameters(kind.Value, prefix + "param.", lookUp, files, out var provider);
-            if (error is not null)
-                errors.Add(error);
-            else
+            if (error is null)
+            {
                 result._providers[name] = provider;
+                continue;
+            }
+
+            errors.Add(error);
+            result._refusedProviders.Add(name);
         }
 
         return result;
@@ -120,7 +126,7 @@ public sealed class ConfigProviders
             var value = ResolveReference(text[(start + 2)..end], isFromClient, out var fault);
             if (fault is not null)
                 errors.Add($"{name}: {Quote.Of(reference)} cannot be read: {fault}.");
-            else if (value is null)
+            else if (value is null && !NeedsRefusedProvider(reference))
                 warnings.Add($"{name}: {Quote.Of(reference)} cannot be resolved and is left unchanged.");
             resolved.Append(value ?? reference);
             copiedUpTo = end + 1;
@@ -128,6 +134,19 @@ public sealed class ConfigProviders
 
         return resolved.Append(text, copiedUpTo, text.Length - copiedUpTo).ToString();
     }
+
+    /// <summary>Whether a text refers to a provider that is unsupported or misconfigured.</summary>
+    internal bool NeedsRefusedProvider(string text) =>
+        _refusedProviders.Exists(name => text.Contains($"${{{name}:", StringComparison.Ordinal));
+
+    /// <summary>Whether a value refers to this environment variable.</summary>
+    internal bool RefersToVariable(string text, string variable) =>
+        _providers
+            .Where(provider => provider.Value.Kind == Kind.Environment)
+            .Any(provider =>
+                text.Contains($"${{{provider.Key}:{variable}}}", StringComparison.Ordinal)
+                || text.Contains($"${{{provider.Key}::{variable}}}", StringComparison.Ordinal)
+            );
 
     /// <summary>Whether a value refers to one of these providers.</summary>
     internal bool IsUsedBy(string text) =>

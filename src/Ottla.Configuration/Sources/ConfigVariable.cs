@@ -19,23 +19,26 @@ internal sealed record ConfigVariable(string Variable, string Name, string Value
         || Name.StartsWith("rsm.config.", StringComparison.Ordinal)
         || Name.StartsWith("rlmm.config.", StringComparison.Ordinal);
 
+    /// <summary>Whether the config is known, and is no secret.</summary>
+    public required bool HasPublicValue { get; init; }
+
+    /// <summary>Whether a config reads the variable through a provider, so that it cannot simply be unset.</summary>
+    public bool IsReferenced { get; init; }
+
+    /// <summary>How to keep the variable from setting its config, as an imperative clause.</summary>
+    public string Remedy => RemedyFor(IsReferenced);
+
+    public static string RemedyFor(bool isReferenced) =>
+        isReferenced ? "Give the variable and its references a name without KAFKA_" : "Unset it";
+
     /// <summary>What the variable does, as a clause without secrets.</summary>
     public string Describe()
     {
         var setting = $"{Name}={Show(Value)}";
         return InFile is null
             ? $"{Variable} sets {setting}, which the properties file does not set"
-            : $"{Variable} sets {setting} and overrides the value {Show(InFile.Text)} ({InFile.Origin})";
+            : $"{Variable} sets {setting} and overrides the value {Show(InFile.Reference ?? InFile.Text)} ({InFile.Origin})";
     }
 
-    private string Show(string text)
-    {
-        var isSensitive =
-            BrokerConfigs.Catalog.TryGet(ListenerConfigs.BaseNameOf(Name), out var definition)
-            && definition.IsSensitive;
-
-        // Nothing is known about the value of a plugin's config, or of an unknown one.
-        var isKnown = definition is not null || Name.StartsWith("ottla.", StringComparison.Ordinal);
-        return isSensitive || !isKnown ? Secrets.Hidden : Secrets.Show(Name, text.Trim());
-    }
+    private string Show(string text) => HasPublicValue ? Secrets.Redact(text.Trim()) : Secrets.Hidden;
 }

@@ -18,6 +18,7 @@ internal static class HiddenDataDirectory
     public static IEnumerable<string> FindErrors(
         IReadOnlyDictionary<string, StaticValue> values,
         IReadOnlyDictionary<string, StaticValue> fileValues,
+        IReadOnlySet<string> referencedVariables,
         IFileSystem files
     )
     {
@@ -31,10 +32,11 @@ internal static class HiddenDataDirectory
             var inFile = fileValues.GetValueOrDefault(name)
                 ?? fileValues.GetValueOrDefault("log.dirs")
                 ?? fileValues.GetValueOrDefault("log.dir");
+            var remedy = ConfigVariable.RemedyFor(referencedVariables.Contains(value.Origin.Place));
             var hidden = inFile?.Text.Trim() ?? DefaultDirectory;
             if (ConfigText.SplitList(hidden).Any(path => KafkaDirectoryNames.IsUnreadableOrFormatted(path, files)))
                 yield return $"The environment variable {value.Origin.Place}={value.Text} sets {name}, and hides the "
-                    + $"node's data in {hidden}. Apache Kafka's scripts ignore this variable. Unset it, and do not "
+                    + $"node's data in {hidden}. Apache Kafka's scripts ignore this variable. {remedy}, and do not "
                     + "format anything. LOG_DIR selects the folder of server.log.";
         }
     }

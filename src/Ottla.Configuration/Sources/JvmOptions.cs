@@ -33,21 +33,25 @@ internal static partial class JvmOptions
     /// <summary>The variables that Kafka's scripts, its distributions or the JVM put on Java's command line.</summary>
     private static readonly string[] _optionVariables =
     [
-        "KAFKA_OPTS",
-        "EXTRA_ARGS",
-        "KAFKA_JMX_OPTS",
+        "JAVA_TOOL_OPTIONS",
+        "JDK_JAVA_OPTIONS",
         "KAFKA_HEAP_OPTS",
         "KAFKA_JVM_PERFORMANCE_OPTS",
         "KAFKA_GC_LOG_OPTS",
+        "KAFKA_JMX_OPTS",
         "KAFKA_LOG4J_OPTS",
-        "JAVA_TOOL_OPTIONS",
-        "JDK_JAVA_OPTIONS",
+        "KAFKA_OPTS",
+        "EXTRA_ARGS",
         "_JAVA_OPTIONS",
     ];
 
     private static readonly string[] _portVariables = ["JMX_PORT", "KAFKA_JMX_PORT"];
     private static readonly string[] _log4jVariables = ["KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS"];
     private static readonly string[] _metricsAgentWords = ["jmx", "prometheus", "jolokia", "opentelemetry", "otel"];
+
+    /// <summary>All options that these variables would give Kafka's JVM. The last of two equal ones counts.</summary>
+    public static string CommandLine(IReadOnlyDictionary<string, string> variables) =>
+        string.Join(' ', _optionVariables.Select(variables.GetValueOrDefault));
 
     public static List<JvmOption> Find(IReadOnlyDictionary<string, string> variables)
     {

@@ -19,7 +19,8 @@ internal static class PropertyWarnings
     );
 
     /// <summary>The warning for an entry; null if there is none.</summary>
-    public static string? For(PropertyEntry entry, bool isUtf8)
+    /// <param name="hasPublicValue">Returns whether the value of a name may be quoted.</param>
+    public static string? For(PropertyEntry entry, bool isUtf8, Func<string, bool> hasPublicValue)
     {
         if (FindLikelyMistake(entry, isUtf8) is not { } cause)
             return null;
@@ -29,9 +30,9 @@ internal static class PropertyWarnings
             .Replace("\n", "<LF>", StringComparison.Ordinal)
             .Replace("\r", "<CR>", StringComparison.Ordinal)
             .Replace("\f", "<FF>", StringComparison.Ordinal);
-        return Secrets.IsSecret(entry.Name)
-            ? $"{entry.Name}: {cause}."
-            : $"{entry.Name} is read as '{Secrets.Redact(shown)}': {cause}.";
+        return hasPublicValue(entry.Name)
+            ? $"{entry.Name} is read as '{Secrets.Redact(shown)}': {cause}."
+            : $"{entry.Name}: {cause}.";
     }
 
     private static string? FindLikelyMistake(PropertyEntry entry, bool isUtf8)

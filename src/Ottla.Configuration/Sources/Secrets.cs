@@ -33,9 +33,6 @@ internal static partial class Secrets
         || Array.Exists(_secretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase))
         || Array.Exists(_secretEndings, ending => name.EndsWith(ending, StringComparison.Ordinal));
 
-    /// <summary>A config's value as a message may show it.</summary>
-    public static string Show(string name, string value) => IsSecret(name) ? Hidden : Redact(value);
-
     /// <summary>Hides the credentials in URLs, and secret settings that have become part of another value.</summary>
     /// <remarks>A stray backslash at the end of a line appends the next line of a properties file to a value.</remarks>
     public static string Redact(string text)

@@ -291,7 +291,7 @@ internal sealed class AccessTokenProvider
         };
     }
 
-    private static AuthenticationHeaderValue BasicAuthorization(string? clientId, string? secret) =>
+    public static AuthenticationHeaderValue BasicAuthorization(string? clientId, string? secret) =>
         new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{clientId}:{secret}")));
 
     private static (string Token, double? LifetimeSeconds) ParseTokenResponse(string body)

@@ -12,6 +12,12 @@ internal sealed record GroupsClaim(string Name)
     /// </summary>
     public const int CountMax = 1_000;
 
+    /// <summary>If it is set, it selects the claim instead of the name.</summary>
+    public ClaimPath? Path { get; init; }
+
+    /// <summary>If it is set, it separates the groups in a claim that is one string, and names are trimmed.</summary>
+    public string? Delimiter { get; init; }
+
     /// <summary>
     /// Reads the groups. A missing claim gives an empty list. Returns null if the claim is invalid or the provider has
     /// marked it as omitted. The caller then rejects the token, because a Deny ACL may apply to one of the unknown
@@ -21,16 +27,24 @@ internal sealed record GroupsClaim(string Name)
     {
         if (IsMarkedAsOmitted(claims))
             return null;
-        var found = Find(claims, Name);
+        var found = ValueIn(claims);
         if (found is not { } claim || claim.ValueKind == JsonValueKind.Null)
             return [];
         List<JsonElement> items = claim.ValueKind == JsonValueKind.Array ? [.. claim.EnumerateArray()] : [claim];
-        if (items.Count > CountMax || items.Exists(item => item.ValueKind != JsonValueKind.String))
+        if (items.Exists(item => item.ValueKind != JsonValueKind.String))
             return null;
-        return [.. items.Select(item => item.GetString()!).Distinct()];
+        var names = items.Select(item => item.GetString()!);
+        if (Delimiter is not null)
+        {
+            var parts = claim.ValueKind == JsonValueKind.String ? claim.GetString()!.Split(Delimiter) : names;
+            names = parts.Select(JwtText.Trim).Where(name => name.Length > 0);
+        }
+
+        List<string> groups = [.. names.Distinct()];
+        return groups.Count <= CountMax ? groups : null;
     }
 
-    public bool IsPresentIn(JsonElement claims) => Find(claims, Name) is { ValueKind: not JsonValueKind.Null };
+    public bool IsPresentIn(JsonElement claims) => ValueIn(claims) is { ValueKind: not JsonValueKind.Null };
 
     /// <summary>
     /// Whether the provider reports that the user has groups which it has left out, usually because there are too many.
@@ -53,6 +67,8 @@ internal sealed record GroupsClaim(string Name)
         return Find(claims, Name) is { ValueKind: JsonValueKind.String } source
             && Find(claims, $"_claim_sources.{source}") is not null;
     }
+
+    private JsonElement? ValueIn(JsonElement claims) => Path is null ? Find(claims, Name) : Path.Find(claims);
 
     /// <summary>
     /// Finds a claim by a dotted path. The path is first tried as one name, because a name, such as a URL, can contain

@@ -15,9 +15,6 @@ internal sealed class IdentityClaims
     public const string GroupsRequiredConfig = "ottla.sasl.oauthbearer.groups.required";
     public const string AllowedGroupsConfig = "ottla.sasl.oauthbearer.allowed.groups";
 
-    /// <summary>What Java's `trim` removes. Other white space, such as U+00A0, is part of a name.</summary>
-    private static readonly char[] _javaTrimCharacters = [.. Enumerable.Range(0, ' ' + 1).Select(code => (char)code)];
-
     /// <summary>
     /// A user can type any value into these claims. A companion claim, such as `email_verified`, states whether the
     /// provider has verified it.
@@ -29,11 +26,12 @@ internal sealed class IdentityClaims
     private readonly bool _requiresGroups;
     private readonly string[] _allowedGroups;
 
+    /// <param name="groupsClaim">It replaces the claim that the properties name.</param>
     /// <exception cref="SecurityConfigException">A setting is invalid.</exception>
-    public IdentityClaims(SecurityProperties properties)
+    public IdentityClaims(SecurityProperties properties, GroupsClaim? groupsClaim = null)
     {
         _userClaim = properties.Text("sasl.oauthbearer.sub.claim.name") ?? "sub";
-        _groupsClaim = properties.Text(GroupsClaimConfig) is { } name ? new GroupsClaim(name) : null;
+        _groupsClaim = groupsClaim ?? (properties.Text(GroupsClaimConfig) is { } name ? new GroupsClaim(name) : null);
         _requiresGroups = properties.Bool(GroupsRequiredConfig);
         _allowedGroups = properties.List(AllowedGroupsConfig);
         if (_groupsClaim is null && (_requiresGroups || !AdmitsEveryAccount))
@@ -52,7 +50,7 @@ internal sealed class IdentityClaims
             : null;
 
     /// <summary>Empty if the token names no user.</summary>
-    public string UserOf(JsonElement token) => TextOf(token, _userClaim)?.Trim(_javaTrimCharacters) ?? "";
+    public string UserOf(JsonElement token) => JwtText.Trim(TextOf(token, _userClaim) ?? "");
 
     /// <summary>
     /// Returns the user's groups, or null if groups are not configured or the claim is invalid or marked as omitted. A
@@ -65,8 +63,12 @@ internal sealed class IdentityClaims
     {
         if (UserOf(token).Length == 0)
             return $"the token has no {_userClaim} claim";
-        if (WhyUnverified(token, verificationClaims: token) is { } unverified)
-            return unverified;
+        return WhyUnverified(token, verificationClaims: token) ?? WhyGroupsRefused(token);
+    }
+
+    /// <summary>Returns why the token's groups do not allow a login, or null if they do.</summary>
+    public string? WhyGroupsRefused(JsonElement token)
+    {
         if (_groupsClaim is null)
             return null;
         if (_groupsClaim.IsMarkedAsOmitted(token))
@@ -136,7 +138,7 @@ internal sealed class IdentityClaims
         foreach (var name in _contactClaims)
         {
             var user = UserOf(token);
-            var contact = TextOf(token, name)?.Trim(_javaTrimCharacters);
+            var contact = TextOf(token, name) is { } text ? JwtText.Trim(text) : null;
             if (user.Equals(contact, StringComparison.OrdinalIgnoreCase))
                 return name;
         }

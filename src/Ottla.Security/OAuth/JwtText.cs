@@ -10,6 +10,11 @@ namespace Ottla.Security.OAuth;
 /// </summary>
 internal static class JwtText
 {
+    private static readonly char[] _javaTrimCharacters = [.. Enumerable.Range(0, ' ' + 1).Select(code => (char)code)];
+
+    /// <summary>Trims a claim as Java does. Other white space, such as U+00A0, is part of a name.</summary>
+    public static string Trim(string text) => text.Trim(_javaTrimCharacters);
+
     /// <param name="header">The header.</param>
     /// <param name="claims">The payload.</param>
     /// <param name="sign">Returns the signature of its argument.</param>

@@ -44,7 +44,17 @@ public sealed class OAuthEndpoint
         _backoffMax = properties.Duration(backoffPrefix + "backoff.max.ms", 10_000);
     }
 
+    /// <summary>For a URL that the caller has allowed. Failed requests are retried for a second.</summary>
+    internal OAuthEndpoint(Uri url, TlsContext? tls, TimeSpan timeout, SecurityEnvironment environment)
+    {
+        (Url, _tls, _timeout, _environment) = (url, tls, timeout, environment);
+        _backoff = TimeSpan.FromMilliseconds(100);
+        _backoffMax = TimeSpan.FromSeconds(1);
+    }
+
     public Uri Url { get; }
+
+    internal bool SendsAcceptHeader { get; init; } = true;
 
     /// <summary>The URL without credentials and query, for messages.</summary>
     private string DisplayUrl =>
@@ -131,7 +141,8 @@ public sealed class OAuthEndpoint
         using var timeout = new CancellationTokenSource(_timeout, _environment.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         using var request = new HttpRequestMessage(form is null ? HttpMethod.Get : HttpMethod.Post, Url);
-        request.Headers.Accept.ParseAdd("application/json");
+        if (SendsAcceptHeader)
+            request.Headers.Accept.ParseAdd("application/json");
         request.Headers.Authorization = authorization;
         if (form is not null)
             request.Content = new FormUrlEncodedContent(form);

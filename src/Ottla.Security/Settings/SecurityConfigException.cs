@@ -7,4 +7,6 @@ public sealed class SecurityConfigException(string property, string reason, Exce
     : Exception($"Invalid configuration {property}: {reason.TrimEnd('.')}.", cause)
 {
     public string Property => property;
+
+    internal string Reason { get; } = reason;
 }

@@ -14,10 +14,11 @@ internal sealed class RuledPage(string rules, NodeMetrics metrics, TimeProvider?
 {
     private readonly RulesExporter _exporter = new(
         Load(Encoding.UTF8.GetBytes(rules)).Rules!,
-        nodeId: 7,
         time ?? TimeProvider.System,
         log ?? NullLogger.Instance
     );
+
+    public Task BackgroundMatching => _exporter.BackgroundMatching;
 
     public static NodeMetrics NodeWith(params Metric[] metrics) => new([new Source(metrics)]);
 

@@ -1,4 +1,6 @@
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Broker.Monitoring;
+using Ottla.Runtime.MBeans;
 using Ottla.Runtime.Platform;
 using Ottla.TestSupport.Clients;
 using Ottla.TestSupport.Nodes;
@@ -13,16 +15,16 @@ public sealed class RulesExporterTests
     /// <summary>The first pattern backtracks through all the pairs in a name.</summary>
     private const string PairRules = """
         rules:
-        - {pattern: 'name=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+)><>Value', name: pairs}
+        - {pattern: 'name=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+)><>(Value)', name: pairs}
         - {pattern: 'client-id=(.+)><>([a-z]+)', name: $2, labels: {id: $1}}
         - {pattern: 'name=(\w+)', name: $1}
         """;
 
-    private const string LeaderCount = "kafka_server_replicamanager_leadercount";
+    private static readonly MetricName _leaderCount = MBeanTypes.ReplicaManager.Value("LeaderCount");
 
-    private static readonly Metric _leaders = Metric.Gauge(LeaderCount, "Leaders.", () => 3);
+    private static readonly Metric _leaders = Metric.Gauge(_leaderCount, "Leaders.", () => 3);
 
-    private static readonly Metric _logSize = Metric.Gauge("kafka_log_log_size", "Size.", samples =>
+    private static readonly Metric _logSize = Metric.Gauge(MBeanTypes.Log.Value("Size"), "Size.", samples =>
         samples.Add(100, new("topic", "t"), new("partition", 0))
     );
 
@@ -106,7 +108,7 @@ public sealed class RulesExporterTests
             - {pattern: 'Value: (1.*)', name: teens, labels: {is: $1}}
             - {pattern: Value, name: some}
             """,
-            Metric.Gauge(LeaderCount, "Leaders.", () => value)
+            Metric.Gauge(_leaderCount, "Leaders.", () => value)
         );
         (int, string)[] steps =
         [
@@ -128,7 +130,9 @@ public sealed class RulesExporterTests
     public async Task A_series_that_ends_is_no_longer_served()
     {
         var topic = "old";
-        var size = Metric.Gauge("kafka_log_log_size", "Size.", samples => samples.Add(1, new Label("topic", topic)));
+        var size = Metric.Gauge(MBeanTypes.Log.Value("Size"), "Size.", samples =>
+            samples.Add(1, new Label("topic", topic))
+        );
         var page = Page("rules: [{pattern: 'topic=(\\w+)', name: $1}]", size);
         Assert.Equal(["old 1"], await page.Lines());
         topic = "new";
@@ -139,7 +143,7 @@ public sealed class RulesExporterTests
     public async Task The_rates_of_a_meter_follow_its_count()
     {
         var (count, time) = (0, new ShiftedTime { ShiftsTimestamps = true });
-        var meter = Metric.Counter("kafka_server_replicamanager_isrshrinks_total", "Shrinks.", () => count);
+        var meter = Metric.Counter(MBeanTypes.ReplicaManager.Meter("IsrShrinksPerSec"), "Shrinks.", () => count);
         var page = new RuledPage("rules: [{pattern: '<>(\\w+):', name: $1}]", RuledPage.NodeWith(meter), time);
         await page.Series();
 
@@ -155,11 +159,11 @@ public sealed class RulesExporterTests
     }
 
     [Fact]
-    public async Task A_scrape_that_runs_out_of_time_serves_the_node_first_and_continues_in_the_next()
+    public async Task A_scrape_that_runs_out_of_time_serves_the_node_first_and_the_next_is_complete()
     {
-        var sizes = Metric.Gauge("kafka_log_log_size", "Size.", samples =>
+        var sizes = Metric.Gauge(MBeanTypes.Log.Value("Size"), "Size.", samples =>
         {
-            for (var partition = 0; partition < 25; partition++)
+            for (var partition = 0; partition < 500; partition++)
                 samples.Add(100, new("topic", "t"), new("partition", partition));
         });
         var page = new RuledPage("rules: [{}]", RuledPage.NodeWith(sizes, _leaders), new SlowClock());
@@ -167,7 +171,11 @@ public sealed class RulesExporterTests
         var first = await page.Text();
         Assert.Contains("{name=\"LeaderCount\"} 3\n", first);
         Assert.DoesNotContain("\nottla_metrics_rules_pending_attributes 0\n", first);
-        Assert.Equal(26, (await page.Lines()).Length);
+        Assert.Contains("\nottla_metrics_rules_incomplete 1\n", first);
+
+        await page.BackgroundMatching;
+        Assert.Equal(501, (await page.Lines()).Length);
+        Assert.Contains("\nottla_metrics_rules_incomplete 0\n", await page.Text());
     }
 
     [Fact]
@@ -214,15 +222,22 @@ public sealed class RulesExporterTests
         // On a busy machine, the first scrape can run out of time.
         await page.Lines();
         Assert.Equal(["Size 100", "LeaderCount 3"], await page.Lines());
+        Assert.Contains("\nottla_metrics_rules_incomplete 1\n", await page.Text());
     }
 
     [Theory]
-    [InlineData("kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count", 1e9, 1)]
-    [InlineData("kafka_server_replicamanager_isrshrinks_total", 1, 1.001)]
-    public async Task A_rate_uses_the_time_at_which_its_count_was_read(string name, double perSecond, double rateMax)
+    [InlineData(true, 1e9, 1)]
+    [InlineData(false, 1, 1.001)]
+    public async Task A_rate_uses_the_time_at_which_its_count_was_read(
+        bool countsTime,
+        double perSecond,
+        double rateMax
+    )
     {
+        var type = MBeanTypes.ReplicaManager;
+        var name = countsTime ? type.TimeMeter("IdlePercent") : type.Meter("IsrShrinksPerSec");
         var time = new ShiftedTime { ShiftsTimestamps = true };
-        var slow = Metric.Gauge(LeaderCount, "Leaders.", () => (time.Offset += TimeSpan.FromDays(1)).Days);
+        var slow = Metric.Gauge(_leaderCount, "Leaders.", () => (time.Offset += TimeSpan.FromDays(1)).Days);
         var meter = Metric.Counter(name, "Time.", () => ProcessUsage.Age(time).TotalSeconds * perSecond);
         var page = new RuledPage(
             "rules: [{pattern: '<>(\\w+Rate):', name: $1}]",
@@ -257,7 +272,7 @@ public sealed class RulesExporterTests
             "kafka.server<type=MetadataLoader, name=FinalizedLevel, featureName=metadataVersion><>Value",
             "kafka.server<type=node-metrics, feature-name=metadata-version><>minimum-supported-level",
             "kafka.server<type=raft-metrics><>current-state",
-            "kafka.server<type=app-info, id=7><>Version",
+            "kafka.server<type=app-info, id=1><>Version",
             "kafka.server<type=Produce><>queue-size",
         ];
         Assert.All(expected, text => Assert.Contains($"mbean{{text=\"{text}\"}}", series));
@@ -266,13 +281,26 @@ public sealed class RulesExporterTests
     [Fact]
     public async Task A_quota_has_the_properties_of_Kafkas_MBean()
     {
-        var quota = Metric.Gauge("kafka_server_quota_byte_rate", "Rate.", samples =>
+        var quota = Metric.Gauge(QuotaMetrics.NameOf("byte-rate"), "Rate.", samples =>
             samples.Add(1, new("resource", "Fetch"), new("user", "CN=a"), new("clientId", "b:1"))
         );
         Assert.Equal(
             ["""mbean{text="kafka.server<type=Fetch, user=CN%3Da, client-id=\"b:1\"><>byte-rate"} 1"""],
             await Page(EchoRules, quota).Lines()
         );
+    }
+
+    [Fact]
+    public async Task One_config_leaves_out_all_series_of_kafka_exporter()
+    {
+        await using var node = await TestNode.Start(("ottla.metrics.kafka.exporter.enable", "false"));
+        await BusyNode.Serve(node);
+
+        var series = (
+            await new RuledPage("rules: [{pattern: LeaderCount, name: kafka_leaders}]", node.MetricSource).Series()
+        ).Keys;
+
+        Assert.Equal(["kafka_leaders"], series.Where(name => name.StartsWith("kafka_")));
     }
 
     private static RuledPage Page(string rules, params Metric[] metrics) => new(rules, RuledPage.NodeWith(metrics));
@@ -282,9 +310,9 @@ public sealed class RulesExporterTests
 
     private static Metric[] QuotasOf(List<string> clients)
     {
-        return [Quota("kafka_server_quota_byte_rate"), Quota("kafka_server_quota_throttle_time")];
+        return [Quota("byte-rate"), Quota("throttle-time")];
 
-        Metric Quota(string name) => Metric.Gauge(name, "Quota.", samples =>
+        Metric Quota(string name) => Metric.Gauge(QuotaMetrics.NameOf(name), "Quota.", samples =>
             {
                 foreach (var client in clients)
                     samples.Add(1, new("resource", "Fetch"), new("clientId", client));

@@ -33,7 +33,7 @@ public sealed class RulesFileTests
     [InlineData("lowercaseOutputName: Yes\nstartDelaySeconds: 120\nrules: [{pattern: Leader, name: LEADERS}]")]
     public async Task An_ordinary_file_works(string file)
     {
-        var leaders = Metric.Gauge("kafka_server_replicamanager_leadercount", "Leaders.", () => 3);
+        var leaders = Metric.Gauge(MBeanTypes.ReplicaManager.Value("LeaderCount"), "Leaders.", () => 3);
         Assert.Empty(Load(file).Warnings);
         Assert.Equal(["leaders 3"], await new RuledPage(file, RuledPage.NodeWith(leaders)).Lines());
     }

@@ -25,13 +25,17 @@ public sealed class JwtValidatorTests : IDisposable
         );
         var values = new Dictionary<string, string>
         {
-            [SigningKeys.UrlConfigName] = "file:///keys.json",
+            [KeySource.UrlConfigName] = "file:///keys.json",
             ["sasl.oauthbearer.expected.issuer"] = "provider",
             ["sasl.oauthbearer.expected.audience"] = "kafka",
         };
         var environment = new SecurityEnvironment(_files, TimeProvider.System) { RequiresAllowedUrls = false };
         var module = new JaasModule(JaasModule.OAuthBearer, new Dictionary<string, string>());
-        _validator = new(new(values.GetValueOrDefault, environment), module, NullLogger.Instance);
+        _validator = new(
+            new KafkaTokenRules(new(values.GetValueOrDefault, environment), module),
+            environment,
+            NullLogger.Instance
+        );
     }
 
     [Theory]
@@ -64,13 +68,13 @@ public sealed class JwtValidatorTests : IDisposable
     {
         var values = new Dictionary<string, string>
         {
-            [SigningKeys.UrlConfigName] = $"http://127.0.0.1:{ReservedPort.Next()}/keys",
+            [KeySource.UrlConfigName] = $"http://127.0.0.1:{ReservedPort.Next()}/keys",
             ["sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"] = "1",
         };
         var module = new JaasModule(JaasModule.OAuthBearer, new Dictionary<string, string>());
         using var keys = new SigningKeys(
-            new(values.GetValueOrDefault, SecurityEnvironment.OfApplication()),
-            module,
+            KeySource.OfKafka(new(values.GetValueOrDefault, SecurityEnvironment.OfApplication()), module),
+            TimeProvider.System,
             NullLogger.Instance
         );
         await keys.Load();

@@ -194,8 +194,12 @@ public sealed class PropertiesCheckTests
         var result = await node.Check();
 
         Assert.Equal(0, result.Status);
-        Assert.Equal([$"ottla.http.listener={address}", "ottla.metrics.rules.file=/etc/rules.yml"], result.LinesToAdd);
+        Assert.Equal(
+            [$"ottla.http.listener={address}", "ottla.console.enable=false", "ottla.metrics.rules.file=/etc/rules.yml"],
+            result.LinesToAdd
+        );
         Assert.Contains("JMX_PORT", result.Of("jmx").Text);
+        Assert.Contains("ottla.metrics.kafka.exporter.enable=false", result.Of("added-series").Text);
     }
 
     [Fact]

@@ -8,6 +8,8 @@ public sealed class BeanNamesTests
     private static readonly (string, string)[] Samples =
     [
         ("kafka_server_replicamanager_partitioncount", "7"),
+        ("kafka_server_replicafetchermanager_maxlag{clientId=\"Replica\"}", "4"),
+        ("kafka_server_kafkaserver_clusterid_info{clusterId=\"abc\"}", "1"),
         ("kafka_server_brokertopicmetrics_bytesin_total", "1000"),
         ("kafka_server_brokertopicmetrics_bytesin_total{topic=\"a,b\"}", "600"),
         ("kafka_network_requestmetrics_totaltimems_count{request=\"Produce\"}", "12"),
@@ -16,6 +18,8 @@ public sealed class BeanNamesTests
     ];
 
     [Theory]
+    [InlineData("kafka.server:clientId=Replica,type=ReplicaFetcherManager,name=MaxLag", "Value=4")]
+    [InlineData("kafka.server:type=KafkaServer,name=ClusterId", "Value=abc")]
     [InlineData("kafka.server:type=ReplicaManager,name=PartitionCount", "Value=7")]
     [InlineData("kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec", "Count=1000")]
     [InlineData("kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=a,b", null)]

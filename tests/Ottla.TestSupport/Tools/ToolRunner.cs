@@ -88,12 +88,15 @@ internal sealed record ToolRunner
         var file = startArguments[0];
         var builder = new StaticConfigBuilder()
             .AddEnvironment(Variables)
-            .AddFile(Path.GetFileName(file), Files.ReadAll(file, int.MaxValue))
-            .CheckDirectoryVariables(Files);
+            .AddFile(Path.GetFileName(file), Files.ReadAll(file, int.MaxValue));
         foreach (var setting in startArguments[1..])
             builder.AddOverride(setting["--override=".Length..]);
 
-        var host = new BrokerHost(Files, transport, Time, new Random(1), NullLoggerFactory.Instance, _ => { });
+        builder.ResolveReferences(Files, Variables).CheckDirectoryVariables(Files);
+        var host = new BrokerHost(Files, transport, Time, new Random(1), NullLoggerFactory.Instance, _ => { })
+        {
+            Variables = Variables,
+        };
         return StartValidation.Run(BrokerSettings.Load(builder.Build()), host, formatsIfNeeded: false);
     }
 }

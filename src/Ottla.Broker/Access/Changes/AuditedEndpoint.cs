@@ -7,12 +7,12 @@ using Ottla.Security;
 
 namespace Ottla.Broker.Access.Changes;
 
-/// <summary>Writes an audit line for each change that a request to the endpoint contains.</summary>
+/// <summary>Reports each change that a request to the endpoint contains.</summary>
 /// <remarks>
 /// An endpoint is the handler of one API. This wrapper runs after authorization, so it sees only the allowed items of a
 /// request. The authorizer writes the audit lines for the denied items.
 /// </remarks>
-internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, AuditLog log, PublishedMetadata cluster)
+internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, ChangeLog log, PublishedMetadata cluster)
     : Endpoint(endpoint.Key, endpoint.Versions)
 {
     /// <summary>
@@ -21,18 +21,16 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
     /// </summary>
     private const int ChangesMax = 20_000;
 
-    /// <summary>Wraps the endpoints that change something, if the node has an audit log.</summary>
+    /// <summary>Wraps the endpoints that change something.</summary>
     public static IEnumerable<Endpoint> Wrap(
         IEnumerable<Endpoint> endpoints,
-        AuditLog? log,
+        ChangeLog log,
         PublishedMetadata cluster,
         TimeProvider time
     )
     {
-        if (log is null)
-            return endpoints;
         return endpoints.Select(endpoint =>
-            AuditOf(endpoint.Key, TopicName, time) is { } audit
+            log.Covers(endpoint.Key) && AuditOf(endpoint.Key, TopicName, time) is { } audit
                 ? new AuditedEndpoint(endpoint, audit, log, cluster)
                 : endpoint
         );
@@ -115,6 +113,7 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
         var allResults = response is null ? [] : audit.ResultsOf(response);
         var resultsByKey = GroupResultsByKey(allResults, changes);
         var error = (response as IErrorResponse)?.ErrorCode ?? ErrorCode.None;
+        List<AuditEvent> events = [];
         foreach (var change in changes)
         {
             if (error != ErrorCode.None)
@@ -125,8 +124,10 @@ internal sealed class AuditedEndpoint(Endpoint endpoint, ChangeAudit audit, Audi
                 resultsOfChange.ForEach(result => Write(result.Actual ?? change, OutcomeOf(result.Error)));
         }
 
+        log.Write(Key, events);
+
         void Write(Change change, string outcome) =>
-            log.Write(new(AuditKind.Change, source, Key.ToString(), change.Resource, outcome, change.Detail));
+            events.Add(new(AuditKind.Change, source, Key.ToString(), change.Resource, outcome, change.Detail));
     }
 
     /// <summary>Groups the results that belong to one of the changes, without duplicates.</summary>

@@ -10,17 +10,5 @@ internal interface ISamples
 }
 
 /// <summary>The quantiles of recent values, and the sum and count of all values since startup.</summary>
-/// <param name="Quantiles">In the order of <see cref="QuantileLevels"/>.</param>
-internal readonly record struct Summary(double[] Quantiles, double Sum, long Count)
-{
-    /// <summary>The quantiles that Kafka reports.</summary>
-    public static readonly (double Share, string Name)[] QuantileLevels =
-    [
-        (0.5, "0.50"),
-        (0.75, "0.75"),
-        (0.95, "0.95"),
-        (0.98, "0.98"),
-        (0.99, "0.99"),
-        (0.999, "0.999"),
-    ];
-}
+/// <param name="Quantiles">In the order of <see cref="Runtime.Metering.QuantileLevels"/>.</param>
+internal readonly record struct Summary(double[] Quantiles, double Sum, long Count);

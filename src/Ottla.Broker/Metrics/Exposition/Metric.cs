@@ -1,3 +1,5 @@
+using Ottla.Runtime.MBeans;
+
 namespace Ottla.Broker.Metrics.Exposition;
 
 internal enum MetricKind
@@ -27,18 +29,24 @@ internal sealed record Metric(string Name, MetricKind Kind, string Help, Action<
     /// <summary>If it is set, the metric is pushed under that name, and its label names have dots.</summary>
     public SemanticConvention? Convention { get; init; }
 
-    public static Metric Counter(string name, string help, Action<ISamples> read) =>
-        new(name, MetricKind.Counter, help, read);
+    /// <summary>What a rules file sees in its place. If it is null, the metric keeps its name.</summary>
+    public MBeanMapping[]? MBeans { get; private init; }
 
-    public static Metric Counter(string name, string help, Func<double> read) =>
-        new(name, MetricKind.Counter, help, samples => samples.Add(read()));
+    public static Metric Counter(MetricName name, string help, Action<ISamples> read) =>
+        Of(name, MetricKind.Counter, help, read);
 
-    public static Metric Gauge(string name, string help, Action<ISamples> read) =>
-        new(name, MetricKind.Gauge, help, read);
+    public static Metric Counter(MetricName name, string help, Func<double> read) =>
+        Of(name, MetricKind.Counter, help, samples => samples.Add(read()));
 
-    public static Metric Gauge(string name, string help, Func<double> read) =>
-        new(name, MetricKind.Gauge, help, samples => samples.Add(read()));
+    public static Metric Gauge(MetricName name, string help, Action<ISamples> read) =>
+        Of(name, MetricKind.Gauge, help, read);
 
-    public static Metric Summary(string name, string help, Action<ISamples> read) =>
-        new(name, MetricKind.Summary, help, read);
+    public static Metric Gauge(MetricName name, string help, Func<double> read) =>
+        Of(name, MetricKind.Gauge, help, samples => samples.Add(read()));
+
+    public static Metric Summary(MetricName name, string help, Action<ISamples> read) =>
+        Of(name, MetricKind.Summary, help, read);
+
+    private static Metric Of(MetricName name, MetricKind kind, string help, Action<ISamples> read) =>
+        new(name.Text, kind, help, read) { MBeans = name.MBeans };
 }

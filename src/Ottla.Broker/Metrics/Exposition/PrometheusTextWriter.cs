@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Metering;
 
 namespace Ottla.Broker.Metrics.Exposition;
 
@@ -86,9 +87,9 @@ internal sealed class PrometheusTextWriter : ISamples, IDisposable
     {
         // The extra last element is overwritten with each quantile's label.
         Span<Label> withQuantile = [.. labels, default];
-        for (var i = 0; i < Summary.QuantileLevels.Length; i++)
+        for (var i = 0; i < QuantileLevels.All.Length; i++)
         {
-            withQuantile[^1] = new("quantile", Summary.QuantileLevels[i].Name);
+            withQuantile[^1] = new("quantile", QuantileLevels.All[i].Name);
             WriteSample("", summary.Quantiles[i], withQuantile);
         }
 

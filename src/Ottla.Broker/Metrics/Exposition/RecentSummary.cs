@@ -31,7 +31,7 @@ internal sealed class RecentSummary(double unit)
         var (sum, count) = (cumulative.Sum, cumulative.Count);
         KeepRecent(cumulative, time);
         return new Summary(
-            Array.ConvertAll(Summary.QuantileLevels, quantile => cumulative.Quantile(quantile.Share) / unit),
+            Array.ConvertAll(QuantileLevels.All, quantile => cumulative.Quantile(quantile.Share) / unit),
             sum / unit,
             count
         );

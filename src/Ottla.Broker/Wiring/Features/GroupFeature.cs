@@ -86,7 +86,7 @@ internal sealed class GroupFeature : BrokerFeature
                 Coordinator,
                 _lookups,
                 _node.PublishedMetadata,
-                _node.Settings.Node.Metrics.GroupOffsetsMax,
+                _node.Settings.Node.Metrics,
                 _node.Host.Time
             ),
         ];

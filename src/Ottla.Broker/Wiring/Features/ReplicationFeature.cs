@@ -212,7 +212,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             new FetcherMetrics(_fetchers, partitionsMax, _node.Host.Time),
             new PartitionMetrics(Partitions, partitionsMax),
             new RemovalMetrics(FindBlockedTombstoneRemovals, partitionsMax),
-            new ExporterMetrics(_node.PublishedMetadata, Partitions, partitionsMax),
+            .. ExporterMetrics.IfEnabled(_node.PublishedMetadata, Partitions, _node.Settings.Node.Metrics),
         ];
     }
 

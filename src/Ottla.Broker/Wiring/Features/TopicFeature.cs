@@ -20,7 +20,7 @@ internal sealed class TopicFeature(NodeParts node, ControllerLink link) : Broker
             node.Host.Fault
         )
         {
-            Audit = node.Security.Audit,
+            Changes = node.Security.Changes,
         };
 
     /// <summary>

@@ -28,7 +28,12 @@ internal sealed record StateUse(long Items)
 }
 
 /// <summary>The result of looking for message formats 0 and 1.</summary>
-internal sealed record FormatSample(int SampledPartitions, int AllPartitions, IReadOnlyList<string> OldTopics);
+internal sealed record FormatSample(
+    int SampledPartitions,
+    int AllPartitions,
+    IReadOnlyList<string> OldTopics,
+    bool HasRecords
+);
 
 /// <summary>What one source, the node's files or the cluster's responses, has revealed.</summary>
 /// <remarks>One reader fills it. What that reader could not read stays null or empty.</remarks>

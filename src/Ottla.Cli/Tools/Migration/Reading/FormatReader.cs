@@ -50,7 +50,7 @@ internal sealed class FormatReader(ClusterScope scope)
 
         if (isDenied)
             scope.Facts.Skip("message formats", SkipReasons.Lacks(RequiredPermission.ReadTopics));
-        scope.Facts.Cluster.Formats = new FormatSample(sampled, all.Count, [.. oldTopics]);
+        scope.Facts.Cluster.Formats = new FormatSample(sampled, all.Count, [.. oldTopics], HasRecords: bytesRead > 0);
     }
 
     private async Task<FetchResponse.PartitionData?> FetchFirstBatch(TopicPartition partition, Offset start)

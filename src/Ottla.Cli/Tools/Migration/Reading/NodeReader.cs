@@ -160,6 +160,7 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
 
         var expirationMs = settings.Config.ValueOf("producer.id.expiration.ms").AsInt();
         var expiredBeforeMs = time.GetUtcNow().ToUnixTimeMilliseconds() - expirationMs;
+        var hasRecords = false;
         var scanBytesLeft = ProducerScanBytesMax;
         SortedSet<string> oldTopics = new(StringComparer.Ordinal);
         var (sampled, unreadable, partlyCounted, producers) = (0, 0, 0, 0L);
@@ -169,6 +170,7 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
             {
                 facts.UnwritablePaths.AddRange(WriteAccess.FindDenied(path, files));
                 var partition = PartitionFiles.List(files, path);
+                hasRecords |= partition.Segments.Count > 0;
                 if (partition.HasOldFormat())
                     oldTopics.Add(topic);
                 if (countsProducers)
@@ -181,7 +183,7 @@ internal sealed class NodeReader(IFileSystem files, MigrationFacts facts, TimePr
             }
         }
 
-        facts.Disk.Formats = new FormatSample(sampled, partitions.Count, [.. oldTopics]);
+        facts.Disk.Formats = new FormatSample(sampled, partitions.Count, [.. oldTopics], hasRecords);
         if (unreadable > 0)
             facts.Skip($"the data of {Amounts.Count(unreadable, "partition")}", "files were deleted or are unreadable");
         if (partlyCounted > 0)

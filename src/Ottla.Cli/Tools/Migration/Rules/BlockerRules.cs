@@ -1,5 +1,6 @@
 using Ottla.Cli.Tools.Migration.Facts;
 using Ottla.Configuration.Catalogs;
+using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Findings;
 using Ottla.Metadata.Features;
@@ -173,7 +174,7 @@ internal sealed class BlockerRules(MigrationFacts facts, MigrationReport report)
 
     private static string? WhyRefused(string name, string value, Dictionary<string, string> configs)
     {
-        if (value.Length == 0)
+        if (value is "" or JavaClasses.StrimziValidator || IsUnusedLoginHandler(name, configs))
             return null;
 
         var baseName = ListenerConfigs.BaseNameOf(name);
@@ -197,6 +198,22 @@ internal sealed class BlockerRules(MigrationFacts facts, MigrationReport report)
             return "Ottla cannot run this Java class. Use the built-in SCRAM, PLAIN, OAUTHBEARER, GSSAPI or TLS";
 
         return JavaClasses.WhyRefused(baseName, value);
+    }
+
+    /// <summary>A node logs in only on the listeners between nodes.</summary>
+    private static bool IsUnusedLoginHandler(string name, Dictionary<string, string> configs)
+    {
+        if (name.Split('.', 5) is not ["listener", "name", var listener, _, "sasl.login.callback.handler.class"])
+            return false;
+
+        string[] selectors =
+        [
+            "inter.broker.listener.name",
+            "security.inter.broker.protocol",
+            "controller.listener.names",
+        ];
+        var used = selectors.SelectMany(selector => ConfigText.SplitList(configs.GetValueOrDefault(selector)));
+        return !used.Contains(listener, StringComparer.OrdinalIgnoreCase);
     }
 
     private static bool IsTrue(string? text) => bool.TryParse(text, out var value) && value;

@@ -37,7 +37,8 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
                 FindingKind.Change,
                 "variable-overrides",
                 variable.Describe(),
-                "Apache Kafka's scripts ignore this variable, but Ottla applies it. Unset it to keep today's value."
+                "Apache Kafka's scripts set no config from this variable, but Ottla does. "
+                    + $"{variable.Remedy} to keep today's value."
             );
 
         foreach (var problem in HeapVariables.OfProcess.FindProblems(facts.Variables))

@@ -26,12 +26,16 @@ internal static class MigrationRules
     {
         const string rule = "old-message-format";
         List<string> methods = [];
-        if (facts.Disk.Formats is { } disk)
+        if (facts.Disk.Formats is { HasRecords: true } disk)
             methods.Add($"the oldest and the newest segment of {Share(disk)} on this node");
-        if (facts.Cluster.Formats is { SampledPartitions: > 0 } cluster)
+        if (facts.Cluster.Formats is { HasRecords: true } cluster)
             methods.Add($"the oldest batch of {Share(cluster)} in the cluster");
         if (methods.Count == 0)
+        {
+            if ((facts.Disk.Formats ?? facts.Cluster.Formats) is not null)
+                facts.Skip("old message formats", "the sample has no records");
             return;
+        }
 
         var method = $"Sampled: {string.Join(", and ", methods)}.";
         var topics = (facts.Disk.Formats?.OldTopics ?? []).Union(facts.Cluster.Formats?.OldTopics ?? []).ToList();
@@ -74,6 +78,8 @@ internal static class MigrationRules
         else
             facts.Skip("ports, identity providers and object stores", "only a start uses them");
 
+        if (facts.Node?.Unresolved.Names is { Count: > 0 } unresolved)
+            facts.Skip($"the values of {NameList.Of(unresolved)}", "their config provider is refused");
         if (facts.RemoteClusterId is null && facts.ClusterError is null)
             facts.Skip("the other brokers' configs, groups, offsets and transactional IDs", SkipReasons.NoCluster);
 

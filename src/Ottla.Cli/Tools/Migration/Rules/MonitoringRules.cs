@@ -35,6 +35,7 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
         ReportReporters();
         ReportLog4j();
         ReportOpenListener();
+        ReportAddedSeries();
     }
 
     private void ReportAgent(JvmOption agent)
@@ -58,7 +59,7 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
             FindingKind.Loss,
             "java-agent",
             $"the JMX exporter does not run ({agent.Name})",
-            $"{OwnConfig.HttpListenerName} serves /metrics and the console, and "
+            $"{OwnConfig.HttpListenerName} serves /metrics, and "
                 + $"{MetricsSettings.RulesFileName} applies the exporter's rules, so that dashboards and alerts keep "
                 + "their names. Metrics of the JVM end."
         );
@@ -107,8 +108,33 @@ internal sealed class MonitoringRules(MigrationFacts facts, MigrationReport repo
 
     private void SuggestHttpListener(string address)
     {
-        if (!HasHttpListener)
-            report.LinesToAdd.TryAdd(OwnConfig.HttpListenerName, address);
+        if (HasHttpListener)
+            return;
+
+        report.LinesToAdd.TryAdd(OwnConfig.HttpListenerName, address);
+        // Whoever may scrape the port would otherwise get the console's login, without TLS.
+        if (facts.Config[ConsoleSettings.EnableName] is null)
+            report.LinesToAdd.TryAdd(ConsoleSettings.EnableName, "false");
+    }
+
+    private void ReportAddedSeries()
+    {
+        var isScraped =
+            report.LinesToAdd.ContainsKey(OwnConfig.HttpListenerName)
+            || _options.Contains(JvmFeature.MetricsAgent)
+            || facts.Config[MetricsSettings.RulesFileName] is not null;
+        var isBroker = facts.Node?.Loaded.Draft?.Node.IsBroker != false;
+        if (!isScraped || !isBroker || facts.Config[MetricsSettings.KafkaExporterName] is not null)
+            return;
+
+        report.AddWarning(
+            FindingKind.Change,
+            "added-series",
+            "whatever the rules allow, /metrics also has the series of kafka_exporter: seven kafka_topic_partition_* "
+                + "for each partition, and three such as kafka_consumergroup_lag for each committed offset",
+            "If you run kafka_exporter, sums such as the lag would count twice. "
+                + $"Set {MetricsSettings.KafkaExporterName}=false to leave these series out."
+        );
     }
 
     private void ReportOpenListener()

@@ -1,7 +1,4 @@
-using System.Globalization;
-using Ottla.Broker.Metrics.Exposition;
-
-namespace Ottla.MetricRules;
+namespace Ottla.Runtime.MBeans;
 
 /// <summary>Describes the MBeans under which Kafka has the series of one of the node's metrics.</summary>
 /// <param name="Domain">The JMX domain.</param>
@@ -19,14 +16,13 @@ internal sealed record MBeanMapping(string Domain, (string Key, string Value)[] 
     public Func<string, string, (string Key, string Value)> ToProperty { get; init; } =
         static (name, value) => (name, value);
 
-    public ObjectName NameOf(Label[] labels)
+    public ObjectName NameOf(IEnumerable<(string Name, string Text)> labels)
     {
         var holdsText = Attributes[0].Derivation == Derivation.Text;
         var properties = new List<(string Key, string Value)>(First);
         foreach (var label in holdsText ? [] : labels)
         {
-            var text = label.Text ?? label.Number.ToString(CultureInfo.InvariantCulture);
-            var (key, value) = ToProperty(label.Name, text);
+            var (key, value) = ToProperty(label.Name, label.Text);
             if (value.Length > 0)
                 properties.Add((key, QuoteIfNeeded(value)));
         }

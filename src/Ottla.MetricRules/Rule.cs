@@ -1,14 +1,24 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Runtime.MBeans;
 
 namespace Ottla.MetricRules;
 
 /// <summary>An MBean attribute with its current value, as Java prints that.</summary>
-internal sealed record AttributeReading(ObjectName MBean, string Attribute, string Value)
+internal sealed class AttributeReading(ObjectName mbean, string attribute, string value)
 {
+    public ObjectName MBean => mbean;
+
+    public string Attribute => attribute;
+
+    public string Value => value;
+
     /// <summary>The text that a pattern sees, unless its rule has an option that changes it.</summary>
     public string MatchText => field ??= $"{MBean.MatchPrefix}{Attribute}: {Value}";
+
+    /// <summary>What the exporter shows a rule with `cache: true`.</summary>
+    public AttributeReading WithHiddenValue => field ??= new AttributeReading(MBean, Attribute, "<cache>");
 }
 
 /// <summary>The series that a rule makes of an MBean attribute.</summary>
@@ -32,9 +42,6 @@ internal sealed record RuleOutput(
 /// <param name="pattern">Null matches every attribute.</param>
 internal sealed class Rule(int line, RulePattern? pattern)
 {
-    /// <summary>What the exporter shows a rule with `cache: true` in place of the value.</summary>
-    private const string HiddenValue = "<cache>";
-
     public int Line => line;
 
     /// <summary>Null selects the exporter's default format for the name and the labels.</summary>
@@ -74,11 +81,10 @@ internal sealed class Rule(int line, RulePattern? pattern)
     public bool TryApply(AttributeReading reading, Naming naming, out RuleOutput? output, out bool readsValue)
     {
         (output, readsValue) = (null, false);
-        if (UsesSnakeCase || HidesValue)
-        {
-            var attribute = UsesSnakeCase ? Naming.ToSnakeCase(reading.Attribute) : reading.Attribute;
-            reading = new AttributeReading(reading.MBean, attribute, HidesValue ? HiddenValue : reading.Value);
-        }
+        if (UsesSnakeCase)
+            reading = new AttributeReading(reading.MBean, Naming.ToSnakeCase(reading.Attribute), reading.Value);
+        if (HidesValue)
+            reading = reading.WithHiddenValue;
 
         var match = pattern?.Match(reading.MatchText) ?? Match.Empty;
         if (pattern is not null && !match.Success)

@@ -1,5 +1,6 @@
 using System.IO.Enumeration;
 using System.Text.RegularExpressions;
+using Ottla.Runtime.MBeans;
 
 namespace Ottla.MetricRules;
 

@@ -1,3 +1,5 @@
+using Ottla.Runtime.MBeans;
+
 namespace Ottla.MetricRules;
 
 /// <summary>Selects the MBean attributes to which the rules are applied. An exclusion beats an inclusion.</summary>

@@ -23,7 +23,7 @@ internal static partial class RulesStart
             LogWithoutEffect(log, warning);
         if (settings.Node.HttpListener is null)
             LogWithoutListener(log);
-        return new RulesExporter(file.Rules, settings.NodeId.Value, host.Time, log);
+        return new RulesExporter(file.Rules, host.Time, log);
     }
 
     [LoggerMessage(EventId = 23, Level = LogLevel.Warning, Message = "{Warning}")]

@@ -1,6 +1,6 @@
-using Ottla.Broker.Metrics.Exposition;
+using Ottla.Runtime.Metering;
 
-namespace Ottla.MetricRules;
+namespace Ottla.Runtime.MBeans;
 
 /// <summary>How an MBean attribute follows from a series of one of the node's metrics.</summary>
 internal enum Derivation
@@ -40,7 +40,7 @@ internal sealed record MBeanAttribute(string Name, Derivation Derivation)
     [
         new("Count", Derivation.Value),
         new("Mean", Derivation.Mean),
-        .. Summary.QuantileLevels.Select(static (level, index) => Percentile(level.Name, index)),
+        .. QuantileLevels.All.Select(static (level, index) => Percentile(level.Name, index)),
     ];
 
     public static readonly MBeanAttribute[] OfTimer = [.. OfHistogram, .. Rates(perSeconds: 1)];
@@ -54,7 +54,7 @@ internal sealed record MBeanAttribute(string Name, Derivation Derivation)
     /// <summary>A count and the clock are never read at the same instant, so a fraction needs a bound.</summary>
     public double RateMax { get; private init; } = double.PositiveInfinity;
 
-    /// <summary>The position of a quantile in <see cref="Summary.QuantileLevels"/>.</summary>
+    /// <summary>The position of a quantile in <see cref="QuantileLevels.All"/>.</summary>
     public int QuantileIndex { get; private init; }
 
     private static MBeanAttribute Percentile(string level, int index) =>

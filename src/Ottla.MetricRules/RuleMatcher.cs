@@ -22,9 +22,18 @@ internal sealed partial class RuleMatcher(RuleSet rules, TimeProvider time, ILog
     private HashSet<string> _droppedNames = [];
     private TimeSpan _nextLogAt;
 
+    /// <summary>The MBeans for which the latest scrape had no time, and that scrape. Null if there are none.</summary>
+    private Backlog? _backlog;
+
     public int PendingAttributes { get; private set; }
 
     public int DroppedMBeans => _droppedNames.Count;
+
+    /// <summary>Whether the latest scrape may lack series that the rules would give.</summary>
+    public bool IsIncomplete =>
+        PendingAttributes > 0 || DroppedMBeans > 0 || rules.Rules.Any(static rule => rule.IsDisabled);
+
+    public bool HasBacklog => _backlog is not null;
 
     /// <param name="mbeans">All MBeans that exist now. They are enumerated several times.</param>
     /// <param name="scrape">The current scrape.</param>
@@ -48,6 +57,21 @@ internal sealed partial class RuleMatcher(RuleSet rules, TimeProvider time, ILog
         foreach (var mbean in mbeans.Where(HasDroppedName))
             mbean.Drop();
         PendingAttributes = pending.Sum(static mbean => mbean.PendingCount);
+
+        // Slow names get only the time of scrapes, so that clients cannot keep a thread busy.
+        var remaining = new Queue<MBean>(pending.Where(static mbean => mbean.PendingCount > 0 && !mbean.MayBeSlow));
+        _backlog = remaining.Count > 0 ? new Backlog(remaining, scrape) : null;
+    }
+
+    /// <summary>Applies the rules to the next MBean for which the latest scrape had no time, if there is one.</summary>
+    public void DecideNextOfBacklog()
+    {
+        if (_backlog is null)
+            return;
+
+        Decide(_backlog.MBeans.Dequeue(), _backlog.Scrape, new MatchBudget(time));
+        if (_backlog.MBeans.Count == 0)
+            _backlog = null;
     }
 
     private bool HasDroppedName(MBean mbean) =>
@@ -56,7 +80,7 @@ internal sealed partial class RuleMatcher(RuleSet rules, TimeProvider time, ILog
     private void Decide(MBean mbean, Scrape scrape, MatchBudget budget)
     {
         // Separators in a client's name explain the delay better than a pause does.
-        var attemptsMax = mbean is { Scope: MBeanScope.Client, SeparatorCount: > 0 } ? 1 : AttemptsMax;
+        var attemptsMax = mbean.MayBeSlow ? 1 : AttemptsMax;
         var slowAttempts = 0;
         while (!budget.IsScrapeExhausted)
         {
@@ -108,4 +132,6 @@ internal sealed partial class RuleMatcher(RuleSet rules, TimeProvider time, ILog
             + "minute, and ottla_metrics_rules_dropped_mbeans counts all such MBeans. The name begins with: {Name}"
     )]
     private static partial void LogDropped(ILogger logger, double seconds, int line, string name);
+
+    private sealed record Backlog(Queue<MBean> MBeans, Scrape Scrape);
 }

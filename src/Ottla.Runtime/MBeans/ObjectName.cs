@@ -1,4 +1,4 @@
-namespace Ottla.MetricRules;
+namespace Ottla.Runtime.MBeans;
 
 /// <summary>The name of an MBean. Its properties are in the order in which Kafka registers them.</summary>
 internal sealed class ObjectName(string domain, List<(string Key, string Value)> properties)

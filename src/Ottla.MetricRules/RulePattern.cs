@@ -10,6 +10,7 @@ internal sealed partial class RulePattern
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly Regex _regex;
+    private readonly RequiredLiterals _literals;
 
     /// <exception cref="ArgumentException">The pattern is invalid.</exception>
     public RulePattern(string text)
@@ -27,6 +28,7 @@ internal sealed partial class RulePattern
 
         // The translation also gives each named group a numbered one, so the numbers are those of Java.
         GroupCount = _regex.GetGroupNames().Count(static name => char.IsAsciiDigit(name[0])) - 1;
+        _literals = new RequiredLiterals(text);
         TestsValue = ColonBeforeCondition().IsMatch(text);
     }
 
@@ -40,7 +42,8 @@ internal sealed partial class RulePattern
 
     /// <summary>The match begins at the start of the text, and ends where the user's pattern ends.</summary>
     /// <exception cref="RegexMatchTimeoutException">It has taken longer than <see cref="Timeout"/>.</exception>
-    public Match Match(string text) => _regex.Match(text);
+    public Match Match(string text) =>
+        _literals.AreIn(text) ? _regex.Match(text) : System.Text.RegularExpressions.Match.Empty;
 
     /// <summary>Finds a colon that is followed by more than a wildcard. The one in `(?:` is syntax.</summary>
     [GeneratedRegex(@"(?<!\(\?):(?! ?(\.[*+]|\(\.[*+]\))?$)")]

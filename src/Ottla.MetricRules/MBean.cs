@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Runtime.MBeans;
 
 namespace Ottla.MetricRules;
 
@@ -34,10 +35,13 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
     /// <summary>The number of property separators in the labels. Patterns backtrack at each one.</summary>
     public int SeparatorCount => labels.Sum(static label => label.Text.AsSpan().CountAny(',', '='));
 
+    /// <summary>Whether a client has chosen a name for which good patterns can take very long.</summary>
+    public bool MayBeSlow => Scope == MBeanScope.Client && SeparatorCount > 0;
+
     public bool IsDropped { get; private set; }
 
     /// <summary>What precedes an attribute in the text that rules match.</summary>
-    public string MatchPrefix => mapping.NameOf(labels).MatchPrefix;
+    public string MatchPrefix => BuildName().MatchPrefix;
 
     /// <param name="value">The value of the series, or the count of its summary.</param>
     /// <param name="summary">Used only if the metric is a summary.</param>
@@ -66,7 +70,7 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
     /// <returns>False if the budget is exhausted first. The decisions made until then are kept.</returns>
     public bool TryDecide(RuleSet rules, Scrape scrape, MatchBudget budget)
     {
-        var name = mapping.NameOf(labels);
+        var name = BuildName();
         for (var i = 0; i < _states.Length; i++)
         {
             ref var state = ref _states[i];
@@ -109,6 +113,13 @@ internal sealed class MBean(Metric metric, MBeanMapping mapping, Label[] labels)
 
     /// <summary>Returns the text that rules match, without the value.</summary>
     public string FullNameOf(int attribute) => MatchPrefix + mapping.Attributes[attribute].Name;
+
+    private ObjectName BuildName() =>
+        mapping.NameOf(
+            labels.Select(static label =>
+                (label.Name, label.Text ?? label.Number.ToString(CultureInfo.InvariantCulture))
+            )
+        );
 
     private static MBeanScope ScopeOf(MBeanMapping mapping, Label[] labels)
     {

@@ -8,9 +8,10 @@ namespace Ottla.MetricRules;
 /// <summary>Writes a node's metrics as the JMX exporter would write Kafka's MBeans with the user's rules.</summary>
 /// <remarks>
 /// Metrics without an MBean, such as `ottla_*`, keep their names. The rules are applied once for each attribute, so a
-/// scrape takes time in proportion to its series. The lock of <see cref="NodeMetrics"/> guards all state.
+/// scrape takes time in proportion to its series. What a scrape has no time to match is matched in the background,
+/// so that the next one is complete. The lock of <see cref="NodeMetrics"/> guards all state.
 /// </remarks>
-internal sealed class RulesExporter(RuleSet rules, int nodeId, TimeProvider time, ILogger log)
+internal sealed class RulesExporter(RuleSet rules, TimeProvider time, ILogger log)
 {
     private readonly List<MBeanSet> _mbeanSets = [];
     private readonly RuleMatcher _matcher = new(rules, time, log);
@@ -19,6 +20,10 @@ internal sealed class RulesExporter(RuleSet rules, int nodeId, TimeProvider time
     private readonly List<Metric> _ownMetrics = [];
     private (TimeSpan Uptime, long At) _firstScrape;
     private TimeSpan _previousScrape;
+    private bool _isMatchingInBackground;
+
+    /// <summary>Completes when the rules have been applied to what the latest scrape had no time for.</summary>
+    public Task BackgroundMatching { get; private set; } = Task.CompletedTask;
 
     private IEnumerable<MBean> MBeans => _mbeanSets.SelectMany(static set => set.All);
 
@@ -37,8 +42,32 @@ internal sealed class RulesExporter(RuleSet rules, int nodeId, TimeProvider time
             if (_ownMetrics.Count == 0)
                 Prepare(metrics);
             Refresh();
+            if (_matcher.HasBacklog && !_isMatchingInBackground)
+            {
+                _isMatchingInBackground = true;
+                BackgroundMatching = MatchBacklog(metrics);
+            }
+
             var requested = _ownMetrics.Concat(RuleMetrics()).Where(metric => names?.Contains(metric.Name) != false);
             await PrometheusTextWriter.WriteAll(requested, to, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>It takes the lock for one MBean at a time, so that scrapes and pushes need not wait.</summary>
+    private async Task MatchBacklog(NodeMetrics metrics)
+    {
+        var hasBacklog = true;
+        while (hasBacklog)
+        {
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await metrics.RunBetweenReads(MatchNext).ConfigureAwait(false);
+        }
+
+        void MatchNext()
+        {
+            _matcher.DecideNextOfBacklog();
+            hasBacklog = _matcher.HasBacklog;
+            _isMatchingInBackground = hasBacklog;
         }
     }
 
@@ -47,15 +76,22 @@ internal sealed class RulesExporter(RuleSet rules, int nodeId, TimeProvider time
         // Age reads the clock before its slow lookup of the start time, so the timestamp must precede it.
         var timestamp = time.GetTimestamp();
         _firstScrape = (ProcessUsage.Age(time), timestamp);
-        var catalog = new MBeanCatalog(nodeId);
+
         foreach (var metric in metrics.All)
         {
-            if (catalog.Find(metric) is { } mappings)
+            if (metric.MBeans is { } mappings)
                 _mbeanSets.AddRange(mappings.Select(mapping => new MBeanSet(metric, mapping)));
             else
                 _ownMetrics.Add(metric);
         }
 
+        _ownMetrics.Add(
+            Metric.Gauge(
+                "ottla_metrics_rules_incomplete",
+                "1 if this scrape lacks series, because attributes are pending, or a slow MBean or rule is skipped.",
+                () => _matcher.IsIncomplete ? 1 : 0
+            )
+        );
         _ownMetrics.Add(
             Metric.Gauge(
                 "ottla_metrics_rules_pending_attributes",

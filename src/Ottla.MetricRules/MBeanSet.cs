@@ -1,4 +1,5 @@
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Runtime.MBeans;
 
 namespace Ottla.MetricRules;
 

@@ -1,0 +1,76 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Configuration.Definitions;
+using Ottla.Protocol.Primitives;
+using Ottla.Security;
+
+namespace Ottla.Broker.Audit;
+
+/// <summary>
+/// Reports who has requested a change: each item to the audit log, and one line of text for the request to the node's
+/// log. Any thread.
+/// </summary>
+/// <remarks>
+/// If audit lines go to the node's log, they replace the text. The text leaves out refused changes, which a client
+/// can repeat without end.
+/// </remarks>
+internal sealed partial class ChangeLog(ILoggerFactory logs, AuditLog? audit)
+{
+    private const int ItemsMax = 50;
+    private const int DetailCharsMax = 600;
+
+    private readonly ILogger _log = logs.CreateLogger("AdminRequests");
+
+    /// <summary>Whether the changes of an API are reported anywhere.</summary>
+    public bool Covers(ApiKey api) => audit is not null || !IsRoutine(api);
+
+    /// <param name="changes">The items of one request.</param>
+    public void Write(ApiKey api, IReadOnlyList<AuditEvent> changes)
+    {
+        foreach (var change in changes)
+            audit?.Write(change);
+        if (audit is { HasOwnFile: false } || IsRoutine(api))
+            return;
+
+        var items = new ItemSummary(ItemsMax);
+        foreach (var change in changes.Where(change => MayBeApplied(change) && !IsPurgeOfStreams(change)))
+            items.Add(() => Describe(change));
+        if (items.Count == 0)
+            return;
+
+        var source = changes[0].Source;
+        var principal = Quote.Of(source.Principal);
+        var client = $"client ID {Quote.Of(source.ClientId)}{(source.IsForwarded ? ", forwarded" : "")}";
+        LogRequest(_log, api, principal, source.Address, client, items);
+    }
+
+    /// <summary>Consumers and coordinators send these all the time.</summary>
+    private static bool IsRoutine(ApiKey api) => api is ApiKey.OffsetCommit or ApiKey.WriteTxnMarkers;
+
+    private static bool MayBeApplied(AuditEvent change) => change.Outcome is AuditEvent.Success or AuditEvent.Unknown;
+
+    /// <summary>Kafka Streams deletes the consumed records of such topics every 30 s.</summary>
+    private static bool IsPurgeOfStreams(AuditEvent change) =>
+        change.Action == nameof(ApiKey.DeleteRecords)
+        && change.Resource!.EndsWith("-repartition", StringComparison.Ordinal);
+
+    private static string Describe(AuditEvent change)
+    {
+        var detail = change.Detail is null ? "" : $" ({Printable.Of(change.Detail, DetailCharsMax)})";
+        var doubt = change.Outcome == AuditEvent.Unknown ? " with an unknown outcome" : "";
+        return Quote.Of(change.Resource) + detail + doubt;
+    }
+
+    [LoggerMessage(
+        EventId = 1632,
+        Level = LogLevel.Information,
+        Message = "{Api} by {Principal} from {Address} ({Client}): {Items}"
+    )]
+    private static partial void LogRequest(
+        ILogger logger,
+        ApiKey api,
+        string? principal,
+        string address,
+        string client,
+        ItemSummary items
+    );
+}
