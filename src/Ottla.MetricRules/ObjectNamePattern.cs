@@ -48,7 +48,11 @@ internal sealed partial class ObjectNamePattern
     }
 
     private static bool MatchesWildcards(string pattern, string text) =>
-        pattern == text || FileSystemName.MatchesSimpleExpression(pattern, text, ignoreCase: false);
+        pattern == text
+        || pattern == Any
+        || (HasWildcards(pattern) && FileSystemName.MatchesSimpleExpression(pattern, text, ignoreCase: false));
+
+    private static bool HasWildcards(string pattern) => pattern.AsSpan().ContainsAny('*', '?');
 
     [GeneratedRegex("""^(?<domain>[^:]*):((?<property>\*|[^,=:*?]+=("([^"\\]|\\.)*"|[^,=:"]*))(,(?!$)|$))+$""")]
     private static partial Regex Syntax();

@@ -18,6 +18,9 @@ internal sealed partial class RuleMatcher(RuleSet rules, TimeProvider time, ILog
 
     private static readonly TimeSpan _logInterval = TimeSpan.FromMinutes(1);
 
+    /// <summary>A scrape may have to wait for one step.</summary>
+    private static readonly TimeSpan _backlogStep = TimeSpan.FromMilliseconds(100);
+
     /// <summary>The attributes of a quota's MBean come from several metrics, which share only this name.</summary>
     private HashSet<string> _droppedNames = [];
     private TimeSpan _nextLogAt;
@@ -63,13 +66,18 @@ internal sealed partial class RuleMatcher(RuleSet rules, TimeProvider time, ILog
         _backlog = remaining.Count > 0 ? new Backlog(remaining, scrape) : null;
     }
 
-    /// <summary>Applies the rules to the next MBean for which the latest scrape had no time, if there is one.</summary>
+    /// <summary>Applies the rules to the next few MBeans for which the latest scrape had no time.</summary>
     public void DecideNextOfBacklog()
     {
         if (_backlog is null)
             return;
 
-        Decide(_backlog.MBeans.Dequeue(), _backlog.Scrape, new MatchBudget(time));
+        var startedAt = time.GetTimestamp();
+        do
+        {
+            Decide(_backlog.MBeans.Dequeue(), _backlog.Scrape, new MatchBudget(time));
+        } while (_backlog.MBeans.Count > 0 && time.GetElapsedTime(startedAt) < _backlogStep);
+
         if (_backlog.MBeans.Count == 0)
             _backlog = null;
     }

@@ -53,7 +53,7 @@ internal sealed class RulesExporter(RuleSet rules, TimeProvider time, ILogger lo
         }
     }
 
-    /// <summary>It takes the lock for one MBean at a time, so that scrapes and pushes need not wait.</summary>
+    /// <summary>It takes the lock for a short step at a time, so that scrapes and pushes need not wait.</summary>
     private async Task MatchBacklog(NodeMetrics metrics)
     {
         var hasBacklog = true;

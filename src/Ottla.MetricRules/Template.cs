@@ -46,7 +46,9 @@ internal sealed class Template
         {
             expanded.Append(literal);
             if (group is { } number)
-                expanded.Append(number == 0 ? wholeText : match.Groups[number].ValueSpan);
+                expanded.Append(
+                    number == 0 ? wholeText : wholeText.AsSpan(match.Groups[number].Index, match.Groups[number].Length)
+                );
         }
 
         return expanded.ToString();

@@ -50,7 +50,8 @@ internal sealed class CheckpointWriter(
                 notes.Add(
                     new Note(
                         Note.NoCheckpoint,
-                        $"{refused.Message} This does not affect the backup, but an interrupted run would copy more again."
+                        $"{refused.Message} This does not affect the backup, "
+                            + "but an interrupted run would copy more again."
                     )
                 );
             _isImmutable = refused.IsImmutable;

@@ -104,7 +104,8 @@ internal sealed partial class BackupPruner(BackupStore store, CancellationToken 
                 new Note(
                     Note.Immutable,
                     "A retention policy or a legal hold keeps pruning from deleting everything "
-                        + $"(old backups: {immutableBackups}, unused files: {immutableFiles}). Prune again when it has ended."
+                        + $"(old backups: {immutableBackups}, unused files: {immutableFiles}). "
+                        + "Prune again when it has ended."
                 )
             );
         return new PruneResult(

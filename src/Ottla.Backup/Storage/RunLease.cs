@@ -58,7 +58,8 @@ internal sealed class RunLease : IAsyncDisposable
                 return $"The lease of backup {lease.Id} is from the future, so a clock is wrong. If no backup runs, delete {lease.Key}.";
             if (ageMs <= Timeout.TotalMilliseconds)
                 return $"Backup {lease.Id} is running, or was killed less than {Timeout.TotalMinutes} minutes ago. "
-                    + "A backup without the right to delete, or in an immutable store, also leaves its lease for that long.";
+                    + "A backup without the right to delete, or in an immutable store, "
+                    + "also leaves its lease for that long.";
             if (!await TryRelease(store, lease.Id, cancellation) && !await HasManifest(store, lease.Id, cancellation))
                 return $"Backup {lease.Id} is unfinished, and may be running. Its lease {lease.Key} cannot be revoked "
                     + "while a retention policy or a legal hold protects it.";
@@ -77,7 +78,7 @@ internal sealed class RunLease : IAsyncDisposable
         await _heartbeatLoop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _stopHeartbeats.Dispose();
         using var timeout = new CancellationTokenSource(_releaseTimeout, _store.Time);
-        Task release = TryRelease(_store, _id, timeout.Token);
+        var release = (Task)TryRelease(_store, _id, timeout.Token);
         await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

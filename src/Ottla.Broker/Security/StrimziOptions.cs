@@ -30,7 +30,7 @@ internal sealed class StrimziOptions(
     /// <summary>The login module's config, under which errors are reported.</summary>
     public string Source => listener.PrefixedName("sasl.jaas.config");
 
-    /// <summary>The options in the login module. A variable with the prefix could be meant for something else.</summary>
+    /// <summary>The options in the login module. A variable with the prefix may have another purpose.</summary>
     public IEnumerable<string> ModuleOptions =>
         module
             .Options.Keys.Where(name => name.StartsWith(Prefix, StringComparison.Ordinal))

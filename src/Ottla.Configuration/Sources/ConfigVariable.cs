@@ -37,7 +37,8 @@ internal sealed record ConfigVariable(string Variable, string Name, string Value
         var setting = $"{Name}={Show(Value)}";
         return InFile is null
             ? $"{Variable} sets {setting}, which the properties file does not set"
-            : $"{Variable} sets {setting} and overrides the value {Show(InFile.Reference ?? InFile.Text)} ({InFile.Origin})";
+            : $"{Variable} sets {setting} and overrides the value "
+                + $"{Show(InFile.Reference ?? InFile.Text)} ({InFile.Origin})";
     }
 
     private string Show(string text) => HasPublicValue ? Secrets.Redact(text.Trim()) : Secrets.Hidden;

@@ -7,6 +7,7 @@ namespace Ottla.Broker.Tests.Metrics;
 public sealed class RequiredLiteralsTests
 {
     [Theory]
+    [InlineData("name=(.+)><>(Count|MeanRate)", false)]
     [InlineData(@"kafka.(\w+)<type=(.+), name=(.+), (.+)=(.+)><>Value", true)]
     [InlineData(@"kafka.(\w+)<type=(.+), name=(.+), (.+)=(.+), (.+)=(.+)><>(Count|Value)", false)]
     [InlineData(@"kafka\.log<type=[^,]+, name=(?:.+)PerSec\w*", false)]
@@ -19,10 +20,10 @@ public sealed class RequiredLiteralsTests
     [Fact]
     public void No_text_that_a_pattern_matches_is_ruled_out()
     {
-        var parts =
-            @"a b A a b . \. ? * + {0} {1,2} | ( ) (?: (?! (?<=a) (?i) [ab] [^]a] [(] [a[b]] \Qa|\E \x61 \w \( ] ^".Split(
-                ' '
-            );
+        const string syntax =
+            @"a b A a b . \. ? * + {0} {1,2} | ( ) (?: (?! (?<=a) (?i) "
+            + @"(ab|b) (a|) [ab] [^]a] [(] [a[b]] \Qa|\E \x61 \w \( ] ^";
+        var parts = syntax.Split(' ');
         var random = new Random(1);
         var matches = 0;
         for (var round = 0; round < 10_000; round++)

@@ -15,7 +15,7 @@ public sealed class RulesExporterTests
     /// <summary>The first pattern backtracks through all the pairs in a name.</summary>
     private const string PairRules = """
         rules:
-        - {pattern: 'name=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+)><>(Value)', name: pairs}
+        - {pattern: 'name=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+), (.+)=(.+)><>(V.lue)', name: pairs}
         - {pattern: 'client-id=(.+)><>([a-z]+)', name: $2, labels: {id: $1}}
         - {pattern: 'name=(\w+)', name: $1}
         """;
@@ -124,6 +124,25 @@ public sealed class RulesExporterTests
             value = next;
             Assert.Equal([expected], await page.Lines());
         }
+    }
+
+    [Theory]
+    [InlineData(@"topic=(.+), partition=(\d+)", "t1_0 1", "t1_1 1", "t1_2 1", "t1_10 1")]
+    [InlineData("topic=(.+), partition=([02])", "t1_0 1", "t1_2 1")]
+    [InlineData(@"topic=(t)(?<n>.), partition=\k<n>>", "t_1 1")]
+    public async Task Partitions_that_differ_only_in_digits_get_their_own_results(
+        string pattern,
+        params string[] expected
+    )
+    {
+        int[] partitions = [0, 1, 2, 10];
+        var sizes = Metric.Gauge(MBeanTypes.Log.Value("Size"), "Size.", samples =>
+        {
+            foreach (var partition in partitions)
+                samples.Add(1, new("topic", "t1"), new("partition", partition));
+        });
+
+        Assert.Equal(expected, await Page($"rules: [{{pattern: '{pattern}', name: $1_$2}}]", sizes).Lines());
     }
 
     [Fact]

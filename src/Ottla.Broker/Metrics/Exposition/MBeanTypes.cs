@@ -54,7 +54,7 @@ internal static class MBeanTypes
     );
     public static readonly MBeanType Throttler = new("kafka.utils", "Throttler");
 
-    /// <summary>A listener's connections are counted together, which is like having one of Kafka's processors.</summary>
+    /// <summary>A listener's connections are counted together, as if on one of Kafka's processors.</summary>
     public static readonly MBeanType SocketServerMetrics = new("kafka.server", "socket-server-metrics")
     {
         Last = [("networkProcessor", "0")],
