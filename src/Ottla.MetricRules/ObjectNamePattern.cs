@@ -1,5 +1,6 @@
 using System.IO.Enumeration;
 using System.Text.RegularExpressions;
+using Ottla.Runtime.MBeans;
 
 namespace Ottla.MetricRules;
 
@@ -47,7 +48,11 @@ internal sealed partial class ObjectNamePattern
     }
 
     private static bool MatchesWildcards(string pattern, string text) =>
-        pattern == text || FileSystemName.MatchesSimpleExpression(pattern, text, ignoreCase: false);
+        pattern == text
+        || pattern == Any
+        || (HasWildcards(pattern) && FileSystemName.MatchesSimpleExpression(pattern, text, ignoreCase: false));
+
+    private static bool HasWildcards(string pattern) => pattern.AsSpan().ContainsAny('*', '?');
 
     [GeneratedRegex("""^(?<domain>[^:]*):((?<property>\*|[^,=:*?]+=("([^"\\]|\\.)*"|[^,=:"]*))(,(?!$)|$))+$""")]
     private static partial Regex Syntax();
