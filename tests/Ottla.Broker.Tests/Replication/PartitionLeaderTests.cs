@@ -289,6 +289,15 @@ public sealed class PartitionLeaderTests
     }
 
     [Fact]
+    public async Task A_waiting_append_is_committed_when_the_last_follower_is_reassigned()
+    {
+        var partition = _fixture.Host("weather", [1, 2]);
+        var append = ReplicaFixture.Append(partition, "a");
+        _fixture.Apply(partition, [1], [1], leader: 1, epoch: 1, partitionEpoch: 1);
+        Assert.Equal(ErrorCode.None, await append.Committed.WaitAsync(TestWait.Timeout));
+    }
+
+    [Fact]
     public void A_transaction_verification_is_not_kept_after_its_request()
     {
         var partition = _fixture.Host("weather", [1]);

@@ -148,6 +148,23 @@ public sealed class PartitionsTests : IAsyncDisposable
     }
 
     [Fact]
+    public void A_replica_that_is_moved_away_is_closed_and_deleted()
+    {
+        var partition = Create([1, 2], isr: [1, 2]);
+        var move = new PartitionChangeRecord
+        {
+            TopicId = ReplicaFixture.Id,
+            PartitionId = 0,
+            Replicas = [2],
+            Isr = [2],
+            Leader = 2,
+        };
+        Apply(delta => delta.Replay(move));
+        Assert.Empty(_partitions.All);
+        Assert.Null(_fixture.Directories.Find(partition.Name));
+    }
+
+    [Fact]
     public void Schema_validation_begins_with_the_first_topic_that_enables_it()
     {
         Create([1], isr: [1]);
