@@ -43,8 +43,8 @@ internal static class SecurityNameCheck
     private static void CheckUnknownName(string name, bool isSecured, ConfigDiagnostics diagnostics)
     {
         var intended = SecuritySpelling.FindIntended(name);
-        var isOwnTlsName = name.StartsWith("ottla.ssl.", StringComparison.Ordinal);
-        var isMistake = intended is not null || isOwnTlsName || name == OldTokenSecretName;
+        var isOwnSecurityName = IsOwn(name) && SecuritySpelling.IsSecurityConfig(name);
+        var isMistake = intended is not null || isOwnSecurityName || name == OldTokenSecretName;
         var isAlwaysRejected =
             intended is AuthorizerCheck.Name or ConsoleSettings.EnableName || IsHttpSecurityConfig(name);
         if (isAlwaysRejected || (isSecured && isMistake))
@@ -57,10 +57,14 @@ internal static class SecurityNameCheck
             return "Kafka 4 has renamed it to delegation.token.secret.key";
         if (intended is null)
             return "correct its name or remove it";
-        return name.EndsWith(intended, StringComparison.Ordinal)
-            ? $"write {ListenerConfigs.Prefix}LISTENER. before {intended}"
-            : $"the nearest is {intended}";
+        if (!name.EndsWith(intended, StringComparison.Ordinal))
+            return $"the nearest is {intended}";
+        return IsOwn(intended)
+            ? $"write {intended} without a prefix, because it applies to all listeners"
+            : $"write {ListenerConfigs.Prefix}LISTENER. before {intended}";
     }
+
+    private static bool IsOwn(string name) => name.StartsWith("ottla.", StringComparison.Ordinal);
 
     private static bool IsHttpSecurityConfig(string name) =>
         name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal)

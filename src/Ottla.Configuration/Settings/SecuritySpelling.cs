@@ -62,8 +62,10 @@ internal static class SecuritySpelling
     private static string? FindSimilar(string name)
     {
         var dotted = name.ToLowerInvariant().Replace('_', '.').Replace('-', '.');
+        if (dotted == "ssl.ciphers")
+            return "ssl.cipher.suites";
         return SpellingSuggestion.FindClosest(dotted, ProtectiveNames(), EditsMax)
-            ?? Array.Find(_restrictions, known => HasSameWords(dotted, known) || DiffersOnlyAtEnd(dotted, known));
+            ?? Array.Find(_restrictions, known => HasSimilarWords(dotted, known) || DiffersOnlyAtEnd(dotted, known));
     }
 
     private static IEnumerable<string> ProtectiveNames()
@@ -78,8 +80,15 @@ internal static class SecuritySpelling
 
     private static bool IsTuning(string name) => name.Split('.').Any(word => word is "backoff" or "timeout");
 
-    private static bool HasSameWords(string name, string known) =>
-        name.Split('.').ToHashSet().SetEquals(known.Split('.'));
+    /// <summary>Matches another order, and one more or less word inside, as in `ssl.require.client.auth`.</summary>
+    private static bool HasSimilarWords(string name, string known)
+    {
+        var words = name.Split('.');
+        var knownWords = known.Split('.');
+        var differences = words.Except(knownWords).Count() + knownWords.Except(words).Count();
+        var hasSameEnds = words[0] == knownWords[0] && words[^1] == knownWords[^1];
+        return differences == 0 || (differences == 1 && hasSameEnds);
+    }
 
     /// <summary>Matches names such as `authorizer.class` and `ssl.client.authentication`.</summary>
     private static bool DiffersOnlyAtEnd(string name, string known)

@@ -125,14 +125,24 @@ public sealed class ConfigProviders
             var reference = text[start..(end + 1)];
             var value = ResolveReference(text[(start + 2)..end], isFromClient, out var fault);
             if (fault is not null)
-                errors.Add($"{name}: {Quote.Of(reference)} cannot be read: {fault}.");
+                errors.Add($"{name}: {Describe(reference)} cannot be read: {fault}.");
             else if (value is null && !NeedsRefusedProvider(reference))
-                warnings.Add($"{name}: {Quote.Of(reference)} cannot be resolved and is left unchanged.");
+                warnings.Add($"{name}: {Describe(reference)} cannot be resolved and is left unchanged.");
             resolved.Append(value ?? reference);
             copiedUpTo = end + 1;
         }
 
         return resolved.Append(text, copiedUpTo, text.Length - copiedUpTo).ToString();
+    }
+
+    /// <summary>Leaves out what may be a secret: a shell's default, or text that only looks like a reference.</summary>
+    private string Describe(string reference)
+    {
+        if (!_providers.Keys.Any(provider => reference.StartsWith($"${{{provider}:", StringComparison.Ordinal)))
+            return "a reference to an unknown provider";
+
+        var defaultAt = reference.IndexOf(":-", StringComparison.Ordinal);
+        return Quote.Of(defaultAt < 0 ? reference : $"{reference[..defaultAt]}:-{Secrets.Hidden}}}");
     }
 
     /// <summary>Whether a text refers to a provider that is unsupported or misconfigured.</summary>

@@ -22,7 +22,7 @@ internal static class PropertyWarnings
     /// <param name="hasPublicValue">Returns whether the value of a name may be quoted.</param>
     public static string? For(PropertyEntry entry, bool isUtf8, Func<string, bool> hasPublicValue)
     {
-        if (FindLikelyMistake(entry, isUtf8) is not { } cause)
+        if (FindLikelyMistake(entry, isUtf8, hasPublicValue) is not { } cause)
             return null;
         var shown = entry
             .Value.Trim(' ', '\t')
@@ -35,7 +35,7 @@ internal static class PropertyWarnings
             : $"{entry.Name}: {cause}.";
     }
 
-    private static string? FindLikelyMistake(PropertyEntry entry, bool isUtf8)
+    private static string? FindLikelyMistake(PropertyEntry entry, bool isUtf8, Func<string, bool> hasPublicValue)
     {
         var raw = entry.RawValue.TrimEnd(' ', '\t');
         var isPath = HasEnding(entry.Name, ".dir", ".dirs", ".location", ".path", ".file");
@@ -49,7 +49,7 @@ internal static class PropertyWarnings
             return "the value contains a non-breaking space or an invisible character. Type it again";
         if (raw.Length > 1 && raw[^1] == ';' && !HasEnding(entry.Name, "jaas.config"))
             return "the semicolon is part of the value. Remove it";
-        return isPath ? FindPathMistake(raw, isUtf8) : null;
+        return isPath ? FindPathMistake(raw, isUtf8, hasPublicValue(entry.Name)) : null;
     }
 
     private static bool IsQuoted(string raw) =>
@@ -60,14 +60,16 @@ internal static class PropertyWarnings
     /// <summary>Matches ~, %NAME% and $NAME, but not ${...}, which is a config provider reference.</summary>
     private static bool NeedsShellExpansion(string path) => path is ['~' or '%', ..] or ['$', not '{', ..];
 
-    private static string? FindPathMistake(string raw, bool isUtf8)
+    private static string? FindPathMistake(string raw, bool isUtf8, bool mayQuote)
     {
         var paths = raw.Split(',', StringSplitOptions.TrimEntries);
         if (Array.Exists(paths, NeedsShellExpansion))
             return "~ and shell variables are not expanded. Write the full path";
-        return isUtf8 && !Ascii.IsValid(raw)
-            ? $@"Apache Kafka reads this file as ISO 8859-1 and would use '{KafkaDirectoryNames.AsKafkaReads(raw)}'. Use \uXXXX escapes if both read it"
-            : null;
+        if (!isUtf8 || Ascii.IsValid(raw))
+            return null;
+
+        var pathOfKafka = mayQuote ? $"'{KafkaDirectoryNames.AsKafkaReads(raw)}'" : "another path";
+        return $@"Apache Kafka reads this file as ISO 8859-1 and would use {pathOfKafka}. Use \uXXXX escapes if both read it";
     }
 
     /// <summary>

@@ -49,7 +49,7 @@ internal static partial class Secrets
     private static partial Regex UrlQuery();
 
     [GeneratedRegex(
-        @"(password|[sS]ecret|secret\.key|passphrase|license|user_\w+|account\.key|AccountKey|\bsig)"
+        @"(password|[sS]ecret|secret\.key|passphrase|credentials?|\.token|user\.info|license|user_\w+|account\.key|AccountKey|\bsig)"
             + @"=(""[^""]*""|\S*[^\s'.,:)])"
     )]
     private static partial Regex SecretSetting();

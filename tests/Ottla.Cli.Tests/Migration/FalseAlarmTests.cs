@@ -33,6 +33,24 @@ public sealed class FalseAlarmTests
     }
 
     [Theory]
+    [InlineData("ssl.key.password=${env:UNSET:-hunter}")]
+    [InlineData("ldap.cred=a${hunter:b}")]
+    [InlineData("vendor.secret.file=hunter\u00e9")]
+    [InlineData("compression.type=producer\\\nldap.java.naming.security.credentials=hunter;")]
+    public async Task A_mistyped_line_is_reported_without_its_secret(string line)
+    {
+        var result = await Check(Secured + line);
+
+        Assert.Contains(line.Split('=')[0], result.Output);
+        Assert.DoesNotContain("hunter", result.Output);
+    }
+
+    [Theory]
+    [InlineData("ssl.require.client.auth")]
+    [InlineData("ssl.protocols")]
+    [InlineData("ssl.ciphers")]
+    [InlineData("sasl.oauthbearer.audience")]
+    [InlineData("ottla.sasl.allowed.groups")]
     [InlineData("ssl.client.authentication")]
     [InlineData("ssl.clientAuth")]
     [InlineData("ssl.auth.client")]

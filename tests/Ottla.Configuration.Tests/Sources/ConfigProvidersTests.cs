@@ -42,7 +42,7 @@ public sealed class ConfigProvidersTests
 
     [Theory]
     [InlineData("${env:NOBODY}")]
-    [InlineData("${nope:HOME}")]
+    [InlineData("${nope:HOME}", "a reference to an unknown provider")]
     [InlineData("${env:}")]
     [InlineData("${file:/secrets/all.properties:zz}")]
     [InlineData("${file:a}")]
@@ -50,11 +50,11 @@ public sealed class ConfigProvidersTests
     [InlineData("${d:/nowhere:one}")]
     [InlineData("${d:/secrets:below/deep}")]
     [InlineData("${d:/secrets/below:..}")]
-    public void An_unresolvable_reference_is_left_unchanged_with_a_warning(string text)
+    public void An_unresolvable_reference_is_left_unchanged_with_a_warning(string text, string? shown = null)
     {
         var config = Read($"{Providers}broker.rack={text}");
         Assert.Equal(text, config["broker.rack"]);
-        Assert.Equal([$"broker.rack: {text} cannot be resolved and is left unchanged."], config.Warnings);
+        Assert.Equal([$"broker.rack: {shown ?? text} cannot be resolved and is left unchanged."], config.Warnings);
         Assert.Empty(config.Errors);
     }
 
