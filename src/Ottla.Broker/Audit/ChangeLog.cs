@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Configuration.Definitions;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Logging;
 using Ottla.Security;
 
 namespace Ottla.Broker.Audit;
@@ -18,7 +19,7 @@ internal sealed partial class ChangeLog(ILoggerFactory logs, AuditLog? audit)
     private const int ItemsMax = 50;
     private const int DetailCharsMax = 600;
 
-    private readonly ILogger _log = logs.CreateLogger("AdminRequests");
+    private readonly ILogger _log = logs.CreateLogger(LogSink.AdminRequestsCategory);
 
     /// <summary>Whether the changes of an API are reported anywhere.</summary>
     public bool Covers(ApiKey api) => audit is not null || !IsRoutine(api);
@@ -39,7 +40,10 @@ internal sealed partial class ChangeLog(ILoggerFactory logs, AuditLog? audit)
 
         var source = changes[0].Source;
         var principal = Quote.Of(source.Principal);
-        var client = $"client ID {Quote.Of(source.ClientId)}{(source.IsForwarded ? ", forwarded" : "")}";
+
+        // Without spaces, a client ID cannot pose as the rest of the line.
+        var clientId = Quote.Of(source.ClientId)?.Replace(" ", "%20", StringComparison.Ordinal);
+        var client = $"client ID {clientId}{(source.IsForwarded ? ", forwarded" : "")}";
         LogRequest(_log, api, principal, source.Address, client, items);
     }
 

@@ -60,7 +60,9 @@ internal sealed class FloodSeparator(ILogOutput history, ILogOutput overflow, Ti
         )
             return null;
 
-        var kind = words[1] + logger;
+        // A client that repeats one request must not hide who has sent the others.
+        var api = logger == $"{LogSink.AdminRequestsCategory}:" ? message.Split(' ', 2)[0] : "";
+        var kind = words[1] + logger + api;
         if (!_allowances.TryGetValue(kind, out var allowance))
             _allowances.Add(kind, allowance = new Allowance(time));
         return allowance;

@@ -36,6 +36,9 @@ public sealed class LogSink(TimeProvider time, LogLevel least, params ILogOutput
     /// </summary>
     public const string AuditCategory = "Audit";
 
+    /// <summary>The logger of administrative requests. Each of its lines begins with the name of an API.</summary>
+    internal const string AdminRequestsCategory = "AdminRequests";
+
     private const int QueuedAuditCharsMax = 16 << 20;
 
     /// <summary>Long enough for any message with names of topics and directories; a longer one is cut.</summary>

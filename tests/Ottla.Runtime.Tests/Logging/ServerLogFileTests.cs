@@ -48,6 +48,20 @@ public sealed class ServerLogFileTests
     }
 
     [Fact]
+    public void A_flood_of_one_request_does_not_hide_who_has_sent_another()
+    {
+        var log = new FloodSeparator(
+            new RollingFile(_files, "/logs"),
+            new RollingFile(_files, "/logs", "overflow", oldFilesMax: 1),
+            new FakeTimeProvider()
+        );
+        for (var line = 0; line < 1_100; line++)
+            log.Write(Encoding.UTF8.GetBytes("T INFO  AdminRequests: DeleteRecords by".PadRight(1_023, '.') + "\n"));
+        log.Write("T INFO  AdminRequests: DeleteTopics by\n"u8);
+        Assert.EndsWith("DeleteTopics by\n", Read("server.log"));
+    }
+
+    [Fact]
     public void A_flood_goes_to_its_own_file_until_it_ends()
     {
         var time = new FakeTimeProvider();
