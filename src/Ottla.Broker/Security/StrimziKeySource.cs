@@ -10,6 +10,7 @@ internal static class StrimziKeySource
 {
     private const string UrlOption = "jwks.endpoint.uri";
     private const string ExpiryOption = "jwks.expiry.seconds";
+    private const string TokenFileOption = "server.bearer.token.location";
 
     /// <param name="isDynamic">
     /// Whether a client has configured the listener. The plug-in has no list of allowed URLs, but without Kafka's, a
@@ -25,6 +26,9 @@ internal static class StrimziKeySource
                 ExpiryOption,
                 "it must be at least 60 more than oauth.jwks.refresh.seconds. The defaults are 360 and 300"
             );
+
+        if (options[TokenFileOption] is { } path && !options.Listener.Environment.Files.FileExists(path))
+            options.Reject(TokenFileOption, "the file does not exist");
 
         var name = $"{StrimziOptions.Prefix}{UrlOption} of {options.Source}";
         return new KeySource(name, ReadEndpoint(options, isDynamic), refreshInterval)
@@ -85,7 +89,7 @@ internal static class StrimziKeySource
     /// <summary>A token's file is read for each request, because Kubernetes replaces it.</summary>
     private static AuthenticationHeaderValue? ReadCredential(StrimziOptions options)
     {
-        var token = options["server.bearer.token.location"] is { } path
+        var token = options[TokenFileOption] is { } path
             ? OAuthEndpoint.ReadText(options.Listener.Environment, path)
             : options["server.bearer.token"];
         if (token is not null)

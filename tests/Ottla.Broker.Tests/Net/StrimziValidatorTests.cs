@@ -162,6 +162,7 @@ public sealed class StrimziValidatorTests : IAsyncLifetime
     [InlineData("check.audience=true")]
     [InlineData("fallback.username.claim=a")]
     [InlineData("fallback.username.prefix=a")]
+    [InlineData("server.bearer.token.location=/missing")]
     [InlineData("access.token.is.jwt=false")]
     [InlineData("check.access.token.type=maybe")]
     [InlineData("username.claim=[user].[name]")]
