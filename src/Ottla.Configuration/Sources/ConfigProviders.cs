@@ -136,7 +136,7 @@ public sealed class ConfigProviders
     }
 
     /// <summary>Leaves out what may be a secret: a shell's default, or text that only looks like a reference.</summary>
-    private string Describe(string reference)
+    private string? Describe(string reference)
     {
         if (!_providers.Keys.Any(provider => reference.StartsWith($"${{{provider}:", StringComparison.Ordinal)))
             return "a reference to an unknown provider";
