@@ -15,10 +15,10 @@ namespace Ottla.Broker.Monitoring;
 /// scrapes. For example, if the end offset was 100 at 12:00 and 200 at 12:01, the record at offset 150 was appended
 /// within that minute.
 /// </para>
-/// <para>In two cases, the record is looked up in the log, once per committed offset:</para>
+/// <para>In two cases, the record is looked up in the log, until a committed one is found:</para>
 /// <list type="bullet">
-/// <item>The committed offset is unchanged since the last scrape. It may be followed only by transaction markers, and
-/// then no record is waiting.</item>
+/// <item>The committed offset is unchanged since the last scrape. It may be followed only by transaction markers and
+/// aborted records, and then no record is waiting.</item>
 /// <item>The committed offset is older than the history, such as after a restart. Only then is the record's timestamp
 /// used, because a producer can set it to any time.</item>
 /// </list>
@@ -28,10 +28,13 @@ internal sealed class TimeLagEstimator
     /// <summary>The limit on lookups per scrape, because a lookup at another broker fetches a whole batch.</summary>
     private const int LookupsMax = 200;
 
-    /// <summary>
-    /// The limit on markers to skip. Each transactional producer of a partition can leave one at its end.
-    /// </summary>
-    private const int SkippedMarkersMax = 32;
+    /// <summary>Enough for about 200 markers. Further reads are larger, because they skip aborted records.</summary>
+    private const int FirstReadBytes = 16 << 10;
+
+    private const int FurtherReadBytes = 1 << 20;
+
+    /// <summary>The next scrape continues a search that needs more reads.</summary>
+    private const int ReadsPerLookupMax = 8;
 
     private readonly EndOffsetCollector _endOffsets;
     private readonly PartitionLookups _lookups;
@@ -87,14 +90,15 @@ internal sealed class TimeLagEstimator
         )
             return history.AgeOfMs(position.Offset);
 
-        // Only markers follow the committed offset, so no record is waiting.
-        if (first.Offset >= history.LatestOffset)
+        // Only markers and aborted records were found, so no record is known to wait.
+        if (first.Offset >= history.LatestOffset || first.Outcome == SearchOutcome.Interrupted)
             return 0;
 
         // Estimate the append time only once. The history drops samples as it grows, so a later estimate would be less
         // accurate.
-        lag.AppendedAtMs ??= EstimateAppendTimeMs(first, history);
-        return Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds() - lag.AppendedAtMs.Value);
+        if (lag.Appended?.Offset != first.Offset)
+            lag.Appended = (first.Offset, EstimateAppendTimeMs(first, history));
+        return Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds() - lag.Appended!.Value.AtMs);
     }
 
     private static long EstimateAppendTimeMs(FirstRecord record, EndOffsetHistory history)
@@ -116,7 +120,7 @@ internal sealed class TimeLagEstimator
         var candidates =
             from lag in _laggingOffsets
             let history = _endOffsets.FindHistory(lag.Key.Partition)!
-            where !found.ContainsKey(lag.Key) && NeedsLookup(lag.Key, lag.Value, history)
+            where MayChange(found.GetValueOrDefault(lag.Key), history) && NeedsLookup(lag.Key, lag.Value, history)
             orderby lag.Value.QueuedInScrape
             select (Position: lag.Key, End: history.LatestOffset);
         var due = candidates.Take(LookupsMax).ToList();
@@ -126,6 +130,9 @@ internal sealed class TimeLagEstimator
             _laggingOffsets[position].QueuedInScrape = _currentScrape;
         return due.Count == 0 ? Task.FromResult(found) : LookUp(due, found);
     }
+
+    private static bool MayChange(FirstRecord? known, EndOffsetHistory history) =>
+        known is null || (known.Outcome != SearchOutcome.Committed && known.Offset < history.LatestOffset);
 
     private bool IsBelowKnownEndOffset(Position position) =>
         _endOffsets.FindHistory(position.Partition) is { } history && position.Offset < history.LatestOffset;
@@ -157,35 +164,40 @@ internal sealed class TimeLagEstimator
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
             // Retention may have deleted the record at the committed offset.
-            var first = await FindFirstRecordAfterMarkers(
-                    position.Partition,
-                    Math.Max(logStartOffset, position.Offset),
-                    end
-                )
-                .ConfigureAwait(false);
+            var from = Math.Max(logStartOffset, found.GetValueOrDefault(position)?.Offset ?? position.Offset);
+            var first = await FindFirstRecord(position.Partition, from, end).ConfigureAwait(false);
             if (first is not null)
-                found.Add(position, first);
+                found[position] = first;
         }
 
         return found;
     }
 
     /// <summary>
-    /// Skips transaction markers, and returns the first record from the offset on. If there are only markers, the
+    /// Skips markers and aborted records, and returns the first other record from the offset on. If there is none, the
     /// result has the end offset. Null if a batch cannot be read.
     /// </summary>
-    private async Task<FirstRecord?> FindFirstRecordAfterMarkers(TopicPartition partition, long offset, long end)
+    private async Task<FirstRecord?> FindFirstRecord(TopicPartition partition, long offset, long end)
     {
-        for (var markers = 0; offset < end; markers++, offset++)
+        var isCommitted = false;
+        for (var reads = 0; offset < end; reads++)
         {
-            var found = await _lookups.BatchAt(partition, offset).ConfigureAwait(false);
-            if (found is not { } batch)
+            if (await _lookups.BatchAt(partition, offset).ConfigureAwait(false) is not { } batch)
                 return null;
-            if (!batch.IsMarker || markers == SkippedMarkersMax)
-                return new FirstRecord(offset, batch.TimestampMs);
+            if (isCommitted || !batch.IsTransactional)
+                return new FirstRecord(offset, batch.TimestampMs, SearchOutcome.Committed);
+            if (reads == ReadsPerLookupMax)
+                return new FirstRecord(offset, TimestampMs: null, SearchOutcome.Interrupted);
+
+            var bytes = reads == 0 ? FirstReadBytes : FurtherReadBytes;
+            if (await _lookups.SkipAborted(partition, offset, bytes).ConfigureAwait(false) is not { } next)
+                return null;
+            if (next.Offset == offset && !next.IsCommitted)
+                return new FirstRecord(offset, batch.TimestampMs, SearchOutcome.Undecided);
+            (offset, isCommitted) = next;
         }
 
-        return new FirstRecord(end, TimestampMs: null);
+        return new FirstRecord(offset, TimestampMs: null, SearchOutcome.Undecided);
     }
 
     /// <summary>A committed offset without its group, so that groups at the same offset share one lookup.</summary>
@@ -195,7 +207,18 @@ internal sealed class TimeLagEstimator
             new(new(committed.Topic, committed.Partition), committed.Offset);
     }
 
-    private sealed record FirstRecord(long Offset, long? TimestampMs);
+    private sealed record FirstRecord(long Offset, long? TimestampMs, SearchOutcome Outcome);
+
+    private enum SearchOutcome
+    {
+        Committed,
+
+        /// <summary>The search has reached an open transaction or the log's end. What follows may be aborted.</summary>
+        Undecided,
+
+        /// <summary>The search has reached its limit among aborted records.</summary>
+        Interrupted,
+    }
 
     private sealed class LagState
     {
@@ -206,6 +229,6 @@ internal sealed class TimeLagEstimator
         public long QueuedInScrape { get; set; }
 
         /// <summary>When the waiting record was appended, in Unix time. Null until it has been estimated.</summary>
-        public long? AppendedAtMs { get; set; }
+        public (long Offset, long AtMs)? Appended { get; set; }
     }
 }

@@ -20,8 +20,8 @@ public sealed class LagTests
         );
         using WireClient coordinator = await cluster.Connect(1),
             leader = await cluster.Connect(2);
-        await CreateOn(1, "__consumer_offsets");
-        var topic = await CreateOn(2, "events");
+        await CreateOn(coordinator, 1, "__consumer_offsets");
+        var topic = await CreateOn(coordinator, 2, "events");
         await TestWait.Until(
             () => leader.Produce(topic, Batch.Of("a", "b", "c")),
             produced => produced.ErrorCode == ErrorCode.None
@@ -43,24 +43,6 @@ public sealed class LagTests
 
         await cluster.Kill(2);
         await TestWait.Until(() => cluster.Metrics(1), now => now[Unknown] == 2);
-
-        async Task<Topic> CreateOn(int id, string name)
-        {
-            var request = new CreateTopicsRequest
-            {
-                Topics =
-                [
-                    new()
-                    {
-                        Name = name,
-                        NumPartitions = -1,
-                        ReplicationFactor = -1,
-                        Assignments = [new() { BrokerIds = [id] }],
-                    },
-                ],
-            };
-            return new(name, (await coordinator.Call<CreateTopicsResponse>(request, 7)).Topics[0].TopicId);
-        }
     }
 
     [Fact]
@@ -96,6 +78,49 @@ public sealed class LagTests
         await TestWait.Until(node.Metrics, now => now[Series("lag_seconds", "done")] == 0);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Aborted_records_cause_no_time_lag_but_a_later_record_does(int leaderId)
+    {
+        await using var cluster = await TestCluster.Start(
+            ["broker,controller", "broker"],
+            ("offsets.topic.num.partitions", "1"),
+            ("transaction.state.log.num.partitions", "1")
+        );
+        using var coordinator = await cluster.Connect(1);
+        using var leader = await cluster.Connect(leaderId);
+        await CreateOn(coordinator, 1, "__consumer_offsets");
+        await CreateOn(coordinator, 1, "__transaction_state");
+        var topic = await CreateOn(coordinator, leaderId, "events");
+        await TestWait.Until(
+            () => leader.Produce(topic, Batch.Of("read")),
+            produced => produced.ErrorCode == ErrorCode.None
+        );
+        await BusyNode.Commit(coordinator, "done", topic, 1);
+        var teller = new TransactionClient(coordinator, "teller");
+        await teller.Init();
+
+        for (var round = 0; round < 2; round++)
+        {
+            for (var batch = 0; batch < 3; batch++)
+                await teller.Produce(leader, topic, 0, new string('v', 20_000));
+            await LagSeconds(seconds => seconds > 0);
+            await teller.End(commits: false);
+            await LagSeconds(seconds => seconds == 0);
+        }
+
+        await teller.Produce(leader, topic, 0, "waits");
+        await teller.End(commits: true);
+        await LagSeconds(seconds => seconds > 0);
+
+        Task LagSeconds(Func<double, bool> condition) =>
+            TestWait.Until(
+                () => cluster.Metrics(1),
+                now => condition(now.GetValueOrDefault(Series("lag_seconds", "done"), -1))
+            );
+    }
+
     [Fact]
     public async Task A_negative_committed_offset_is_no_offset_and_has_no_lag()
     {
@@ -108,6 +133,24 @@ public sealed class LagTests
         var metrics = await TestWait.Until(node.Metrics, now => now.ContainsKey(Series("lag", "set")));
         Assert.DoesNotContain(metrics.Keys, series => series.Contains("consumergroup=\"unset\",topic="));
         Assert.Equal(0, metrics["ottla_metrics_group_offsets_left_out"]);
+    }
+
+    private static async Task<Topic> CreateOn(WireClient coordinator, int id, string name)
+    {
+        var request = new CreateTopicsRequest
+        {
+            Topics =
+            [
+                new()
+                {
+                    Name = name,
+                    NumPartitions = -1,
+                    ReplicationFactor = -1,
+                    Assignments = [new() { BrokerIds = [id] }],
+                },
+            ],
+        };
+        return new(name, (await coordinator.Call<CreateTopicsResponse>(request, 7)).Topics[0].TopicId);
     }
 
     private static string Series(string name, string group) =>

@@ -11,8 +11,12 @@ namespace Ottla.Broker.Shares.State;
 
 /// <summary>The timestamp and kind of the batch at an offset.</summary>
 /// <param name="TimestampMs">Null if the batch has none.</param>
-/// <param name="IsMarker">Whether it ends a transaction.</param>
-internal sealed record FoundBatch(long? TimestampMs, bool IsMarker);
+/// <param name="IsTransactional">Whether it belongs to a transaction, or ends one.</param>
+internal sealed record FoundBatch(long? TimestampMs, bool IsTransactional);
+
+/// <summary>The offset after some markers and aborted records.</summary>
+/// <param name="IsCommitted">Whether a committed record was seen there.</param>
+internal sealed record SkipResult(long Offset, bool IsCommitted);
 
 /// <summary>
 /// Looks up offsets and timestamps in any partition of the cluster: directly if this broker leads it, else at its
@@ -27,6 +31,7 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
     public const long Earliest = -2;
 
     private const int ConsumerReplicaId = -1;
+    private const sbyte ReadCommitted = 1;
     private const int RequestTimeoutMs = 5_000;
 
     /// <summary>
@@ -82,46 +87,103 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
     /// <summary>The batch that contains an offset, or the next batch; null if there is none.</summary>
     public async Task<FoundBatch?> BatchAt(TopicPartition partition, long offset)
     {
-        if (cluster.Image.Topics.Find(partition.Topic) is not { } topic)
-            return null;
-        if (topic.Partition(partition.Partition) is not { } registration)
-            return null;
+        if (IsLocal(partition, offset))
+            return LocalBatchAt(partition, offset);
 
-        if (registration.Leader == cluster.Self.Value)
+        // A limit of one byte returns exactly one batch.
+        var request = new FetchRequest { MaxBytes = 1 };
+        return await Fetch(request, partition, offset, fetched => ParseBatchHeader(fetched.Records.Memory.Span))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Skips what one read_committed fetch would hide from a consumer. Returns null if it fails.</summary>
+    public async Task<SkipResult?> SkipAborted(TopicPartition partition, long offset, int bytesMax)
+    {
+        if (IsLocal(partition, offset))
+            return SkipAbortedLocally(partition, offset, bytesMax);
+        var request = new FetchRequest { MaxBytes = bytesMax, IsolationLevel = ReadCommitted };
+        return await Fetch(request, partition, offset, SkipFetched).ConfigureAwait(false);
+
+        SkipResult SkipFetched(FetchResponse.PartitionData fetched)
         {
-            // For records in remote storage, this broker sends the Fetch request below to itself, because a fetch waits
-            // until they are loaded.
-            var localLog = finder.Find(topic.Name, partition.Partition)?.Log;
-            var isBeforeLocalStart = localLog is not null && offset < localLog.LocalLogStartOffset.Value;
-            if (!isBeforeLocalStart)
-                return LocalBatchAt(partition, offset);
+            var aborted = (fetched.AbortedTransactions ?? []).Select(entry => (entry.ProducerId, entry.FirstOffset));
+            return Skip(fetched.Records.Memory.Span, aborted, offset);
         }
+    }
 
+    private static SkipResult Skip(ReadOnlySpan<byte> batches, IEnumerable<(long, long)> aborted, long offset)
+    {
+        var first = CommittedBatches.FindFirst(batches, aborted, ref offset);
+        return new SkipResult(offset, IsCommitted: !first.IsEmpty);
+    }
+
+    /// <summary>
+    /// For records in remote storage, the leader sends a Fetch request to itself, which waits until they are loaded.
+    /// </summary>
+    private bool IsLocal(TopicPartition partition, long offset)
+    {
+        if (cluster.Image.Topics.Find(partition)?.Leader != cluster.Self.Value)
+            return false;
+        var log = finder.Find(partition.Topic, partition.Partition)?.Log;
+        return log is null || offset >= log.LocalLogStartOffset.Value;
+    }
+
+    /// <summary>Adds the partition to the request, and sends it to the leader. Returns null if that fails.</summary>
+    private async Task<T?> Fetch<T>(
+        FetchRequest request,
+        TopicPartition partition,
+        long offset,
+        Func<FetchResponse.PartitionData, T?> read
+    )
+        where T : class
+    {
+        var topic = cluster.Image.Topics.Find(partition.Topic);
+        if (topic?.Partition(partition.Partition) is not { } registration)
+            return null;
         if (links.GetLink(new BrokerId(registration.Leader)) is not { } link)
             return null;
-        var request = SingleBatchRequest(topic, partition.Partition, offset);
+        var requested = new FetchRequest.FetchPartition
+        {
+            Partition = partition.Partition,
+            FetchOffset = offset,
+            PartitionMaxBytes = request.MaxBytes,
+        };
+        request.Topics =
+        [
+            new()
+            {
+                Topic = topic.Name,
+                TopicId = topic.Id,
+                Partitions = [requested],
+            },
+        ];
         using var response = await link.Send(NodeApis.Fetch, request, RequestTimeoutMs).ConfigureAwait(false);
-        return response.HasMessage && response.Message.Responses is [{ Partitions: [var fetched] }]
-            ? ParseBatchHeader(fetched.Records.Memory.Span)
+        return
+            response.HasMessage
+            && response.Message.Responses is [{ Partitions: [{ ErrorCode: ErrorCode.None } fetched] }]
+            ? read(fetched)
             : null;
     }
 
-    /// <summary>Builds a fetch with a limit of one byte, which returns exactly one batch.</summary>
-    private static FetchRequest SingleBatchRequest(TopicImage topic, int partition, long offset)
+    private SkipResult? SkipAbortedLocally(TopicPartition name, long offset, int bytesMax)
     {
-        var requestedPartition = new FetchRequest.FetchPartition
+        if (finder.Find(name.Topic, name.Partition) is not { Log: { } log } partition)
+            return null;
+        try
         {
-            Partition = partition,
-            FetchOffset = offset,
-            PartitionMaxBytes = 1,
-        };
-        var requestedTopic = new FetchRequest.FetchTopic
+            var lastStable = partition.LastStableOffset(log);
+            var slice = log.Read(new Offset(offset), bytesMax, lastStable, atLeastOneBatch: true, out var transactions);
+            using var records = slice.Records;
+            var batches = new byte[records?.Length ?? 0];
+            var length = records?.ReadInto(batches) ?? 0;
+            var aborted = transactions.Select(entry => (entry.ProducerId.Value, entry.FirstOffset.Value));
+            return Skip(batches.AsSpan(0, length), aborted, offset);
+        }
+        catch (IOException fault)
         {
-            Topic = topic.Name,
-            TopicId = topic.Id,
-            Partitions = [requestedPartition],
-        };
-        return new FetchRequest { MaxBytes = 1, Topics = [requestedTopic] };
+            partition.ReportStorageFailure(log, fault, "skipping aborted records");
+            return null;
+        }
     }
 
     private static FoundBatch? ParseBatchHeader(ReadOnlySpan<byte> batch)
@@ -133,7 +195,7 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
         var hasFirstRecordTimestamp =
             header.TimestampType == TimestampType.CreateTime && !header.HasDeleteHorizon && header.BaseTimestamp >= 0;
         var timestamp = hasFirstRecordTimestamp ? header.BaseTimestamp : header.MaxTimestamp;
-        return new FoundBatch(timestamp >= 0 ? timestamp : null, header.IsControl);
+        return new FoundBatch(timestamp >= 0 ? timestamp : null, header.IsTransactional);
     }
 
     private FoundBatch? LocalBatchAt(TopicPartition name, long offset)
