@@ -10,7 +10,7 @@ using Ottla.Diagnosis.Snapshots;
 namespace Ottla;
 
 /// <summary>
-/// Runs the checks of `ottla doctor` at `ottla.doctor.interval.ms`, and exports their findings as metrics.
+/// Runs the checks of `ottla doctor` at `ottla.doctor.interval.ms`, logs their findings and exports them as metrics.
 /// </summary>
 /// <remarks>
 /// It is an ordinary client with the console's own identity. Runs never overlap, and keep neither connections nor a
@@ -22,6 +22,7 @@ internal sealed partial class PeriodicDiagnosis(ConsoleOptions console, TimeSpan
     private const int TimeoutMs = 30_000;
 
     private readonly FindingMetrics _metrics = new();
+    private readonly FindingLog _findingLog = new(log);
 
     /// <summary>
     /// Registers the metrics, so the node must not have started yet. Returns null if no checks will run.
@@ -52,7 +53,9 @@ internal sealed partial class PeriodicDiagnosis(ConsoleOptions console, TimeSpan
         {
             try
             {
-                _metrics.Update(await Examine(stopping), console.Platform.Time.GetUtcNow());
+                var findings = await Examine(stopping);
+                _metrics.Update(findings, console.Platform.Time.GetUtcNow());
+                _findingLog.Update(findings);
             }
             catch (Exception failure)
             {

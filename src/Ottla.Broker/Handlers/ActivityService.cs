@@ -2,6 +2,7 @@ using System.Text.Json;
 using Ottla.Broker.Cluster.Restarts;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Transactions;
+using Ottla.Broker.Incidents;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
 using Ottla.Broker.Shares.Leading;
@@ -31,6 +32,8 @@ internal sealed class ActivityService(
     TimeoutHistory transactionTimeouts,
     SharePartitions sharePartitions,
     LogCleaner cleaner,
+    TopicRecreations recreations,
+    SchemaRefusals schemaRefusals,
     TrafficHistory? traffic,
     ReachabilityWait restartWait,
     TimeProvider time
@@ -83,6 +86,8 @@ internal sealed class ActivityService(
                 transactionalIds.Where(viewer.SeesTransaction).Select(id => Quote.Of(id)!)
             ),
             TimedOutTransactions = [.. ListTimeouts(viewer, time.MonotonicMs())],
+            SchemaRefusals = [.. schemaRefusals.Snapshot().Where(viewer.SeesSchemaRefusal)],
+            RecreatedTopics = [.. recreations.Snapshot().Where(viewer.SeesRecreation)],
             ShareDeliveries = CompleteOrNull(ListShareDeliveries(viewer, time.MonotonicMs())),
         };
         return JsonSerializer.SerializeToUtf8Bytes(report, ActivityJson.Default.ActivityReport);

@@ -1,5 +1,6 @@
 using Ottla.Broker.Net;
 using Ottla.Client.Admin;
+using Ottla.Schemas.Remote;
 using Ottla.Security.Authorization;
 using Principal = Ottla.Security.Principal;
 
@@ -19,6 +20,12 @@ internal sealed class ActivityViewer(RequestContext context)
     public bool SeesTransaction(string id) => context.Allows(Operation.Describe, ResourceType.TransactionalId, id);
 
     public bool SeesClient(string principal, string host) => SeesCluster || IsOwn(principal, host);
+
+    public bool SeesSchemaRefusal(ClientIncident refusal) =>
+        SeesTopic(SubjectTopic.Of(refusal.Cause.Resource)) && SeesClient(refusal.Principal, refusal.Host);
+
+    public bool SeesRecreation(RecreatedTopic recreated) =>
+        SeesTopic(recreated.Topic) && SeesClient(recreated.Principal, recreated.Host);
 
     public bool SeesIncident(ClientIncident incident)
     {

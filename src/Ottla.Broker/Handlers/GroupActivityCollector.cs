@@ -1,6 +1,8 @@
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Classic;
+using Ottla.Broker.Coordination.Consumer;
 using Ottla.Broker.Coordination.Groups;
+using Ottla.Broker.Coordination.Streams;
 using Ottla.Broker.Incidents;
 using Ottla.Broker.Net;
 using Ottla.Client.Admin;
@@ -55,12 +57,25 @@ internal sealed class GroupActivityCollector(
                     SilentMembers = [.. silentMembers[group.Id]],
                     HasConnectedClient = _connectionsByGroup.Contains(group.Id),
                     DeparturesOfOpenConnection = departures.DefaultIfEmpty().Max(),
+                    PollIntervalsMs = PollIntervalsOf(group)
+                        .Where(member => member.Ms is > 0 and not GroupActivity.DefaultPollIntervalMs)
+                        .ToDictionary(),
                     AtMs = nowMs,
                     Runs = RunsOf(group.Id),
                 }
             );
         }
     }
+
+    /// <summary>A consumer sends its max.poll.interval.ms as its rebalance timeout.</summary>
+    private static IEnumerable<(string Id, int Ms)> PollIntervalsOf(Group group) =>
+        group switch
+        {
+            ClassicGroup classic => classic.Members.Select(member => (member.Key, member.Value.RebalanceTimeoutMs)),
+            ConsumerGroup consumer => consumer.Members.Select(member => (member.Key, member.Value.RebalanceTimeoutMs)),
+            StreamsGroup streams => streams.Members.Select(member => (member.Key, member.Value.RebalanceTimeoutMs)),
+            _ => [],
+        };
 
     private ILookup<string, SilentMember> FindSilentMembers(GroupShard shard)
     {

@@ -88,6 +88,13 @@ internal sealed class IncidentTable(TimeProvider time)
         Invariant.That(_entries.Count <= Capacity);
     }
 
+    public void Remove(IncidentSource source, IncidentCause cause)
+    {
+        var key = new Key(source.WithoutInstanceNumber(), cause);
+        using var locked = _lock.EnterScope();
+        Remove(key);
+    }
+
     public List<ClientIncident> Snapshot()
     {
         using var locked = _lock.EnterScope();
@@ -127,13 +134,15 @@ internal sealed class IncidentTable(TimeProvider time)
             .ThenByDescending(ranked => ranked.Index)
             .Select(ranked => ranked.Item.Key);
         foreach (var key in leastActiveFirst.Take(Capacity / 4).ToList())
-        {
-            _entries.Remove(key);
-            if (--_countsBySort[key.Sort] == 0)
-                _countsBySort.Remove(key.Sort);
-        }
+            Remove(key);
 
         Invariant.That(_countsBySort.Values.Sum() == _entries.Count);
+    }
+
+    private void Remove(Key key)
+    {
+        if (_entries.Remove(key) && --_countsBySort[key.Sort] == 0)
+            _countsBySort.Remove(key.Sort);
     }
 
     private readonly record struct Key(IncidentSource Source, IncidentCause Cause)

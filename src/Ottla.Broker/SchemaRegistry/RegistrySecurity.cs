@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Formats.Asn1;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Ottla.Broker.Incidents;
 using Ottla.Broker.Security;
 using Ottla.Configuration.Settings;
 using Ottla.Protocol.Primitives;
@@ -23,7 +24,12 @@ namespace Ottla.Broker.SchemaRegistry;
 /// If any broker listener authenticates its clients, a login is required: the registry must not be a way around that.
 /// Any thread.
 /// </remarks>
-internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security, TimeProvider time) : IRegistrySecurity
+internal sealed class RegistrySecurity(
+    NodeSettings node,
+    NodeSecurity security,
+    SchemaRefusals refusals,
+    TimeProvider time
+) : IRegistrySecurity
 {
     private const string ListenerName = RegistrySettings.ListenerName;
 
@@ -131,10 +137,12 @@ internal sealed class RegistrySecurity(NodeSettings node, NodeSecurity security,
             lifetimeMs = Math.Min(lifetimeMs, expiresAtMs - saslListener.Environment.UnixMs);
 
         var source = client with { Principal = principal.ToString() };
+        var submitter = new IncidentSource(source.Principal, source.Address, source.ClientId ?? "");
         return new RegistryLogin(AccessOf(principal, source), TimeSpan.FromMilliseconds(lifetimeMs))
         {
             User = principal.Name,
             Audit = security.Audit is { } audit ? new(source, audit.Write) : null,
+            OnSubmission = submission => refusals.Record(submitter, submission),
         };
     }
 

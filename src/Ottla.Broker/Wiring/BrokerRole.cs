@@ -61,7 +61,7 @@ internal sealed class BrokerRole
         Registry = Add(new RegistryFeature(node, Replication, groups, Topics));
         Add(new RecordsFeature(node, Replication, transactions.Gate, Registry));
         var shares = new ShareFeature(node, Replication, groups, Topics);
-        var activity = Add(new ActivityFeature(node, Replication, groups, transactions, shares));
+        var activity = Add(new ActivityFeature(node, Replication, groups, transactions, shares, Topics, Registry));
         Clients = activity.Clients;
         Add(new ImportFeature(node, Replication, Registry, scrub, Clients, activity.Service));
         Add(shares);

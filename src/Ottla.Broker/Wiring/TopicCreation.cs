@@ -6,6 +6,7 @@ using Ottla.Broker.Cluster.Forwarding;
 using Ottla.Broker.Configs;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Importing;
+using Ottla.Broker.Incidents;
 using Ottla.Broker.Net;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Settings;
@@ -18,6 +19,7 @@ using Ottla.Runtime;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Loops;
+using Ottla.Runtime.Text;
 using Ottla.Security;
 
 namespace Ottla.Broker.Wiring;
@@ -76,6 +78,8 @@ internal sealed partial class TopicCreation(
     private volatile TopicRules? _cachedPolicyRules;
 
     public required ChangeLog Changes { get; init; }
+
+    public TopicRecreations Recreations { get; } = new(time);
 
     /// <summary>
     /// Whether the topic is created on first use. False if a mirror is set up to copy a topic of this name from another
@@ -307,6 +311,16 @@ internal sealed partial class TopicCreation(
     {
         if (auditSource is null || error == ErrorCode.TopicAlreadyExists)
             return;
+        if (error == ErrorCode.None)
+        {
+            var client = new IncidentSource(
+                auditSource.Principal ?? "",
+                auditSource.Address,
+                auditSource.ClientId ?? ""
+            );
+            Recreations.RecordAutoCreation(topic.Name, client);
+        }
+
         var (resource, detail, _) = TopicAudits.CreationChange(topic);
         Changes.Write(
             ApiKey.CreateTopics,
@@ -345,6 +359,8 @@ internal sealed partial class TopicCreation(
         var advice = property is null
             ? "Create it manually."
             : $"Change {DescribeConfig(property)}, or create it manually.";
+        if (result.ErrorCode == ErrorCode.InvalidReplicationFactor && cluster.Image.Cluster.Brokers.Count == 1)
+            advice += $" {LabHint.Text}";
         LogRefused(
             log,
             spec.Name,
@@ -393,7 +409,7 @@ internal sealed partial class TopicCreation(
     [LoggerMessage(
         EventId = 1251,
         Level = LogLevel.Warning,
-        Message = "{Property}={Factor}, but the cluster has {Brokers} broker(s): {Topic} cannot be created, and no {User} will work. Set {Property}={Brokers}, or start more brokers"
+        Message = "{Property}={Factor}, but the cluster has {Brokers} broker(s): {Topic} cannot be created, and no {User} will work. Set {Property}={Brokers}, or start more brokers; ottla lab 3 runs three on this machine"
     )]
     private static partial void LogTooFewBrokers(
         ILogger logger,

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Ottla.Client;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools;
 
@@ -38,7 +39,8 @@ internal static partial class ErrorHints
             return DescribeNumber(number.Groups["name"].Value, number.Groups["type"].Value);
         if (TooFewBrokers().Match(message) is { Success: true, Groups: var counts })
             return $"A replication factor of {counts["factor"]} needs as many brokers, and this cluster has "
-                + $"{counts["brokers"]} that can take new replicas.";
+                + $"{counts["brokers"]} that can take new replicas."
+                + (counts["brokers"].Value == "1" ? $" {LabHint.Text}" : "");
         if (message.EndsWith("does not exist as expected", StringComparison.Ordinal))
             return "The topic does not exist, or you are not allowed to see it. --list shows the topics.";
         if (message.Contains("Compacted topic cannot accept message without key", StringComparison.Ordinal))

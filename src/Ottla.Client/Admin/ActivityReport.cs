@@ -159,6 +159,12 @@ internal sealed record GroupActivity(
     string[] AwaitedMembers
 )
 {
+    /// <summary>The default of max.poll.interval.ms.</summary>
+    public const int DefaultPollIntervalMs = 300_000;
+
+    /// <summary>By member ID, the poll intervals that differ from the default. Null from an older broker.</summary>
+    public Dictionary<string, int>? PollIntervalsMs { get; init; }
+
     /// <summary>Null if the coordinator does not report heartbeats and connections.</summary>
     public SilentMember[]? SilentMembers { get; init; }
 
@@ -179,6 +185,9 @@ internal sealed record TrafficSample(long AtMs, long In, long Out)
 {
     public const int IntervalMs = 15_000;
 }
+
+/// <summary>An automatic creation of a topic that had been deleted, and the client that caused it.</summary>
+internal sealed record RecreatedTopic(string Topic, string Principal, string Host, string ClientId, long AgoMs);
 
 /// <summary>A partition whose compaction has failed.</summary>
 internal sealed record UncleanableLog(string Topic, int Partition, string Reason);
@@ -229,6 +238,15 @@ internal sealed record ActivityReport(
 
     /// <summary>Null if they are unknown.</summary>
     public ShareDeliveries[]? ShareDeliveries { get; init; }
+
+    /// <summary>
+    /// The schemas that the node's registry has refused. The resource is the subject, the action is the HTTP status,
+    /// and the client ID is the User-Agent. Null from an older broker.
+    /// </summary>
+    public ClientIncident[]? SchemaRefusals { get; init; }
+
+    /// <summary>Null from an older broker.</summary>
+    public RecreatedTopic[]? RecreatedTopics { get; init; }
 }
 
 [JsonSerializable(typeof(ActivityRequest))]

@@ -35,6 +35,10 @@ internal enum SubjectKind
     Client,
     Transaction,
     Mirror,
+    Listener,
+
+    /// <summary>A subject of the schema registry.</summary>
+    Schema,
 }
 
 /// <summary>Something that a finding is about. The console links to it, and shows the finding on its page.</summary>
@@ -118,6 +122,15 @@ internal sealed record Finding(Severity Severity, string Rule, string Summary)
     }
 
     public bool Concerns(Subject subject) => Subjects.Any(own => own.Kind == subject.Kind && own.Name == subject.Name);
+
+    /// <summary>An observation about an application is a warning only once the brokers have seen it do harm.</summary>
+    public Finding AsAdviceUnless(bool isHarmful) => isHarmful ? this : this with { Harm = Harm.Advice };
+
+    public Finding WithHarmAtLeast(Harm harm) => harm > Harm ? this with { Harm = harm } : this;
+
+    /// <summary>Takes over a finding that follows from this one.</summary>
+    public Finding WithConsequence(Finding other) =>
+        WithEffect($"Meanwhile, {other.Summary}.", other.Subjects).WithHarmAtLeast(other.Harm);
 
     /// <summary>Adds a consequence that would otherwise be a second finding with the same cause.</summary>
     public Finding WithEffect(string effect, IEnumerable<Subject> subjects) =>

@@ -18,7 +18,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
 {
     private const string WaitingTimesCheckName = "the waiting times";
 
-    /// <summary>Each lookup fetches a batch, so a run reads only this many partitions of each group.</summary>
+    /// <summary>Each lookup fetches a batch, so a run reads only this many partitions of a moving group.</summary>
     private const int LookupsPerGroupMax = 4;
 
     private const int LookupsMax = 2_000;
@@ -179,7 +179,17 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
         var requested = lags.Where(lag =>
             group.Id == Cluster.Options.Group || lag.Partition.Topic == Cluster.Options.Topic
         );
-        return largest.Union(idlest).Take(LookupsPerGroupMax).Union(requested).Select(lag => lag.Position);
+
+        // Only its record shows whether an offset that has not moved is late. Without a history, each topic gets a lookup.
+        var unmoved = idlest.Where(lag => lag.CommitHistory?.UnchangedMs >= PartitionLag.LateMsMin);
+        var onePerTopic = unmoved
+            .Concat(idlest.Where(lag => lag.CommitHistory is null))
+            .DistinctBy(lag => lag.Partition.Topic);
+        var chosen = largest.Union(idlest).Take(LookupsPerGroupMax).Union(requested).Union(onePerTopic).Union(unmoved);
+        var unassigned = Cluster
+            .UnassignedPositionsOf(group)
+            .Where(position => position.Offset < Cluster.Offsets.RangeOf(position.Partition)?.End);
+        return chosen.Select(lag => lag.Position).Union(unassigned.Take(LookupsPerGroupMax));
     }
 
     /// <summary>

@@ -21,6 +21,9 @@ internal sealed class RecordReader(ReadScope scope)
     /// <summary>Enough for about 200 transaction markers. A broker returns a larger first batch whole.</summary>
     private const int LookupBytes = 16 << 10;
 
+    /// <summary>Limits the search for the end of an aborted transaction.</summary>
+    private const int FetchesPerLookupMax = 9;
+
     private const int SampleBytes = 1 << 20;
     public const int SampledRecordsMax = 20_000;
     private const long BytesPerRunMax = 64 << 20;
@@ -34,38 +37,26 @@ internal sealed class RecordReader(ReadScope scope)
 
     /// <summary>Finds the first record that a read_committed consumer would get from this position.</summary>
     /// <returns>
-    /// The record's offset and timestamp. Both are null if only markers and aborted records remain below
-    /// the last stable offset. The result itself is null if the fetch failed or ended too early to tell.
+    /// The record's offset and timestamp. Both are null if only markers and aborted records were found.
+    /// The result itself is null if nothing could be fetched.
     /// </returns>
     public async Task<WaitingRecord?> FindNext(Position position)
     {
-        if (await Fetch(position, LookupBytes) is not { } fetched)
-            return null;
-
-        var aborted = fetched.AbortedTransactions ?? [];
-        var batches = new BatchReader(fetched.Records.Memory.Span, checkCrc: false);
-        var nextOffset = position.Offset;
-        while (batches.Next())
+        var offset = position.Offset;
+        for (var fetches = 0; fetches < FetchesPerLookupMax; fetches++)
         {
-            var batch = batches.Header;
-            var abortIndex = aborted.FindIndex(entry =>
-                entry.ProducerId == batch.ProducerId.Value && entry.FirstOffset <= batch.LastOffset.Value
-            );
-            var isAborted = batch.IsTransactional && abortIndex >= 0;
-
-            // The marker ends the aborted transaction, so this producer's later batches count again.
-            if (isAborted && batch.IsControl)
-                aborted.RemoveAt(abortIndex);
-            var isVisibleToConsumer = !isAborted && !batch.IsControl && batch.RecordCount != 0;
-            if (isVisibleToConsumer)
-                return new WaitingRecord(
-                    Math.Max(position.Offset, batch.HidesFirstOffset ? nextOffset : batch.BaseOffset.Value),
-                    TimestampAt(position.Offset, batches.Current, batch.MaxTimestamp)
-                );
-            nextOffset = batch.NextOffset.Value;
+            var bytes = fetches == 0 ? LookupBytes : SampleBytes;
+            if (await Fetch(position with { Offset = offset }, bytes) is not { } fetched)
+                break;
+            var aborted = (fetched.AbortedTransactions ?? []).Select(entry => (entry.ProducerId, entry.FirstOffset));
+            var batch = CommittedBatches.FindFirst(fetched.Records.Memory.Span, aborted, ref offset);
+            if (!batch.IsEmpty)
+                return new WaitingRecord(offset, TimestampAt(offset, batch));
+            if (offset >= fetched.LastStableOffset || fetched.Records.Memory.IsEmpty)
+                break;
         }
 
-        return nextOffset >= fetched.LastStableOffset ? new WaitingRecord(Offset: null, TimestampMs: null) : null;
+        return offset > position.Offset ? new WaitingRecord(Offset: null, TimestampMs: null) : null;
     }
 
     /// <summary>Counts the first records from a position, and their different keys.</summary>
@@ -109,9 +100,10 @@ internal sealed class RecordReader(ReadScope scope)
     }
 
     /// <summary>A batch of imported records can span hours, so its own timestamp is only the fallback.</summary>
-    private long? TimestampAt(long offset, ReadOnlySpan<byte> batch, long batchTimestampMs)
+    private long? TimestampAt(long offset, ReadOnlySpan<byte> batch)
     {
-        var timestampMs = batchTimestampMs;
+        var reader = new BatchReader(batch, checkCrc: false);
+        var timestampMs = reader.Next() ? reader.Header.MaxTimestamp : 0;
         if (!BatchRecords.IsUndecodable(batch))
         {
             using var records = BatchRecords.Open(batch);

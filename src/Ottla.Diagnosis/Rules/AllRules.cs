@@ -41,6 +41,9 @@ internal static class AllRules
         findings.AddRange(TransactionTimeoutRules.Find(cluster));
         findings.AddRange(GroupRules.FindAll(cluster));
         findings.AddRange(new TopicUsageRules(cluster).Find());
+        new StreamsRules(cluster).AddTo(findings);
+        findings.AddRange(RecreatedTopicRules.Find(cluster));
+        findings.AddRange(SchemaRules.Find(cluster));
         new PlacementRules(cluster).AddTo(findings);
         findings.AddRange(CleanupRules.FindAll(cluster));
         findings.AddRange(new FeatureRules(cluster).Find());

@@ -40,10 +40,7 @@ internal static class LimitRules
 
     private static Finding WithRemedy(Finding finding, string line, Commands commands)
     {
-        // The first parentheses end with the config's name. Later text can include client IDs.
-        var usage = line.Split(')')[0];
-        var kind = StateKind.All.FirstOrDefault(kind => usage.EndsWith(kind.ConfigName, StringComparison.Ordinal));
-        if (kind is null)
+        if (BrokerSnapshot.KindOfLimit(line) is not { } kind)
             return finding;
 
         return finding with

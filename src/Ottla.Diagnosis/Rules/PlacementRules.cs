@@ -79,7 +79,9 @@ internal sealed class PlacementRules(ClusterSnapshot cluster)
             {
                 Subjects = [Subject.Topic(topic)],
                 Effect = $"{clients} wait forever for a coordinator.",
-                Remedy = $"Set {factorConfig}={running} in the brokers' properties and restart them, or add brokers.",
+                Remedy =
+                    $"Set {factorConfig}={running} in the brokers' properties and restart them, or add brokers."
+                    + (running == 1 ? $" {LabHint.Text}" : ""),
                 Explains = [ErrorCode.CoordinatorNotAvailable],
             }
         );

@@ -29,7 +29,18 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
             .OpenTransactions.Where(open => IsOld(open) && IsConfirmed(open))
             .GroupBy(open => open.Producer.Id)
             .Where(ofProducer => !ofProducer.Any(IsBeingWritten) || ofProducer.Any(IsNearTimeout))
-            .Select(ofProducer => OpenTransactionFinding([.. ofProducer]));
+            .Select(ofProducer => OpenTransactionFinding([.. ofProducer]).AsAdviceUnless(ofProducer.Any(IsHarmful)));
+
+    /// <summary>A producer may use its whole timeout. Without one, consumers wait for no purpose.</summary>
+    private bool IsHarmful(OpenTransaction open)
+    {
+        var mayStillCommit = open.AtCoordinator is { State: "Ongoing" } ongoing && IsConnected(ongoing) != false;
+        return IsNearTimeout(open) || (!mayStillCommit && AgeMsOf(open) > GroupActivity.DefaultPollIntervalMs);
+    }
+
+    /// <summary>Null unless every broker reports its connections.</summary>
+    private bool? IsConnected(TransactionDescription transaction) =>
+        cluster.FromAllBrokers(report => report.ConnectedTransactionalIds)?.Contains(Quote.Of(transaction.Id));
 
     /// <summary>A producer may set old timestamps, so its sequence numbers are compared too.</summary>
     private bool IsBeingWritten(OpenTransaction open)
@@ -128,9 +139,7 @@ internal sealed class TransactionRules(ClusterSnapshot cluster)
                 Remedy = "Let the producer commit before then. In Flink, check whether checkpoints complete.",
             };
 
-        var isConnected = cluster
-            .FromAllBrokers(report => report.ConnectedTransactionalIds)
-            ?.Contains(Quote.Of(transaction.Id));
+        var isConnected = IsConnected(transaction);
         if (isConnected != false)
         {
             var producer = isConnected is null

@@ -1,8 +1,10 @@
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.Configuration.Settings;
 using Ottla.Network;
 using Ottla.Network.Links;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 
 namespace Ottla.Diagnosis.Snapshots;
 
@@ -42,4 +44,18 @@ internal sealed class BrokerSnapshot(BrokerNode node)
 
     /// <summary>Null for Apache Kafka.</summary>
     public ActivityReport? Activity { get; set; }
+
+    /// <summary>The kind of state that a broker's warning about a limit concerns.</summary>
+    public static StateKind? KindOfLimit(string line)
+    {
+        // The first parentheses end with the config's name. Later text can include client IDs.
+        var usage = line.Split(')')[0];
+        return StateKind.All.FirstOrDefault(kind => usage.EndsWith(kind.ConfigName, StringComparison.Ordinal));
+    }
+
+    public bool IsNearLimit(StateKind kind) =>
+        Configs
+            .Lines(LimitSettings.NearName)
+            .Concat(Configs.Lines(LimitSettings.ReachedName))
+            .Any(line => KindOfLimit(line) == kind);
 }

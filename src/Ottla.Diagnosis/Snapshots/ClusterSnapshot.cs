@@ -187,6 +187,19 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
         return MinIsrCap.Of(partition.Replicas.Count, adding, mayHaveElr: PartitionsWithElr.Contains(name));
     }
 
+    /// <summary>Where a group would continue in the subscribed partitions that no member is assigned.</summary>
+    public IEnumerable<Position> UnassignedPositionsOf(GroupSnapshot consumers)
+    {
+        var subscribed =
+            from topic in consumers.Members.SelectMany(member => member.Topics).Distinct().Order(StringComparer.Ordinal)
+            from partition in metadata.Topic(topic)?.Partitions ?? []
+            select new TopicPartition(topic, partition.Index);
+        var committed = Offsets.Groups.GetValueOrDefault(consumers.Id)?.Committed;
+        return from partition in subscribed.Except(consumers.Members.SelectMany(member => member.Assignment))
+            let start = Offsets.RangeOf(partition)?.Start ?? 0
+            select new Position(partition, Math.Max(start, committed?.GetValueOrDefault(partition) ?? 0));
+    }
+
     public BrokerSnapshot? LeaderOf(TopicPartition partition) =>
         metadata.Partition(partition) is { } state ? Brokers.GetValueOrDefault(state.Leader) : null;
 

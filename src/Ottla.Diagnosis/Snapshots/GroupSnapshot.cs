@@ -15,6 +15,8 @@ internal sealed record MemberSnapshot(GroupMemberDescription Description, IReadO
 /// <summary>What a diagnosis has read about one group, apart from its offsets.</summary>
 internal sealed class GroupSnapshot(GroupListing listing, int coordinator)
 {
+    private long? _longestAllowedWaitMs;
+
     public string Id => listing.Id;
 
     public int Coordinator => coordinator;
@@ -47,6 +49,19 @@ internal sealed class GroupSnapshot(GroupListing listing, int coordinator)
 
     /// <summary>For how long the members have not changed, at least. Null if that is unknown.</summary>
     public long? SettledMs { get; set; }
+
+    /// <summary>
+    /// How long the application lets a member's records wait: its poll interval, and at most its session timeout once
+    /// its heartbeats have stopped. Without a member, it is the longest time of the group, or else the default.
+    /// </summary>
+    public long AllowedWaitMs(MemberSnapshot? member = null)
+    {
+        const long defaultMs = GroupActivity.DefaultPollIntervalMs;
+        if (member is null)
+            return _longestAllowedWaitMs ??= Members.Select(AllowedWaitMs).DefaultIfEmpty(defaultMs).Max();
+        var pollMs = Activity?.PollIntervalsMs?.TryGetValue(member.Description.Id, out var ms) == true ? ms : defaultMs;
+        return Math.Min(pollMs, SilenceOf(member)?.SessionTimeoutMs ?? pollMs);
+    }
 
     public SilentMember? SilenceOf(MemberSnapshot? member) =>
         Activity?.SilentMembers?.FirstOrDefault(silent => silent.Id == member?.Description.Id);

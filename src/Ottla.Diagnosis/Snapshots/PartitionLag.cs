@@ -59,7 +59,7 @@ internal sealed record PartitionLag(TopicPartition Partition, long Committed, Of
 
     /// <summary>
     /// For how long a record has waited without the offset changing; 0 if nothing is known to wait. Without the commit
-    /// history, it is only the age of the record.
+    /// history, it is only the age of the record. Without that age, it is only an upper bound, and no waiting time.
     /// </summary>
     public long StalledMs
     {

@@ -14,6 +14,9 @@ public sealed record RegistryLogin(AccessCheck? Access, TimeSpan Lifetime)
 
     /// <summary>Null if the node has no audit log.</summary>
     internal RegistryAudit? Audit { get; init; }
+
+    /// <summary>Is told the result of each schema that the client registers or looks up.</summary>
+    internal Action<SchemaSubmission>? OnSubmission { get; init; }
 }
 
 /// <summary>

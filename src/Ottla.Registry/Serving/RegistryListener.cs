@@ -208,6 +208,8 @@ public sealed partial class RegistryListener(
         try
         {
             response = await service().Serve(request, access).ConfigureAwait(false);
+            if (SchemaSubmission.Of(resolved, response) is { } submission)
+                client.Login.OnSubmission?.Invoke(submission);
             return response;
         }
         finally

@@ -14,9 +14,11 @@ public sealed class PeriodicDiagnosisTests
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         await TestWait.Until(() => http.GetAsync($"http://{address}/health/ready"), ready => ready.IsSuccessStatusCode);
 
-        const string series = """ottla_doctor_finding{rule="client-invalid-request",harm="risk",kind="cluster",""";
+        const string series = """ottla_doctor_finding{rule="client-invalid-request",harm="risk",kind="listener",""";
         await TestWait.Until(ScrapeBothPorts, page => page.Contains(series));
         Assert.Contains("an HTTP request", node.Output);
+        await TestWait.Until(() => node.Output.Contains("Finding client-invalid-request (risk) has begun: listener"));
+        await TestWait.Until(() => node.Output.Contains("Finding client-invalid-request has ended"));
 
         async Task<string> ScrapeBothPorts()
         {

@@ -2,6 +2,7 @@ using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Rules.Clients;
+using Ottla.Diagnosis.Silencing;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
 
@@ -112,6 +113,33 @@ public sealed class ClientRulesTests
         Assert.Equal(expected, FindingsFor([.. attempts]).Count);
     }
 
+    [Theory]
+    [InlineData(
+        nameof(IncidentKind.NewProducer),
+        "ottla.limits.near",
+        "producer IDs (9 of 10, ottla.limits.producer.ids.max)"
+    )]
+    [InlineData(nameof(IncidentKind.OpenConnection), "max.connections.per.ip", "700")]
+    public void A_habit_is_advice_until_its_limit_is_near(string kind, string config, string value)
+    {
+        var habit = Steady(Enum.Parse<IncidentKind>(kind), "shop");
+        Assert.Equal(Harm.Advice, Assert.Single(FindingsFor(habit)).Harm);
+        Assert.Equal(Harm.Risk, Assert.Single(FindingsFor(ConfigsWith(config, value), habit)).Harm);
+    }
+
+    [Theory]
+    [InlineData(nameof(IncidentKind.FailedLogin), "client-login")]
+    [InlineData(nameof(IncidentKind.InvalidRequest), "client-invalid-request")]
+    [InlineData(nameof(IncidentKind.RefusedConnection), "client-connection-refused")]
+    [InlineData(nameof(IncidentKind.ShortConnection), "client-new-connections")]
+    public void One_listener_can_be_silenced_without_another(string kind, string rule)
+    {
+        var nuisance = Steady(Enum.Parse<IncidentKind>(kind), clientId: "");
+        var other = nuisance with { Cause = nuisance.Cause with { Action = "OTHER" } };
+        var findings = FindingsFor(ConfigsWith("ottla.doctor.silence", $"{rule}:PLAINTEXT"), nuisance, other);
+        Assert.Equal([new Subject(SubjectKind.Listener, "OTHER")], Assert.Single(findings).Subjects);
+    }
+
     [Fact]
     public void Deleting_a_missing_topic_is_harmless_but_a_refused_deletion_is_reported()
     {
@@ -140,7 +168,13 @@ public sealed class ClientRulesTests
     private static List<string> RulesFor(params ClientIncident[] incidents) =>
         FindingsFor(incidents).ConvertAll(finding => finding.Rule);
 
-    private static List<Finding> FindingsFor(params ClientIncident[] incidents)
+    private static ConfigValues ConfigsWith(string name, string value) =>
+        new([new ConfigEntry(name, value, ConfigSource.Default, false, false)]);
+
+    private static List<Finding> FindingsFor(params ClientIncident[] incidents) =>
+        FindingsFor(ConfigValues.Empty, incidents);
+
+    private static List<Finding> FindingsFor(ConfigValues configs, params ClientIncident[] incidents)
     {
         var cluster = new ClusterSnapshot(
             new DiagnosisOptions(new Commands("host:1")),
@@ -151,6 +185,7 @@ public sealed class ClientRulesTests
         {
             cluster.Brokers[id] = new BrokerSnapshot(new BrokerNode(id, "host", Port: 1, Rack: null))
             {
+                Configs = configs,
                 Activity = new ActivityReport([incident], Groups: [], UncleanableLogs: [], Traffic: []),
             };
         }
@@ -159,7 +194,9 @@ public sealed class ClientRulesTests
         new ClientRules(cluster).AddTo(findings);
         return
         [
-            .. FindingList.OrderByHarm(FindingList.MergeByCause(findings)).Where(finding => finding.Harm != Harm.None),
+            .. FindingList
+                .OrderByHarm(FindingList.MergeByCause(new Silencer(cluster).Apply(findings)))
+                .Where(finding => finding.Harm != Harm.None),
         ];
     }
 }

@@ -46,7 +46,7 @@ public sealed class GroupIncidentTests : IAsyncLifetime
 
         var run = await TestWait.Until(
             () => _incident.Run("doctor", "--group billing"),
-            run => run.Out.Contains("warning group billing is stuck")
+            run => run.Out.Contains("advice  group billing is stuck")
         );
         Assert.Equal(0, run.Status);
         Assert.Contains("orders-0: committed offset 500", run.Out);

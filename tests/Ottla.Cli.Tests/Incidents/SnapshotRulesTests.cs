@@ -105,6 +105,17 @@ public sealed class SnapshotRulesTests
     }
 
     [Fact]
+    public void An_old_commit_is_no_waiting_time_if_the_record_cannot_be_read()
+    {
+        AddGroup("classic", "Stable");
+        SetCommits((Jobs, 1, 3_000_000));
+
+        var finding = Assert.Single(GroupRules.FindAll(_cluster));
+        Assert.Equal(Harm.Advice, finding.Harm);
+        Assert.EndsWith("a record of unknown age", finding.Summary, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_candidates_for_a_stall_include_those_in_which_the_consumer_works()
     {
         AddGroup("classic", "Stable");

@@ -20,6 +20,8 @@ internal sealed class RawClient(ClientOptions options, TimeProvider clock) : IDi
     private string _memberId = "";
     private int _epoch = -1;
 
+    public int? PollIntervalMs { get; set; }
+
     public async Task<TResponse> Send<TRequest, TResponse>(Api<TRequest, TResponse> api, TRequest request)
         where TRequest : IRequest<TRequest>
         where TResponse : IResponse<TResponse> =>
@@ -60,7 +62,7 @@ internal sealed class RawClient(ClientOptions options, TimeProvider clock) : IDi
         {
             GroupId = Group,
             SessionTimeoutMs = sessionMs,
-            RebalanceTimeoutMs = 1_800_000,
+            RebalanceTimeoutMs = PollIntervalMs ?? 1_800_000,
             ProtocolType = "consumer",
             GroupInstanceId = instanceId,
             Protocols = [new() { Name = "range", Metadata = subscription }],
@@ -102,7 +104,7 @@ internal sealed class RawClient(ClientOptions options, TimeProvider clock) : IDi
                 GroupId = Group,
                 MemberId = _memberId,
                 MemberEpoch = Math.Max(0, _epoch),
-                RebalanceTimeoutMs = 300_000,
+                RebalanceTimeoutMs = PollIntervalMs ?? 300_000,
                 SubscribedTopicNames = [topic],
                 TopicPartitions = [],
             }

@@ -18,7 +18,9 @@ internal sealed class ActivityFeature : BrokerFeature
         ReplicationFeature replication,
         GroupFeature groups,
         TransactionFeature transactions,
-        ShareFeature shares
+        ShareFeature shares,
+        TopicFeature topics,
+        RegistryFeature registry
     )
     {
         var time = node.Host.Time;
@@ -32,6 +34,8 @@ internal sealed class ActivityFeature : BrokerFeature
             transactions.Coordinator.Timeouts,
             shares.Partitions,
             replication.Logs.Cleaner,
+            topics.Creation.Recreations,
+            registry.Refusals,
             _traffic,
             node.ClusterMember.ReachabilityWait,
             time

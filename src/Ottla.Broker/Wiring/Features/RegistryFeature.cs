@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Incidents;
 using Ottla.Broker.SchemaRegistry;
 using Ottla.Configuration.Settings;
 using Ottla.Registry;
@@ -28,6 +29,8 @@ internal sealed partial class RegistryFeature(
 
     /// <summary>The port of the REST API; null if this node does not serve it.</summary>
     public int? Port => _listener?.Port;
+
+    public SchemaRefusals Refusals { get; } = new(node.Host.Time);
 
     /// <summary>
     /// The clock for the registry's timeouts. A test can make the host's main clock jump, which must not time out
@@ -85,7 +88,7 @@ internal sealed partial class RegistryFeature(
             return;
         try
         {
-            var security = new RegistrySecurity(settings, node.Security, Time);
+            var security = new RegistrySecurity(settings, node.Security, Refusals, Time);
             _listener = new(
                 node.Host.Transport.Listen(address.Host, address.Port, Backlog),
                 address.Host,

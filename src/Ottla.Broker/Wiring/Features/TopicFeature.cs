@@ -68,7 +68,10 @@ internal sealed class TopicFeature(NodeParts node, ControllerLink link) : Broker
     public override void BeforePublish(MetadataImage image, MetadataDelta delta)
     {
         foreach (var name in delta.Topics.DeletedNames)
+        {
             Creation.CancelAutoCreation(name);
+            Creation.Recreations.RecordDeletion(name);
+        }
     }
 
     public override Task Close()

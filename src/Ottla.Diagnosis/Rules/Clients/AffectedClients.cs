@@ -37,7 +37,10 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
     /// <summary>For example "billing (User:alice at 10.0.0.7)".</summary>
     public string Names =>
         NameList.Of(
-            incidents.SelectMany(incident => incident.ClientIds, NameOf).Distinct().Order(StringComparer.Ordinal)
+            incidents
+                .SelectMany(incident => incident.ClientIds.Select(id => NameOf(id, incident.Principal, incident.Host)))
+                .Distinct()
+                .Order(StringComparer.Ordinal)
         );
 
     /// <summary>For example "120 times in 60 s, last 2 s ago".</summary>
@@ -64,14 +67,22 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
         };
 
     /// <summary>
-    /// What the finding is about: the topic, group or transaction, if there is one, and then the client IDs.
+    /// What the finding is about: the topic, group, transaction or listener, if any, and then the client IDs.
     /// </summary>
     public IEnumerable<Subject> Subjects
     {
         get
         {
             var ids = incidents.SelectMany(incident => incident.ClientIds).Where(id => id != "").Distinct();
-            return ids.Select(id => new Subject(SubjectKind.Client, id)).Prepend(SubjectOf(Cause)).OfType<Subject>();
+            var clients = ids.Select(id => new Subject(SubjectKind.Client, id));
+            var listener = new Subject(SubjectKind.Listener, Cause.Action);
+            return Cause.Kind switch
+            {
+                IncidentKind.FailedLogin or IncidentKind.RefusedConnection or IncidentKind.InvalidRequest =>
+                    clients.Prepend(listener),
+                IncidentKind.ShortConnection or IncidentKind.ShortTopicConnection => clients.Append(listener),
+                _ => clients.Prepend(SubjectOf(Cause)).OfType<Subject>(),
+            };
         }
     }
 
@@ -99,15 +110,14 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
             { Kind: IncidentKind.InvalidRequest }
                 when incident.Detail?.Contains(nameof(ApiKey.Produce), StringComparison.Ordinal) == true => Harm.Loss,
             { Kind: IncidentKind.NewProducer or IncidentKind.OpenConnection } => Harm.Risk,
+            { Kind: IncidentKind.Throttling } => Harm.Advice,
             { Kind: IncidentKind.ShortConnection or IncidentKind.ShortTopicConnection } => Harm.Advice,
             _ => incident.Traits.HasFlag(RequestTraits.IsFromProducer) ? Harm.Loss : Harm.Stall,
         };
 
-    private static string NameOf(ClientIncident incident, string clientId)
+    public static string NameOf(string clientId, string principal, string host)
     {
         var name = clientId == "" ? "a client" : clientId;
-        return incident.Principal == Anonymous
-            ? ClientAt(name, incident.Host)
-            : $"{name} ({incident.Principal} at {incident.Host})";
+        return principal == Anonymous ? ClientAt(name, host) : $"{name} ({principal} at {host})";
     }
 }

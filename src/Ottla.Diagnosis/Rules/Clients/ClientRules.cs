@@ -27,7 +27,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
     /// </summary>
     public void AddTo(List<Finding> findings)
     {
-        var incidents = new IncidentFilter(cluster).FindPersistent();
+        var incidents = new IncidentFilter(cluster).FindPersistent(cluster.Incidents);
         RemoveConsequences(incidents);
 
         var byCause = incidents
@@ -76,7 +76,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
                     "client-more",
                     $"clients keep running into {causes.Count - FindingsMax} further problems, "
                         + "which are less harmful or frequent"
-                )
+                ).AsAdviceUnless(causes.Skip(FindingsMax).Any(same => same.First().Harm > Harm.Advice))
             );
     }
 
@@ -130,10 +130,9 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         {
             var all = new AffectedClients([.. same.SelectMany(clients => clients.Incidents)]);
             var effect = $"Brokers returned {same.Key.ProtocolName()} to {all.Names} {all.Frequency}.";
-            finding = finding.WithEffect(effect, same.SelectMany(clients => clients.Subjects)) with
-            {
-                Harm = all.Harm > finding.Harm ? all.Harm : finding.Harm,
-            };
+            finding = finding
+                .WithEffect(effect, same.SelectMany(clients => clients.Subjects))
+                .WithHarmAtLeast(all.Harm);
         }
 
         return finding;
@@ -151,7 +150,9 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         foreach (var stalled in findings.FindAll(finding => FollowsFrom(finding, clients)))
         {
             findings.Remove(stalled);
-            created = created.WithEffect($"Meanwhile, {stalled.Summary}.", stalled.Subjects);
+            created = created.WithConsequence(
+                _silencer.IsSilenced(stalled) ? stalled with { Harm = Harm.Advice } : stalled
+            );
         }
 
         return created;

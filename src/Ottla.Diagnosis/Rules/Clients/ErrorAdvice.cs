@@ -51,6 +51,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
                 "The replication factor must be between 1 and the number of available brokers "
                     + $"({cluster.Brokers.Count}).",
                 "Lower the client's replication factor or the brokers' default.replication.factor, or add brokers."
+                    + (cluster.Brokers.Count + cluster.FencedBrokers.Count == 1 ? $" {LabHint.Text}" : "")
             ),
             ErrorCode.MessageTooLarge => new Advice(
                 Cause: null,
@@ -173,7 +174,8 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
     {
         if (cluster.Metadata.Topic(incident.Resource) is { } topic)
             return new Advice(
-                "The topic exists now. It may be new, or the client may use a partition that does not exist. "
+                "The topic exists now. It may be new, or have been deleted and created again. "
+                    + "Or the client may use a partition that does not exist. "
                     + $"The topic has partitions 0 to {topic.Partitions.Count - 1}.",
                 "Correct the partition in the client, or add partitions."
             );

@@ -39,12 +39,12 @@ internal sealed class IncidentFilter(ClusterSnapshot cluster)
     /// </summary>
     private const int ConnectionsWithoutTopicPerSecondMin = 5;
 
-    public List<ClientIncident> FindPersistent()
+    public List<ClientIncident> FindPersistent(IEnumerable<ClientIncident> reported)
     {
         // Ignore Ottla's web console. A page that is left open on a deleted topic keeps getting an error, which that
         // page already shows.
-        var incidents = cluster
-            .Incidents.Where(incident =>
+        var incidents = reported
+            .Where(incident =>
                 incident.ClientIds is not ["ottla-console"] || incident.Cause.Kind == IncidentKind.FailedLogin
             )
             .Where(incident => !IsAlreadyDeleted(incident.Cause))

@@ -2,6 +2,7 @@ using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Network;
 using static Ottla.Diagnosis.Findings.Phrases;
 
@@ -19,6 +20,26 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
 {
     private const string ReuseRemedy =
         "If one process does this, create the client once and reuse it. Producers are thread-safe.";
+
+    private const double NearLimitFraction = 0.8;
+
+    private bool IsNearProducerLimit =>
+        cluster.Brokers.Values.Any(broker =>
+            broker.IsNearLimit(StateKind.ProducerIds) || broker.IsNearLimit(StateKind.TransactionalIds)
+        );
+
+    private bool IsNearConnectionLimit
+    {
+        get
+        {
+            long?[] limits =
+            [
+                cluster.BrokerConfigs.Number("max.connections"),
+                cluster.BrokerConfigs.Number("max.connections.per.ip"),
+            ];
+            return clients.Incidents.Max(incident => incident.Count) >= NearLimitFraction * limits.Min();
+        }
+    }
 
     private IncidentCause Incident => clients.Cause;
 
@@ -38,8 +59,8 @@ internal sealed class IncidentFindingBuilder(ClusterSnapshot cluster, AffectedCl
             IncidentKind.RefusedConnection => RefusedConnectionFinding(),
             IncidentKind.InvalidRequest => InvalidRequestFinding(),
             IncidentKind.Throttling => ThrottlingFinding(),
-            IncidentKind.NewProducer => NewProducersFinding(),
-            IncidentKind.OpenConnection => ConnectionLeakFinding(),
+            IncidentKind.NewProducer => NewProducersFinding().AsAdviceUnless(IsNearProducerLimit),
+            IncidentKind.OpenConnection => ConnectionLeakFinding().AsAdviceUnless(IsNearConnectionLimit),
             // The remaining kinds are ShortConnection and ShortTopicConnection.
             _ => ShortConnectionsFinding(),
         };

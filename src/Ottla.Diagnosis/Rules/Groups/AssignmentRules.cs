@@ -37,12 +37,6 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
         return CheckUnassignedPartitions() ?? CheckMixedSubscriptions() ?? CheckIdleMembers();
     }
 
-    private IEnumerable<TopicPartition> PartitionsOf(string topic) =>
-        (cluster.Metadata.Topic(topic)?.Partitions ?? []).Select(partition => new TopicPartition(
-            topic,
-            partition.Index
-        ));
-
     private Finding? CheckMissingTopics()
     {
         var missing = SubscribedTopics.FindAll(topic =>
@@ -69,15 +63,14 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
 
     private Finding? CheckUnassignedPartitions()
     {
-        var unassigned = SubscribedTopics
-            .SelectMany(PartitionsOf)
-            .Except(group.Members.SelectMany(member => member.Assignment))
-            .ToList();
+        var positions = cluster.UnassignedPositionsOf(group).ToList();
+        var unassigned = positions.ConvertAll(position => position.Partition);
         // With the consumer protocol, the coordinator assigns new partitions at the next heartbeat.
         if (unassigned.Count == 0 || group.HasType("consumer"))
             return null;
 
-        return group.Warning(
+        var oldestMs = positions.Min(position => cluster.WaitingRecords.GetValueOrDefault(position)?.TimestampMs);
+        var finding = group.Warning(
             "group-unassigned",
             $"leaves {Count(unassigned.Count, "partition")} unassigned: {NameList.Of(unassigned)}",
             unassigned.Select(partition => partition.Topic)
@@ -91,6 +84,7 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
             ),
             Remedy = "Give all members the same subscription, and restart one of them to start a rebalance.",
         };
+        return finding.AsAdviceUnless(cluster.NowMs - oldestMs > group.AllowedWaitMs());
     }
 
     private string? DescribeMixedSubscriptions()
@@ -140,7 +134,6 @@ internal sealed class AssignmentRules(ClusterSnapshot cluster, GroupSnapshot gro
         if (partitions == 0)
             return finding with
             {
-                Harm = Harm.Stall,
                 Cause =
                     "No member has a partition. The subscription may match no topic that the consumers may describe.",
                 Remedy = "Check the topic names, the pattern and the consumers' ACLs.",

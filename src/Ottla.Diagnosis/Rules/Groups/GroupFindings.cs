@@ -1,5 +1,7 @@
+using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Protocol.Primitives;
 using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Groups;
@@ -55,7 +57,17 @@ internal static class GroupFindings
         };
 
     public static string DescribeStall(PartitionLag lag) =>
-        $"stuck for {Duration(lag.StalledMs)} at offset {lag.NextOffset} of {lag.Partition}";
+        lag.NextRecordAgeMs is null
+            ? $"busy or stuck at offset {lag.NextOffset} of {lag.Partition}, a record of unknown age"
+            : $"stuck for {Duration(lag.StalledMs)} at offset {lag.NextOffset} of {lag.Partition}";
+
+    /// <summary>
+    /// Whether the member exceeded max.poll.interval.ms. Either it did not rejoin in time for a rebalance, or it left
+    /// with a reason that mentions "poll", as Java's consumer does.
+    /// </summary>
+    public static bool MissedPoll(MemberEvent departure) =>
+        departure.Change == MembershipChange.MissedRebalance
+        || departure.Reason.Contains("poll", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Blames the first of the members whose heartbeats have stopped. Returns null if there is none.</summary>
     public static Finding? WithSilentMember(

@@ -50,14 +50,16 @@ internal sealed class GroupProgress(ClusterSnapshot cluster, GroupSnapshot group
     /// <summary>Whether a record has waited for longer than the group's habits explain.</summary>
     public bool IsOverdue(PartitionLag lag)
     {
-        // A member that has just joined is not to blame for the time before.
-        var joined = group.MembershipEvents.FirstOrDefault(change => change.MemberId == lag.Owner?.Description.Id);
-        var ownedMs = lag.Owner is not null && group.MembershipEvents.Count > 0 ? joined?.AgoMs : group.SettledMs;
-        if (group.HasMembers && ownedMs < OverdueMsMin)
+        if (OwnedMs(lag) < OverdueMsMin)
             return false;
 
         return lag.StalledMs >= ToleratedMs(lag);
     }
+
+    /// <summary>Whether a record is known to have waited, without progress, for longer than the group allows.</summary>
+    public bool HasWaitedTooLong(PartitionLag lag) =>
+        lag.NextRecordAgeMs is not null
+        && Math.Min(lag.StalledMs, OwnedMs(lag) ?? long.MaxValue) > group.AllowedWaitMs(lag.Owner);
 
     /// <summary>Whether a consumer that assigns its partitions itself keeps committing in the topic.</summary>
     public bool CommitsWithoutJoining(string topic)
@@ -69,6 +71,15 @@ internal sealed class GroupProgress(ClusterSnapshot cluster, GroupSnapshot group
                 lag.Partition.Topic == topic
                 && lag.CommitHistory is { CommittedAgoMs: < PartitionLag.LateMsMin, IntervalMs: > 0 and < OverdueMsMin }
             );
+    }
+
+    /// <summary>A member that has just joined is not to blame for the time before.</summary>
+    private long? OwnedMs(PartitionLag lag)
+    {
+        if (!group.HasMembers)
+            return null;
+        var joined = group.MembershipEvents.FirstOrDefault(change => change.MemberId == lag.Owner?.Description.Id);
+        return lag.Owner is not null && group.MembershipEvents.Count > 0 ? joined?.AgoMs : group.SettledMs;
     }
 
     private long ToleratedMs(PartitionLag lag)
@@ -103,7 +114,12 @@ internal sealed class GroupProgress(ClusterSnapshot cluster, GroupSnapshot group
             );
         }
 
-        return [.. stalled.OrderByDescending(lag => lag.StalledMs)];
+        // Beyond the limit on lookups, the partitions that were looked up stand for their topic.
+        var sampledTopics = Lags.Where(lag => lag.NextRecord is not null)
+            .Select(lag => lag.Partition.Topic)
+            .ToHashSet();
+        stalled.RemoveAll(lag => lag.NextRecord is null && sampledTopics.Contains(lag.Partition.Topic));
+        return [.. stalled.OrderBy(lag => lag.NextRecordAgeMs is null).ThenByDescending(lag => lag.StalledMs)];
     }
 
     private bool IsBeingDrained(PartitionLag lag)

@@ -60,13 +60,31 @@ internal sealed class GroupRules(ClusterSnapshot cluster, GroupSnapshot group)
         // A group that keeps rebalancing also lags, and gets only the finding about the rebalances.
         var rebalancing = new LoopRules(cluster, group, _progress).Find() ?? new RebalanceRules(cluster, group).Find();
         if (findings.Count == 0 && rebalancing is not null)
-            return [rebalancing];
+        {
+            var isStalled = _progress.Stalled.Exists(lag =>
+                _progress.IsOverdue(lag) && _progress.HasWaitedTooLong(lag)
+            );
+            return [isStalled ? rebalancing.WithHarmAtLeast(Harm.Stall) : rebalancing];
+        }
 
         findings.Add(new StallRules(cluster, group, _progress).Find(TopicsOf(findings)));
         findings.AddRange(new LagRules(cluster, group, _progress).Find(TopicsOf(findings)));
         findings.Add(new AssignmentRules(cluster, group, _progress).Find());
         findings.Add(new CommitRules(cluster, group, _progress).Find());
         findings.Add(new ShareGroupRules(cluster, group, _progress).Find());
-        return findings.OfType<Finding>();
+        return findings.OfType<Finding>().Select(ApplyRequestedLagLimit);
+    }
+
+    /// <summary>A lag above the user's own limit is a warning, also where another rule explains it.</summary>
+    private Finding ApplyRequestedLagLimit(Finding finding)
+    {
+        if (
+            cluster.Options.LagMax is not { } limit
+            || finding.Rule is not ("group-stuck" or "group-slow" or "group-abandoned" or "group-lag")
+        )
+            return finding;
+        var lagsByTopic = _progress.AllLags.GroupBy(lag => lag.Partition.Topic, lag => lag.Lag);
+        var isAbove = group.ShareLag.Values.Sum() > limit || lagsByTopic.Any(lags => lags.Sum() > limit);
+        return isAbove ? finding.WithHarmAtLeast(Harm.Stall) : finding;
     }
 }

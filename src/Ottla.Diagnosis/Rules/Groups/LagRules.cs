@@ -32,7 +32,7 @@ internal sealed class LagRules(ClusterSnapshot cluster, GroupSnapshot group, Gro
             workload.FallsBehind && !workload.Partitions.Any(partition => explainedTopics.Contains(partition.Topic))
         );
         if (slow.Count > 0)
-            return [SlowFinding(slow)];
+            return [SlowFinding(slow).AsAdviceUnless(slow.Exists(HasWaitedTooLong))];
 
         return progress
             .AllLags.GroupBy(lag => lag.Partition.Topic)
@@ -40,6 +40,9 @@ internal sealed class LagRules(ClusterSnapshot cluster, GroupSnapshot group, Gro
             .Select(topic => CheckLargeLag(topic.Key, [.. topic]))
             .OfType<Finding>();
     }
+
+    private bool HasWaitedTooLong(Workload workload) =>
+        workload.Lags.Exists(lag => lag.NextRecordAgeMs > group.AllowedWaitMs(lag.Owner));
 
     private Finding SlowFinding(List<Workload> slow)
     {
@@ -84,7 +87,7 @@ internal sealed class LagRules(ClusterSnapshot cluster, GroupSnapshot group, Gro
 
         var finding = group.Warning("group-lag", $"has a lag of {total:N0} records in {topic}", lags) with
         {
-            Harm = hasDefaultLimit ? Harm.Advice : Harm.Stall,
+            Harm = Harm.Advice,
             Effect = lags.Max(lag => lag.NextRecordAgeMs) is { } waitingMs
                 ? $"The oldest has waited for {Duration(waitingMs)}."
                 : "They are processed late.",

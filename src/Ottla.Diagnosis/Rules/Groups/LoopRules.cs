@@ -43,14 +43,6 @@ internal sealed class LoopRules(ClusterSnapshot cluster, GroupSnapshot group, Gr
     private static bool IsDeparture(MemberEvent change) =>
         change.Change is not (MembershipChange.Joined or MembershipChange.Rejoined);
 
-    /// <summary>
-    /// Whether the member exceeded max.poll.interval.ms. Either it did not rejoin in time for a rebalance, or it left
-    /// with a reason that mentions "poll", as Java's consumer does.
-    /// </summary>
-    private static bool MissedPoll(MemberEvent departure) =>
-        departure.Change == MembershipChange.MissedRebalance
-        || departure.Reason.Contains("poll", StringComparison.OrdinalIgnoreCase);
-
     private static long PeriodMs(List<MemberEvent> occurrences) =>
         (occurrences[0].AgoMs - occurrences[^1].AgoMs) / (occurrences.Count - 1);
 
@@ -112,10 +104,14 @@ internal sealed class LoopRules(ClusterSnapshot cluster, GroupSnapshot group, Gr
             return null;
 
         var isRefused = IsRefusedRepeatedly(departures);
-        if (!AreInvoluntary(departures, isRefused) && !AreDisturbing(departures))
+        var areInvoluntary = AreInvoluntary(departures, isRefused);
+        if (!areInvoluntary && !AreDisturbing(departures))
             return null;
 
-        var finding = Explain(departures, isRefused, isStalled: false);
+        // A job that runs alone and never commits has only a habit.
+        var interruptsOthers = group.Members.Any(member => HasLasted(member, departures[^FailuresMin]));
+        var finding = Explain(departures, isRefused, isStalled: false)
+            .AsAdviceUnless(areInvoluntary || interruptsOthers);
         return cluster.Offsets.HasNoCommits(group)
             ? finding.WithEffect("The group has committed nothing.", [])
             : finding;
@@ -129,6 +125,9 @@ internal sealed class LoopRules(ClusterSnapshot cluster, GroupSnapshot group, Gr
             return null;
 
         var finding = Explain(departures, IsRefusedRepeatedly(departures), isStalled: true);
+        finding = finding.AsAdviceUnless(
+            stall.NextRecordAgeMs is not null || CheckDepartures(SuccessiveDepartures())?.Harm > Harm.Advice
+        );
         finding = finding.WithEffect(
             $"The group is {GroupFindings.DescribeStall(stall)}.",
             [Subject.Topic(stall.Partition.Topic)]
@@ -180,7 +179,7 @@ internal sealed class LoopRules(ClusterSnapshot cluster, GroupSnapshot group, Gr
     private bool AreInvoluntary(List<MemberEvent> departures, bool isRefused)
     {
         var latest = departures[^FailuresMin..];
-        if (isRefused || latest.TrueForAll(MissedPoll))
+        if (isRefused || latest.TrueForAll(GroupFindings.MissedPoll))
             return true;
 
         // A job may exit without closing its consumer, or unsubscribe between its runs. It catches up first.
@@ -220,7 +219,7 @@ internal sealed class LoopRules(ClusterSnapshot cluster, GroupSnapshot group, Gr
     private Finding Explain(List<MemberEvent> departures, bool isRefused, bool isStalled)
     {
         var last = departures[^1];
-        if (MissedPoll(last))
+        if (GroupFindings.MissedPoll(last))
             return LoopFinding(
                 LoopRule,
                 departures,
@@ -271,12 +270,13 @@ internal sealed class LoopRules(ClusterSnapshot cluster, GroupSnapshot group, Gr
         )
             return null;
 
-        return LoopFinding(
+        var finding = LoopFinding(
             LoopRule,
             rejoins,
             "started a rebalance",
             "Let the consumer subscribe only once. With a pattern, each new or deleted topic also starts a rebalance."
         );
+        return finding with { Harm = Harm.Advice };
     }
 
     private Finding LoopFinding(string rule, List<MemberEvent> occurrences, string action, string remedy)

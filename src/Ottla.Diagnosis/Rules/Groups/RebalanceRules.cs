@@ -56,6 +56,7 @@ internal sealed class RebalanceRules(ClusterSnapshot cluster, GroupSnapshot grou
                     + "If it lasts, the coordinator's log names the member and its reason.",
             };
 
+        finding = finding.AsAdviceUnless(group.Activity?.RebalancingMs > group.AllowedWaitMs());
         finding = finding.WithEffect($"The coordinator waits for {NameList.Of(awaited)}.", []);
         return finding.WithSilentMember(group, group.Members.Where(IsAwaited))
             ?? finding with

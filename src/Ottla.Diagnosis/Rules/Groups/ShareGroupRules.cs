@@ -119,6 +119,7 @@ internal sealed class ShareGroupRules(ClusterSnapshot cluster, GroupSnapshot gro
             return null;
 
         return Waiting("group-abandoned", $"has no members, and has {LagText}")
+            .AsAdviceUnless(unattendedMs > group.AllowedWaitMs())
             .WithAbsence(group, progress.UsualPauseMs);
     }
 
@@ -131,6 +132,8 @@ internal sealed class ShareGroupRules(ClusterSnapshot cluster, GroupSnapshot gro
             return null;
 
         var finding = Waiting("group-stuck", $"is stuck: it completes no records, and has {LagText}");
+        long?[] upperBounds = [WaitingMs, group.SettledMs, deliveries!.Min(own => own.WorkedAgoMs)];
+        finding = finding.AsAdviceUnless(upperBounds.Min() > group.AllowedWaitMs());
         return finding.WithSilentMember(group, group.Members)
             ?? finding with
             {
@@ -151,6 +154,7 @@ internal sealed class ShareGroupRules(ClusterSnapshot cluster, GroupSnapshot gro
 
         return Waiting("group-slow", $"is falling behind: it has {LagText}") with
         {
+            Harm = WaitingMs > group.AllowedWaitMs() ? Harm.Stall : Harm.Advice,
             Cause = $"While producers wrote {Count(Produced, "record")}, it completed {Completed:N0}.",
             Remedy = "Start more workers, or make them faster.",
         };
@@ -168,6 +172,7 @@ internal sealed class ShareGroupRules(ClusterSnapshot cluster, GroupSnapshot gro
 
         return Waiting("group-lag", $"has a lag of {Lag:N0} records") with
         {
+            Harm = Harm.Advice,
             Cause = group.HasMembers ? null : "It has no members.",
             Remedy = "Start more consumers, or make them faster.",
         };

@@ -74,6 +74,7 @@ internal sealed class StallRules(ClusterSnapshot cluster, GroupSnapshot group, G
                 $"It has not committed {Count(stuck.Sum(lag => lag.Lag), "record")} in "
                 + $"{NameList.Of(stuck.Select(lag => lag.Partition))}.",
         };
+        finding = finding.AsAdviceUnless(stuck.Exists(progress.HasWaitedTooLong));
         if (finding.WithSilentMember(group, stuck.Select(lag => lag.Owner)) is { } explained)
             return explained with
             {
@@ -135,10 +136,15 @@ internal sealed class StallRules(ClusterSnapshot cluster, GroupSnapshot group, G
             stuck
         ) with
         {
-            Effect = stuck[0].CommitHistory is null
-                ? $"The oldest has a timestamp of {Duration(stuck[0].StalledMs)} ago."
-                : $"They have waited for up to {Duration(stuck[0].StalledMs)} without a commit.",
+            Effect = stuck[0] switch
+            {
+                { NextRecordAgeMs: null } => "Their age is unknown.",
+                { CommitHistory: null } => $"The oldest has a timestamp of {Duration(stuck[0].StalledMs)} ago.",
+                _ => $"They have waited for up to {Duration(stuck[0].StalledMs)} without a commit.",
+            },
         };
+        var hasMissedPoll = group.MembershipEvents is [.., var last] && GroupFindings.MissedPoll(last);
+        finding = finding.AsAdviceUnless(hasMissedPoll || stuck.Exists(progress.HasWaitedTooLong));
         finding = finding.WithAbsence(group, progress.UsualPauseMs);
         if (isConnected)
             return finding;
@@ -155,7 +161,7 @@ internal sealed class StallRules(ClusterSnapshot cluster, GroupSnapshot group, G
     private Finding WithDeletion(Finding finding) =>
         finding with
         {
-            Harm = Harm.Risk,
+            Harm = finding.Harm == Harm.Advice ? Harm.Advice : Harm.Risk,
             Remedy = Join(
                 finding.Remedy,
                 "Only if it is retired, delete the group. That loses its offsets, "
