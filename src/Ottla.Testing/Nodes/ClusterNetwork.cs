@@ -19,6 +19,7 @@ internal sealed class ClusterNetwork : IDisposable
 
     private readonly Lock _lock = new();
     private readonly Dictionary<int, int> _nodeOfPort = [];
+    private readonly HashSet<int> _expectedPorts = [];
     private readonly Dictionary<int, Socket> _reservations = [];
     private readonly List<(HashSet<int> Side, TaskCompletionSource Healed)> _splits = [];
     private readonly OsTransport _sockets = new(polls: false);
@@ -34,6 +35,36 @@ internal sealed class ClusterNetwork : IDisposable
     public int ReservePort(int nodeId, IPAddress? address = null, int requestedPort = 0)
     {
         var endpoint = new IPEndPoint(address ?? IPAddress.Loopback, requestedPort);
+        using var locked = _lock.EnterScope();
+        var socket = requestedPort == 0 ? BindUnusedPort(endpoint) : Bind(endpoint);
+        var port = PortOf(socket);
+        (_nodeOfPort[port], _reservations[port]) = (nodeId, socket);
+        return port;
+    }
+
+    /// <summary>Keeps a port that will be requested later from being picked as a free one.</summary>
+    public void ExpectRequestFor(int port)
+    {
+        lock (_lock)
+            _expectedPorts.Add(port);
+    }
+
+    private static int PortOf(Socket socket) => ((IPEndPoint)socket.LocalEndPoint!).Port;
+
+    /// <summary>The system may pick one port on two addresses, but a node's listeners need different ports.</summary>
+    private Socket BindUnusedPort(IPEndPoint endpoint)
+    {
+        var socket = Bind(endpoint);
+        if (!_nodeOfPort.ContainsKey(PortOf(socket)) && !_expectedPorts.Contains(PortOf(socket)))
+            return socket;
+
+        // While this socket stays bound, the system must pick another port, so the search ends.
+        using (socket)
+            return BindUnusedPort(endpoint);
+    }
+
+    private static Socket Bind(IPEndPoint endpoint)
+    {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -48,10 +79,7 @@ internal sealed class ClusterNetwork : IDisposable
             );
         }
 
-        var port = ((IPEndPoint)socket.LocalEndPoint!).Port;
-        lock (_lock)
-            (_nodeOfPort[port], _reservations[port]) = (nodeId, socket);
-        return port;
+        return socket;
     }
 
     public IServerSocket Listen(string host, int port, int backlog, TcpOptions options)

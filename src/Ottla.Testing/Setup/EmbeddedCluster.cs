@@ -81,6 +81,12 @@ internal sealed class EmbeddedCluster
 
     public async Task Start(EmbeddedKafkaOptions options, CancellationToken cancellationToken)
     {
+        for (var id = 1; id <= options.Brokers; id++)
+        {
+            Network.ExpectRequestFor(RequestedPortOf(id, options.Port));
+            Network.ExpectRequestFor(RequestedPortOf(id, options.SchemaRegistryPort));
+        }
+
         // A single broker is also the controller. Several brokers get a separate one, so that a test can kill any of
         // them.
         var controllerId = options.Brokers == 1 ? 1 : SeparateControllerId;
