@@ -25,3 +25,5 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: dotnet test Ottla.slnx
+      - run: dotnet build Ottla.slnx -c Debug
+        if: runner.os == 'Linux'

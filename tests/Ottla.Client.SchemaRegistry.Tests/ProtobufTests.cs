@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Ottla.TestSupport.Processes;
 using Shop;
 using Line = Shop.Cart.Types.Line;
 
@@ -43,6 +44,7 @@ public sealed class ProtobufTests : SerdeTests
     [Fact, Long]
     public async Task Confluents_JavaScript_serializer_reads_and_writes_the_same_format()
     {
+        ChildProcess.SkipWithout("node", "npm");
         var serde = new ProtobufSerde<Line>(Registry);
         var files = Cart
             .Descriptor.File.Dependencies.Append(Cart.Descriptor.File)

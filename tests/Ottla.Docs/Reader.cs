@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Docs;
 
@@ -56,7 +57,7 @@ internal sealed partial class Reader : IDisposable
             {
                 // The program has replaced the shell, and stops its nodes gracefully on SIGTERM.
                 if (!process.HasExited)
-                    Process.Start("kill", process.Id.ToString(CultureInfo.InvariantCulture)).WaitForExit();
+                    ChildProcess.Signal(process.Id);
                 if (!process.WaitForExit(WaitLimit))
                     process.Kill(entireProcessTree: true);
             }

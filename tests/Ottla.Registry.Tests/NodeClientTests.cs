@@ -3,6 +3,7 @@ using System.Text;
 using Ottla.Network;
 using Ottla.Runtime.Platform;
 using Ottla.Schemas.Remote;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Registry.Tests;
 
@@ -20,6 +21,7 @@ public sealed class NodeClientTests
     [InlineData(3)]
     public async Task Records_are_written_and_read_and_Ottla_decodes_them_too(int brokers)
     {
+        ChildProcess.SkipWithout("node", "npm");
         await Installed.Value;
         await using var kafka = await InProcessCluster.Start(brokers);
         foreach (var topic in (string[])["confluent", "kafkajs"])

@@ -36,7 +36,12 @@ public sealed class SourceTests
             where found.Length > 0
             let folder = LibraryNamespaces.FirstOrDefault(library => path.StartsWith($"src/{library.Path}")).Name
                 ?? Repository.NamespaceOf(
-                    Path.GetDirectoryName(path)!.Replace('\\', '/').Split('/', 2)[1].Replace('/', '.')
+                    Path.GetDirectoryName(path)!
+                        .Replace('\\', '/')
+                        .Split('/', 2)[1]
+                        .Replace('/', '.')
+                        // The helpers for clusters are apart only to keep the builds of other tests small.
+                        .Replace("TestSupport.Clusters", "TestSupport")
                 )
             // A released public type keeps its namespace when its file moves to another folder.
             let isReleased = path.StartsWith("src/") && Repository.Read(path).Contains("\npublic ")

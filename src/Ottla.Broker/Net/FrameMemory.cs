@@ -5,8 +5,8 @@ namespace Ottla.Broker.Net;
 
 /// <summary>Pools the buffers of request frames.</summary>
 /// <remarks>
-/// Thread-safe. A debug build overwrites returned buffers, so that a use after release fails a test every time and not
-/// just occasionally.
+/// Thread-safe. Tests and debug builds overwrite returned buffers, so that a use after release fails every time and
+/// not just occasionally.
 /// Buffers above <see cref="PooledBytesMax"/> come from <see cref="LargeBufferPool"/>, because the shared pool would
 /// keep one of each size per thread.
 /// </remarks>
@@ -14,6 +14,8 @@ internal static class FrameMemory
 {
     /// <summary>A producer's default batch of 16 KiB and its header.</summary>
     public const int PooledBytesMax = 32 << 10;
+
+    private static readonly bool _poisons = AppContext.TryGetSwitch("Ottla.PoisonFrames", out var isOn) && isOn;
 
     public static byte[] Rent(int bytes)
     {
@@ -27,7 +29,9 @@ internal static class FrameMemory
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
-    /// <summary>Overwrites released bytes in debug builds.</summary>
-    [System.Diagnostics.Conditional("DEBUG")]
-    public static void Poison(Span<byte> bytes) => bytes.Fill(0xDB);
+    public static void Poison(Span<byte> bytes)
+    {
+        if (_poisons)
+            bytes.Fill(0xDB);
+    }
 }

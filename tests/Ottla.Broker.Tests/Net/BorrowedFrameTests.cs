@@ -50,16 +50,14 @@ public sealed class BorrowedFrameTests
         Assert.NotEmpty(stream.Calls);
     }
 
-#if DEBUG
     [Fact]
-    public void What_was_given_back_is_nonsense_in_a_debug_build()
+    public void A_released_frame_is_overwritten_in_tests()
     {
         _releasesEarly = true;
         _ = Serve(new ScriptedStream(Produce(new byte[100], 1)), _held);
         Assert.Equal(100, _borrowed.Span.Count((byte)0xDB));
         _end.SetResult();
     }
-#endif
 
     [Fact]
     public async Task Shutdown_completes_the_running_request_but_not_queued_ones()

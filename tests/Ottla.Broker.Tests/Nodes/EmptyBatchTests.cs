@@ -88,9 +88,7 @@ public sealed class EmptyBatchTests
     [Fact, Long]
     public async Task KafkaJS_reads_across_empty_batches()
     {
-        var path = Environment.GetEnvironmentVariable("PATH")!.Split(Path.PathSeparator);
-        var hasNpm = !OperatingSystem.IsWindows() && path.Any(folder => File.Exists(Path.Combine(folder, "npm")));
-        Assert.SkipUnless(hasNpm, "npm is not on the PATH.");
+        ChildProcess.SkipWithout("node", "npm");
         var folder = Path.Combine(AppContext.BaseDirectory, "kafkajs");
         await ChildProcess.Run(
             "npm",

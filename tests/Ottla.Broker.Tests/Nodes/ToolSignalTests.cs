@@ -3,12 +3,15 @@ using System.Net;
 using System.Net.Sockets;
 using Ottla.Protocol.Messages;
 using Ottla.TestSupport.Nodes;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Broker.Tests.Nodes;
 
 /// <summary>Tests how a tool's process handles SIGTERM and SIGINT.</summary>
 public sealed class ToolSignalTests
 {
+    public ToolSignalTests() => ChildProcess.SkipWithout("sh");
+
     [Fact]
     public async Task A_tool_without_a_cluster_exits_soon_after_a_signal_and_warns_of_missing_records()
     {
@@ -42,7 +45,7 @@ public sealed class ToolSignalTests
                 (await listener.AcceptSocketAsync().WaitAsync(TestWait.Timeout)).Dispose();
         }
 
-        using var kill = Process.Start("kill", ["-TERM", $"{tool.Id}"]);
+        ChildProcess.Signal(tool.Id);
         await tool.WaitForExitAsync(TestContext.Current.CancellationToken)
             .WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
         Assert.Equal(143, tool.ExitCode);
@@ -62,10 +65,15 @@ public sealed class ToolSignalTests
         await tool.StandardInput.WriteLineAsync("typed");
         using var reader = await node.Connect();
         await reader.Call<FetchResponse>(TopicClient.FetchOf(topic, 0, waitMs: 30_000), 18);
-        using var kill = Process.Start("kill", ["-INT", $"{tool.Id}"]);
+
+        // A shell starts background jobs with SIGINT ignored, and their children inherit that.
+        await using var probe = new ChildProcess(["sh", "-c", "kill -INT $$"]);
+        await probe.Process.WaitForExitAsync();
+        var (signal, status) = probe.Process.ExitCode == 0 ? ("TERM", 143) : ("INT", 130);
+        ChildProcess.Signal(tool.Id, signal);
         await tool.WaitForExitAsync(TestContext.Current.CancellationToken)
             .WaitAsync(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
-        Assert.Equal(130, tool.ExitCode);
+        Assert.Equal(status, tool.ExitCode);
         // On a busy machine, the tool first reports that it is waiting for the broker.
         var lines = (await errors).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.All(lines, line => Assert.StartsWith("ottla: no response yet from ", line, StringComparison.Ordinal));

@@ -75,7 +75,7 @@ internal sealed class ComparedCluster : IAsyncDisposable
     public async Task StopSecondBroker()
     {
         var process = _second.Running.Process;
-        await ChildProcess.Run("bash", "-c", $"kill -TERM {process.Id}");
+        ChildProcess.Signal(process.Id);
         await process.WaitForExitAsync().WaitAsync(TestWait.Timeout);
     }
 

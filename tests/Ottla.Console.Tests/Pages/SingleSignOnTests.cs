@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using Microsoft.Playwright;
+using Ottla.TestSupport.Processes;
 using static Microsoft.Playwright.Assertions;
 
 namespace Ottla.Console.Tests.Pages;
@@ -94,6 +95,7 @@ public sealed class SingleSignOnTests(ConsoleInBrowser console) : IClassFixture<
     {
         Assert.SkipUnless(ConsoleInBrowser.HasBrowser, ConsoleInBrowser.WithoutBrowser);
         AccessibilityChecker.SkipWithoutAxe();
+        ChildProcess.SkipWithout("node");
         await _proxy.Start(_node.Folder, _node.HttpPort);
         var redirect = $"{_proxy.Url}/api/sso/callback";
         string[] arguments =

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Ottla.TestSupport.Processes;
 
 namespace Ottla.Docs.Compose;
 
@@ -68,7 +69,7 @@ internal sealed partial class ComposeLab : IDisposable
         if (!service.IsNode)
             process.Kill(entireProcessTree: true);
         else if (!process.HasExited)
-            Process.Start("kill", InnermostOf(process.Id).ToString(CultureInfo.InvariantCulture)).WaitForExit();
+            ChildProcess.Signal(InnermostOf(process.Id));
         if (!process.WaitForExit(WaitLimit))
             process.Kill(entireProcessTree: true);
         return since.Elapsed;

@@ -36,6 +36,19 @@ internal sealed class ChildProcess : IAsyncDisposable
             .Split(Path.PathSeparator)
             .Any(folder => File.Exists(Path.Combine(folder, program)));
 
+    public static void SkipWithout(params string[] programs)
+    {
+        foreach (var program in programs)
+            Assert.SkipUnless(!OperatingSystem.IsWindows() && IsOnPath(program), $"{program} is not on the PATH.");
+    }
+
+    /// <summary>Uses the shell's own command, because minimal systems have no kill program.</summary>
+    public static void Signal(int processId, string signal = "TERM")
+    {
+        using var shell = Process.Start("sh", ["-c", $"kill -{signal} {processId}"]);
+        shell.WaitForExit();
+    }
+
     /// <summary>Runs a program to its end, and throws if it fails.</summary>
     public static async Task Run(params string[] command)
     {

@@ -50,7 +50,7 @@ internal sealed class CountedNode(int processId, int httpPort)
         return async () =>
         {
             await using var ended = tracer;
-            await ChildProcess.Run("sh", "-c", $"kill -TERM {tracer.Process.Id}");
+            ChildProcess.Signal(tracer.Process.Id);
             await tracer.Process.WaitForExitAsync();
             var total = tracer.Output.Split('\n').Single(line => line.EndsWith(" total", StringComparison.Ordinal));
             return Number(total[..^"total".Length]);

@@ -63,7 +63,7 @@ public sealed class AzuriteServer : IBucketServer, IAsyncLifetime
     public async Task DuringOutage(Func<Task> action)
     {
         // Azurite saves its list of blobs at a graceful stop.
-        await ChildProcess.Run("sh", "-c", $"kill {_server!.Process.Id}");
+        ChildProcess.Signal(_server!.Process.Id);
         await TestWait.Until(() => _server.Output.Contains("successfully closed"));
         await _server.DisposeAsync();
         _server = null;
