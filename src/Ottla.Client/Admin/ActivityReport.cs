@@ -205,6 +205,11 @@ internal sealed record ActivityRequest(string[] LaggingGroups)
 
     /// <summary>Whether the report should include <see cref="ActivityReport.Readers"/>.</summary>
     public bool IncludesReaders { get; init; }
+
+    /// <summary>
+    /// Whether the broker should wait a few seconds for a current <see cref="ActivityReport.Connect"/>.
+    /// </summary>
+    public bool AwaitsConnect { get; init; }
 }
 
 /// <summary>
@@ -223,6 +228,9 @@ internal sealed record ActivityReport(
     /// broker is no longer waiting.
     /// </summary>
     public string? RestartWait { get; init; }
+
+    /// <summary>Null if the broker has no Kafka Connect URL, or if the user lacks Describe on the cluster.</summary>
+    public ConnectReport? Connect { get; init; }
 
     /// <summary>Whether only the user's own clients are included, because it lacks Describe on the cluster.</summary>
     public bool IsLimitedToUser { get; init; }
