@@ -1,5 +1,6 @@
 using Ottla.Broker.Metrics;
 using Ottla.Broker.Metrics.Exposition;
+using Ottla.Client.Admin;
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Log;
@@ -62,6 +63,9 @@ public sealed class NodeStatus
 
     /// <summary>Metrics of the program that hosts the node. They must be set before the node starts.</summary>
     internal IMetricSource? HostMetrics { get; set; }
+
+    /// <summary>The cluster at `ottla.connect.url`, if any. It must be set before the node starts.</summary>
+    internal IConnectReporter? Connect { get; set; }
 
     internal Action<AuditEvent>? AuditSink { get; set; }
 

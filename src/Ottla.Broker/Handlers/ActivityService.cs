@@ -34,6 +34,7 @@ internal sealed class ActivityService(
     LogCleaner cleaner,
     TopicRecreations recreations,
     SchemaRefusals schemaRefusals,
+    IConnectReporter? connect,
     TrafficHistory? traffic,
     ReachabilityWait restartWait,
     TimeProvider time
@@ -80,6 +81,7 @@ internal sealed class ActivityService(
         )
         {
             IsLimitedToUser = !viewer.SeesCluster,
+            Connect = await ReadConnect(request, viewer).ConfigureAwait(false),
             RestartWait = viewer.SeesCluster ? restartWait.WaitReason : null,
             Readers = request.IncludesReaders ? [.. ListReaders(viewer)] : null,
             ConnectedTransactionalIds = CompleteOrNull(
@@ -111,6 +113,15 @@ internal sealed class ActivityService(
     {
         var first = items.Take(CompleteListMax + 1).ToArray();
         return first.Length <= CompleteListMax ? first : null;
+    }
+
+    private async Task<ConnectReport?> ReadConnect(ActivityRequest request, ActivityViewer viewer)
+    {
+        if (connect is null || !viewer.SeesCluster)
+            return null;
+
+        var report = request.AwaitsConnect ? await connect.GetCurrent().ConfigureAwait(false) : connect.GetLatest();
+        return report.MapConnectors(viewer.RedactConnector);
     }
 
     private IEnumerable<ClientRow> ListReaders(ActivityViewer viewer) =>

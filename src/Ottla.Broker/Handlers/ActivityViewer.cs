@@ -44,6 +44,18 @@ internal sealed class ActivityViewer(RequestContext context)
     public ClientIncident Redact(ClientIncident incident) =>
         !SeesCluster && incident.Cause.Kind == IncidentKind.Denial ? incident with { Detail = null } : incident;
 
+    /// <summary>An exception can quote the connector's config, so it needs DescribeConfigs on the cluster.</summary>
+    public ConnectorStatus RedactConnector(ConnectorStatus connector)
+    {
+        var visible = connector with
+        {
+            Topics = Array.FindAll(connector.Topics, SeesTopic),
+            Group = connector.Group is { } group && SeesGroup(group) ? group : null,
+        };
+        var seesFailures = context.Allows(Operation.DescribeConfigs, ResourceType.Cluster);
+        return seesFailures ? visible.WithoutTraces() : visible.WithoutFailures();
+    }
+
     /// <summary>
     /// Every client is anonymous before its login, so that user owns only the clients at its address.
     /// </summary>

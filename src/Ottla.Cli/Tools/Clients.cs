@@ -20,12 +20,22 @@ internal static class Clients
 
     /// <summary>Reads a properties file, for tools that create their own clients and report their own waits.</summary>
     /// <exception cref="ToolException">The properties are invalid.</exception>
-    public static ClientOptions CreateOptions(string bootstrapAddresses, string? file, CliContext context)
+    public static ClientOptions CreateOptions(string bootstrapAddresses, string? file, CliContext context) =>
+        CreateOptionsFrom(bootstrapAddresses, ReadProperties(file, context), context);
+
+    public static Dictionary<string, string> ReadProperties(string? file, CliContext context) =>
+        new(file is null ? [] : PropertyList.ReadFile(file, context));
+
+    /// <summary>
+    /// For a tool that needs the properties itself. Their file may be a pipe, which can be read only once.
+    /// </summary>
+    public static ClientOptions CreateOptionsFrom(
+        string bootstrapAddresses,
+        Dictionary<string, string> properties,
+        CliContext context
+    )
     {
-        var settings = new Dictionary<string, string>(file is null ? [] : PropertyList.ReadFile(file, context))
-        {
-            ["bootstrap.servers"] = bootstrapAddresses,
-        };
+        var settings = new Dictionary<string, string>(properties) { ["bootstrap.servers"] = bootstrapAddresses };
         return CreateClient(settings, context, (_, options) => options with { Waiting = null });
     }
 

@@ -41,6 +41,7 @@ internal sealed class NodeSettingsLoader(EffectiveConfig config, ConfigDiagnosti
         var metrics = MetricsSettings.Load(config.Static, diagnostics);
         ValidateHealthAndCacheConfigs();
         DoctorSettings.Validate(config.Static, diagnostics);
+        ConnectSettings.Validate(config.Static, isBroker, diagnostics);
         TopicRules.Validate(config.Static, diagnostics);
         var balancer = BalancerSettings.Load(config.Static, diagnostics);
         var console = ConsoleSettings.Load(config.Static, diagnostics);

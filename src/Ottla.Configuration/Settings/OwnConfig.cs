@@ -94,6 +94,14 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
             "The URL of an external schema registry for the console, optionally with USER:PASSWORD@. Defaults to the node's own registry."
         ),
         new(
+            ConnectSettings.UrlName,
+            null,
+            "The URL of a Kafka Connect cluster for the console and ottla doctor, optionally with USER:PASSWORD@. "
+                + "With https:// it uses only the settings in ottla.connect.ssl.*."
+        ),
+        new(ConnectSettings.Prefix + "basic.auth.user.info", null, "USER:PASSWORD for that Kafka Connect cluster."),
+        new(ConnectSettings.Prefix + "bearer.auth.token", null, "A bearer token for that Kafka Connect cluster."),
+        new(
             RegistrySettings.ListenerName,
             null,
             "HOST:PORT for the schema registry. Defaults to 127.0.0.1:8081 when there is no properties file. "
@@ -265,6 +273,7 @@ public sealed record OwnConfig(string Name, string? Default, string Documentatio
     public static bool IsKnown(string name) =>
         All.Any(config => config.Name == name)
         || IsSslOverride(name, HttpSslPrefix)
+        || IsSslOverride(name, ConnectSettings.Prefix)
         || IsSslOverride(name, RegistrySettings.SslPrefix);
 
     /// <summary>

@@ -70,6 +70,7 @@ internal static class SecurityNameCheck
         name.StartsWith("ottla.http.ssl.", StringComparison.Ordinal)
         || name.StartsWith("ottla.http.metrics.", StringComparison.Ordinal)
         || name.StartsWith(ConsoleSettings.OidcPrefix, StringComparison.Ordinal)
+        || name.StartsWith(ConnectSettings.Prefix + "ssl.", StringComparison.Ordinal)
         || name.StartsWith(RegistrySettings.SslPrefix + "ssl.", StringComparison.Ordinal);
 
     /// <summary>

@@ -32,6 +32,7 @@ internal enum SubjectKind
     Broker,
     Topic,
     Group,
+    Connector,
     Client,
     Transaction,
     Mirror,

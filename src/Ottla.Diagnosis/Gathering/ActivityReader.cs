@@ -75,7 +75,7 @@ internal sealed class ActivityReader(ReadScope scope, BrokerSnapshot broker, Rec
         StoreChanges(broker.Activity, scope.Cluster.Offsets);
     }
 
-    private async Task<ActivityReport> Request(bool includesReaders)
+    private Task<ActivityReport> Request(bool includesReaders)
     {
         // The limits on the number of groups and on the length of an ID bound the size of the request.
         var lagging = Groups.Where(group => group.Id.Length <= Quote.CharsMax && NeedsHistory(group));
@@ -83,6 +83,11 @@ internal sealed class ActivityReader(ReadScope scope, BrokerSnapshot broker, Rec
         {
             IncludesReaders = includesReaders,
         };
+        return Send(scope, broker, request);
+    }
+
+    public static async Task<ActivityReport> Send(ReadScope scope, BrokerSnapshot broker, ActivityRequest request)
+    {
         var body = JsonSerializer.SerializeToUtf8Bytes(request, ActivityJson.Default.ActivityRequest);
 
         // A broker that does not know this request closes the connection, which would fail other requests in

@@ -43,7 +43,7 @@ internal sealed class LagReader(ReadScope scope, ClusterSnapshot? previous)
     public Task ResampleProducers(OffsetSample sample) =>
         scope.RunOptionalRead("open transactions", RequiredPermission.ReadTopics, () => FindBlockingProducers(sample));
 
-    private Task LookUp(List<Position> positions) =>
+    public Task LookUp(List<Position> positions) =>
         scope.RunOptionalRead($"{WaitingTimesCheckName} of some groups", RequiredPermission.ReadTopics, async () =>
         {
             var readable = await new TopicPermissions(scope).FilterAuthorized(

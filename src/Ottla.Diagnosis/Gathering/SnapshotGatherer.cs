@@ -205,7 +205,11 @@ internal sealed class SnapshotGatherer(ClientOptions connection, NetworkPlatform
                 new TopicReader(scope).Read(reusableSnapshot?.LogSamples),
                 new DeniedUserReader(scope).Read()
             );
-            await Task.WhenAll(new CommitLogReader(scope).Read(), new KeySampler(scope).Read());
+            await Task.WhenAll(
+                new CommitLogReader(scope).Read(),
+                new KeySampler(scope).Read(),
+                new ConnectReader(scope).Read()
+            );
         }
 
         async Task ReadSlowDirectories(BrokerSnapshot broker)

@@ -1,5 +1,6 @@
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Rules.Clients;
+using Ottla.Diagnosis.Rules.Connectors;
 using Ottla.Diagnosis.Rules.Groups;
 using Ottla.Diagnosis.Silencing;
 using Ottla.Diagnosis.Snapshots;
@@ -40,6 +41,7 @@ internal static class AllRules
         findings.AddRange(new TransactionRules(cluster).Find());
         findings.AddRange(TransactionTimeoutRules.Find(cluster));
         findings.AddRange(GroupRules.FindAll(cluster));
+        new ConnectorRules(cluster).AddTo(findings);
         findings.AddRange(new TopicUsageRules(cluster).Find());
         new StreamsRules(cluster).AddTo(findings);
         findings.AddRange(RecreatedTopicRules.Find(cluster));

@@ -100,6 +100,9 @@ internal sealed class ClusterSnapshot(DiagnosisOptions options, ClusterMetadata 
     /// <summary>The status of each mirror, which replicates topics from another cluster.</summary>
     public IReadOnlyList<MirrorStatus> Mirrors { get; set; } = [];
 
+    /// <summary>One report for each URL of Kafka Connect that the user or a broker has configured.</summary>
+    public IReadOnlyList<ConnectReport> ConnectReports { get; set; } = [];
+
     /// <summary>True only if it is known that ACLs hide no topic from this user.</summary>
     public bool SeesAllTopics { get; set; }
 

@@ -1,3 +1,4 @@
+using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 
 namespace Ottla.Diagnosis.Snapshots;
@@ -26,6 +27,9 @@ internal sealed record DiagnosisOptions(Commands Commands)
 
     /// <summary>The bearer token for the brokers' /metrics, which show slow disks.</summary>
     public string? MetricsToken { get; init; }
+
+    /// <summary>The Kafka Connect cluster to check. By default, the brokers report those that they know.</summary>
+    public IConnectReporter? Connect { get; init; }
 
     /// <summary>
     /// Set by a caller that examines the cluster every few seconds. A run then measures progress against an earlier

@@ -1,4 +1,5 @@
 using Ottla.Client;
+using Ottla.Client.Admin;
 using Ottla.Client.Settings;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Findings;
@@ -24,6 +25,9 @@ internal sealed class Incident(EmbeddedKafka kafka, Dictionary<string, string> p
     public Func<Task> Step { get; set; } = () => Task.CompletedTask;
 
     public TimeSpan StepTime { get; set; } = TimeSpan.FromSeconds(4);
+
+    /// <summary>What Kafka Connect reports. It must be set before the first step.</summary>
+    public IConnectReporter? Connectors { get; set; }
 
     public long NowMs => Kafka.Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -68,7 +72,11 @@ internal sealed class Incident(EmbeddedKafka kafka, Dictionary<string, string> p
 
     public ClusterDiagnosis DiagnosisAs(string user)
     {
-        var options = new DiagnosisOptions(new Commands(Servers, "/admin.properties")) { IsRepeated = true };
+        var options = new DiagnosisOptions(new Commands(Servers, "/admin.properties"))
+        {
+            IsRepeated = true,
+            Connect = Connectors,
+        };
         var diagnosis = new ClusterDiagnosis(OptionsOf(user), Platform with { Time = Kafka.Clock }, options);
         _clients.Add(diagnosis);
         return diagnosis;

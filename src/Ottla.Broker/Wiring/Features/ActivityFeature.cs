@@ -36,6 +36,7 @@ internal sealed class ActivityFeature : BrokerFeature
             replication.Logs.Cleaner,
             topics.Creation.Recreations,
             registry.Refusals,
+            node.Host.Status.Connect,
             _traffic,
             node.ClusterMember.ReachabilityWait,
             time

@@ -1,7 +1,9 @@
 using Ottla.Cli.Options;
 using Ottla.Diagnosis;
+using Ottla.Diagnosis.Connectors;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Security.Settings;
 
 namespace Ottla.Cli.Tools.Checkup;
 
@@ -14,6 +16,7 @@ internal sealed class Doctor : OptionTool
 
     private readonly Option _server;
     private readonly Option _config;
+    private readonly Option _connectUrl;
     private readonly Option _lag;
     private readonly Option _topic;
     private readonly Option _group;
@@ -29,6 +32,12 @@ internal sealed class Doctor : OptionTool
             required: true
         );
         _config = Parser.Value("command-config", "String: config file", "Properties file for the client.");
+        _connectUrl = Parser.Value(
+            "connect-url",
+            "String: URL",
+            "Checks this Kafka Connect cluster instead of the brokers' ottla.connect.url. The client properties "
+                + "connect.basic.auth.user.info, connect.bearer.auth.token and connect.ssl.* apply."
+        );
         _lag = Parser.Value(
             "lag",
             "Long: records",
@@ -71,7 +80,8 @@ internal sealed class Doctor : OptionTool
                 $"--timeout {timeoutMs} is invalid: it must be from {TimeoutMsMin} to {int.MaxValue} milliseconds"
             );
 
-        var connection = Clients.CreateOptions(servers, options.Text(_config), context);
+        var properties = Clients.ReadProperties(options.Text(_config), context);
+        var connection = Clients.CreateOptionsFrom(servers, properties, context);
         var request = new DiagnosisOptions(new Commands(servers, options.Text(_config)))
         {
             LagMax = options.Long(_lag),
@@ -79,6 +89,7 @@ internal sealed class Doctor : OptionTool
             Topic = options.Text(_topic),
             Group = options.Text(_group),
             MetricsToken = context.MetricsToken,
+            Connect = options.Text(_connectUrl) is { } url ? CreateConnectMonitor(url, properties, context) : null,
         };
 
         var findings = await new RemoteDiagnosis(connection, Clients.CreatePlatform(context), request).Run(
@@ -94,5 +105,22 @@ internal sealed class Doctor : OptionTool
         if (printer.HasShortened && context.IsTerminal)
             context.Out.WriteLine("Add --verbose to see these findings in full.");
         return findings.Any(finding => finding.Severity == Severity.Failure) ? 1 : 0;
+    }
+
+    private static ConnectMonitor CreateConnectMonitor(
+        string url,
+        Dictionary<string, string> properties,
+        CliContext context
+    )
+    {
+        try
+        {
+            var endpoint = ConnectEndpoint.OfTool(url, properties.GetValueOrDefault, context.Security);
+            return new ConnectMonitor(endpoint, Clients.CreatePlatform(context));
+        }
+        catch (SecurityConfigException invalid)
+        {
+            throw new ToolException(invalid.Message);
+        }
     }
 }

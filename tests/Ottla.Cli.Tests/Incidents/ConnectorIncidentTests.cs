@@ -1,0 +1,115 @@
+using Ottla.Client.Admin;
+using Ottla.Diagnosis.Findings;
+using Ottla.TestSupport.Clients;
+
+namespace Ottla.Cli.Tests.Incidents;
+
+/// <summary>A sink connector has committed ten records, and then gets no further while more arrive.</summary>
+public sealed class ConnectorIncidentTests : IAsyncLifetime
+{
+    private Incident _incident = null!;
+    private RawClient _producer = null!;
+    private RawClient _task = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _incident = await Incident.Start();
+        await _incident.Create("orders");
+        _producer = _incident.Connect("shop");
+        _task = _incident.Connect("connector-consumer-archive-0");
+        await _producer.Produce("orders", count: 10);
+        await _task.Join();
+        await _task.Commit(10);
+        _incident.StepTime = TimeSpan.FromSeconds(40);
+        _incident.Step = () => _producer.Produce("orders", count: 10);
+    }
+
+    public ValueTask DisposeAsync() => _incident.DisposeAsync();
+
+    [Fact]
+    public async Task A_failed_task_is_reported_with_its_exception_instead_of_its_group()
+    {
+        Report("RUNNING", taskState: "FAILED");
+        await _task.Leave();
+        var finding = Assert.Single(await FindingsAfterTenMinutes());
+        Assert.Equal(("connector-failed", Harm.Stall), (finding.Rule, finding.Harm));
+        Assert.Equal("Task 0 failed on worker w:1 with Outer: no. The root cause is Inner: bad.", finding.Cause);
+        Assert.Equal(["archive", "billing", "orders"], finding.Subjects.Select(subject => subject.Name));
+    }
+
+    [Theory]
+    [InlineData("PAUSED")]
+    [InlineData("STOPPED")]
+    public async Task A_connector_that_is_known_to_be_suspended_has_no_finding(string state)
+    {
+        Report(state, state);
+        if (state == "STOPPED")
+            await _task.Leave();
+        Assert.Empty(await FindingsAfterTenMinutes());
+    }
+
+    [Fact]
+    public async Task A_running_connector_keeps_the_finding_about_its_group()
+    {
+        Report("RUNNING", "RUNNING");
+        Assert.Equal("group-stuck", Assert.Single(await FindingsAfterTenMinutes()).Rule);
+    }
+
+    [Fact]
+    public async Task Without_a_URL_a_task_that_left_a_record_unread_is_advice_until_it_returns()
+    {
+        await _producer.Produce("orders", ageMs: 1_000);
+        await _task.Leave();
+        var finding = Assert.Single(await FindingsAfterTenMinutes());
+        Assert.Equal(("connect-group-left", Harm.Advice), (finding.Rule, finding.Harm));
+        Assert.Contains("connector archive may have failed", finding.Cause);
+
+        await _task.Join();
+        Assert.DoesNotContain(await _incident.StepOnce(), other => other.Rule == finding.Rule);
+    }
+
+    [Theory]
+    [InlineData("the consumer is being closed", true)]
+    [InlineData("consumer poll timeout has expired.", false)]
+    public async Task Without_a_URL_a_task_that_left_nothing_unread_is_advice_unless_it_timed_out(
+        string reason,
+        bool isAdvice
+    )
+    {
+        await _task.Leave(reason);
+        var finding = Assert.Single(await FindingsAfterTenMinutes());
+        Assert.Equal("group-abandoned", finding.Rule);
+        Assert.Equal(isAdvice, finding.Harm == Harm.Advice);
+    }
+
+    [Fact]
+    public async Task Without_a_URL_a_task_that_may_be_paused_is_advice()
+    {
+        _incident.Step = () => Task.WhenAll(_producer.Produce("orders"), _task.Commit(10));
+        var finding = Assert.Single(await FindingsAfterTenMinutes());
+        Assert.Equal(Harm.Advice, finding.Harm);
+        Assert.Contains("connector archive may be paused", finding.Cause);
+    }
+
+    private async Task<List<Finding>> FindingsAfterTenMinutes()
+    {
+        for (var step = 0; step < 15; step++)
+            await _incident.StepOnce();
+        return (await _incident.StepOnce()).FindAll(finding => finding.Rule != "not-checked");
+    }
+
+    private void Report(string state, string taskState)
+    {
+        var instance = new ConnectInstance(Task: null, state, "w:1", Failure: null);
+        var task = new ConnectInstance(Task: 0, taskState, "w:1", new("Outer: no", "Inner: bad", Trace: null));
+        var connector = new ConnectorStatus("archive", "sink", instance, [task], ["orders"], RawClient.Group);
+        _incident.Connectors = new FixedReporter(new ConnectReport("http://w:1", [connector], Error: null));
+    }
+
+    private sealed class FixedReporter(ConnectReport report) : IConnectReporter
+    {
+        public ConnectReport GetLatest() => report;
+
+        public Task<ConnectReport> GetCurrent() => Task.FromResult(report);
+    }
+}
