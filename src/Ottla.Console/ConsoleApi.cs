@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Console.Access;
 using Ottla.Console.Clusters;
+using Ottla.Console.Connectors;
 using Ottla.Console.Groups;
 using Ottla.Console.Http;
 using Ottla.Console.Live;
@@ -60,6 +61,7 @@ internal static class ConsoleApi
         var lab = new LabApi(options.Lab);
         var routes = new ApiRouteTable(cluster.Close);
         AddAccess(routes, api, cluster);
+        new ConnectorsApi(cluster, options.Connect).AddTo(routes, api);
         AddSubjects(routes, api, subjects);
         AddTopics(routes, api, cluster, brokerHttp, logSizes);
         AddGroups(routes, api, groups, new QueuesApi(cluster, backlogs));

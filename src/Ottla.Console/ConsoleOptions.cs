@@ -2,6 +2,7 @@ using Ottla.Client;
 using Ottla.Configuration.Settings;
 using Ottla.Console.Live;
 using Ottla.Console.Subjects;
+using Ottla.Diagnosis.Connectors;
 using Ottla.Network;
 using Ottla.Security;
 using Ottla.Security.Settings;
@@ -75,6 +76,9 @@ public sealed record ConsoleOptions(Func<IReadOnlyList<NodeAddress>> BootstrapSe
 
     /// <summary>Null if there is no schema registry.</summary>
     public ConsoleRegistry? Registry { get; init; }
+
+    /// <summary>Null if no Kafka Connect cluster is configured.</summary>
+    internal ConnectMonitor? Connect { get; init; }
 
     /// <summary>Receives logins and changes for the audit log. Any thread.</summary>
     internal Action<AuditEvent>? Audit { get; init; }

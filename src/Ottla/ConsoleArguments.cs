@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Diagnosis.Connectors;
 using Ottla.Network;
 
 namespace Ottla;
@@ -19,6 +20,8 @@ internal sealed class ConsoleArguments
     public Dictionary<int, NodeAddress> MetricsAddresses { get; } = [];
 
     public string? RegistryUrl { get; private set; }
+
+    public string? ConnectUrl { get; private set; }
 
     /// <summary>Returns the first option that is unknown or lacks a valid value, or null if there is none.</summary>
     public string? Read(string[] args)
@@ -53,6 +56,9 @@ internal sealed class ConsoleArguments
                 return true;
             case "--schema-registry":
                 RegistryUrl = value;
+                return true;
+            case ConnectEndpoint.OptionName:
+                ConnectUrl = value;
                 return true;
             case "--listen":
                 return int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out _port);

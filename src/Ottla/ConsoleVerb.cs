@@ -3,6 +3,7 @@ using Ottla.Cli.Options;
 using Ottla.Client;
 using Ottla.Client.Settings;
 using Ottla.Console;
+using Ottla.Diagnosis.Connectors;
 using Ottla.Network;
 using Ottla.Network.Connections;
 using Ottla.Network.Links;
@@ -24,7 +25,7 @@ internal sealed class ConsoleVerb : IVerb
     private const string Usage =
         "usage: ottla console --bootstrap-server HOST:PORT[,HOST:PORT]... [--command-config FILE] [--listen PORT] [--read-only]\n                   "
         + "  [--metrics BROKER=HOST:PORT[,...]]   (the /metrics addresses of non-Ottla brokers)\n                   "
-        + "  [--schema-registry URL]\n       ottla console password [USER]";
+        + "  [--schema-registry URL] [--connect-url URL]\n       ottla console password [USER]";
 
     public async Task<int> Run(string[] args, CliContext context)
     {
@@ -77,6 +78,9 @@ internal sealed class ConsoleVerb : IVerb
         var registry = arguments.RegistryUrl is null
             ? null
             : RegistryEndpoint.From(arguments.RegistryUrl, properties.GetValueOrDefault, context.Security);
+        var connect = arguments.ConnectUrl is null
+            ? null
+            : ConnectEndpoint.OfTool(arguments.ConnectUrl, properties.GetValueOrDefault, context.Security);
         using var logs = new LogSink(
             context.Time,
             Microsoft.Extensions.Logging.LogLevel.Information,
@@ -93,6 +97,7 @@ internal sealed class ConsoleVerb : IVerb
             Metrics = arguments.MetricsAddresses,
             MetricsToken = context.MetricsToken,
             Registry = new(() => registry),
+            Connect = connect is null ? null : new ConnectMonitor(connect, platform),
         };
         web.Begin(() => new Routes().AddConsole(options, logs));
         context.Out.WriteLine(

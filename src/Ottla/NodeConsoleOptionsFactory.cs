@@ -6,6 +6,7 @@ using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
 using Ottla.Console;
 using Ottla.Console.Subjects;
+using Ottla.Diagnosis.Connectors;
 using Ottla.Network;
 using Ottla.Schemas.Remote;
 using Ottla.Security.Sasl;
@@ -46,7 +47,7 @@ internal sealed class NodeConsoleOptionsFactory(
     /// or visitors would have no identity to connect with.
     /// </summary>
     /// <exception cref="BrokerStartException">A console setting is invalid.</exception>
-    public ConsoleOptions? CreateOptions(WebServer server)
+    public ConsoleOptions? CreateOptions(WebServer server, ConnectMonitor? connect)
     {
         if (!_node.IsBroker || !_node.Console.IsEnabled)
             return null;
@@ -78,6 +79,7 @@ internal sealed class NodeConsoleOptionsFactory(
             OidcLogin = singleSignOn,
             Audit = host.Status.Audit,
             Registry = FindRegistry(),
+            Connect = connect,
             IsReadOnly = _node.Console.IsReadOnly,
             Users = _node.Console.Users,
             Metrics = KnownMetricsAddresses(server),

@@ -44,6 +44,8 @@ internal static partial class NodeWeb
         console = null;
         var node = settings.Node;
         RequirePrerequisites(settings);
+        var connect = NodeConnect.CreateMonitor(settings, host);
+        host.Status.Connect = connect;
         var metricRules = node.Metrics.RulesFile is { } rulesFile ? RulesStart.Load(rulesFile, settings, host) : null;
         if (node.HttpListener is not { } address)
             return null;
@@ -53,7 +55,7 @@ internal static partial class NodeWeb
         {
             var server = WebServer.Listen(host.Transport, address.Host, address.Port, host.Time, logs);
             server.Proxy = node.HttpProxy;
-            console = new NodeConsoleOptionsFactory(settings, host, getRunningBroker).CreateOptions(server);
+            console = new NodeConsoleOptionsFactory(settings, host, getRunningBroker).CreateOptions(server, connect);
             // IsForAnybody is ottla.console.users=*, which disables the console's own login.
             var isExposedWithoutLogin =
                 server.IsExposed
@@ -103,6 +105,7 @@ internal static partial class NodeWeb
         try
         {
             RequirePrerequisites(settings);
+            var connect = NodeConnect.CreateMonitor(settings, host);
             if (node.HttpListener is not { } address)
                 return null;
             if (StartValidation.WhyNotLocal(address.Host, address.Port, host.Transport) is { } reason)
@@ -110,7 +113,10 @@ internal static partial class NodeWeb
 
             await using var server = WebServer.Listen(host.Transport, address.Host, port: 0, host.Time, host.Logs);
             server.Proxy = node.HttpProxy;
-            new NodeConsoleOptionsFactory(settings, host, getRunningBroker: static () => null).CreateOptions(server);
+            new NodeConsoleOptionsFactory(settings, host, getRunningBroker: static () => null).CreateOptions(
+                server,
+                connect
+            );
             return null;
         }
         catch (BrokerStartException refused)

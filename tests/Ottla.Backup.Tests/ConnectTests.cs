@@ -75,25 +75,6 @@ public sealed class ConnectTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    private ChildProcess Worker(TestCluster cluster)
-    {
-        const string converter = "org.apache.kafka.connect.storage.StringConverter";
-        var path = Path.Combine(_directory, "worker.properties");
-        string[] stores = ["config", "offset", "status"];
-        File.WriteAllLines(
-            path,
-            [
-                $"bootstrap.servers={cluster.Servers}",
-                $"listeners={_url}",
-                "group.id=connect",
-                "exactly.once.source.support=enabled",
-                $"key.converter={converter}",
-                $"value.converter={converter}",
-                "plugin.discovery=service_load",
-                .. stores.Select(name => $"{name}.storage.topic=connect-{name}"),
-                .. stores.Select(name => $"{name}.storage.replication.factor=1"),
-            ]
-        );
-        return KafkaApplication.Start("org.apache.kafka.connect.cli.ConnectDistributed", path);
-    }
+    private ChildProcess Worker(TestCluster cluster) =>
+        KafkaApplication.StartConnect(_directory, cluster.Servers, _url, "exactly.once.source.support=enabled");
 }

@@ -247,7 +247,12 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
         return new ClusterDiagnosis(
             connection,
             options.Platform,
-            new DiagnosisOptions(commands) { IsRepeated = true, MetricsToken = options.MetricsToken }
+            new DiagnosisOptions(commands)
+            {
+                IsRepeated = true,
+                MetricsToken = options.MetricsToken,
+                Connect = options.Connect,
+            }
         );
     }
 

@@ -14,6 +14,9 @@ internal sealed class RefusedException(string message, int status = StatusCodes.
     : Exception(message)
 {
     public int Status => status;
+
+    /// <summary>Whether the change may have been applied nevertheless.</summary>
+    public bool IsOutcomeUnknown { get; init; }
 }
 
 /// <summary>
@@ -46,13 +49,19 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
         });
 
     /// <summary>Creates a handler that makes a change and responds with a sentence that describes the result.</summary>
-    public RequestDelegate ChangeHandler<T>(JsonTypeInfo<T> type, Func<T, CancellationToken, Task<string>> change) =>
+    /// <param name="describeTarget">Names what a failed change was aimed at, where no broker audits that.</param>
+    public RequestDelegate ChangeHandler<T>(
+        JsonTypeInfo<T> type,
+        Func<T, CancellationToken, Task<string>> change,
+        Func<T, string>? describeTarget = null
+    ) =>
         WithErrorHandling(async context =>
         {
             if (isReadOnly)
                 throw new RefusedException("This console is read-only.");
             var request = await ReadJson(context, type).ConfigureAwait(false);
-            var message = await RunAudited(context, () => change(request, context.RequestAborted))
+            var target = describeTarget?.Invoke(request);
+            var message = await RunAudited(context, target, () => change(request, context.RequestAborted))
                 .ConfigureAwait(false);
             onChanged();
             var host = context.Connection.RemoteIpAddress?.ToString() ?? "?";
@@ -174,10 +183,10 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
     }
 
     /// <summary>
-    /// Runs a change and records its outcome in the audit log. For a failure, only the HTTP status is recorded, because
-    /// the message can quote a secret from the request.
+    /// Runs a change and records its outcome in the audit log. For a failure, only the HTTP status and the target are
+    /// recorded, because the message can quote a secret from the request.
     /// </summary>
-    private async Task<string> RunAudited(HttpContext context, Func<Task<string>> change)
+    private async Task<string> RunAudited(HttpContext context, string? target, Func<Task<string>> change)
     {
         try
         {
@@ -188,8 +197,9 @@ internal sealed partial class Api(bool isReadOnly, Action onChanged, ConsoleAudi
         catch (Exception failure)
         {
             // After a timeout or an unexpected exception, the change may or may not have been applied.
-            var status = failure is TimeoutException ? null : ToHttpError(failure)?.Status;
-            audit.Change(context, status is null ? AuditEvent.Unknown : $"HTTP {status}", detail: null);
+            var isUnknown = failure is TimeoutException or RefusedException { IsOutcomeUnknown: true };
+            var status = isUnknown ? null : ToHttpError(failure)?.Status;
+            audit.Change(context, status is null ? AuditEvent.Unknown : $"HTTP {status}", detail: target);
             throw;
         }
     }

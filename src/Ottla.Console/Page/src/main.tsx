@@ -6,6 +6,7 @@ import { icon } from './base';
 import { toMain, Toast } from './parts';
 import { BalancePage } from './balance/balance';
 import { ClientsPage } from './clients/clients';
+import { ConnectPage } from './connectors/connect';
 import { AccessPage } from './pages/access';
 import { BrokersPage, BrokerPage } from './pages/brokers';
 import { GroupPage } from './pages/group';
@@ -27,7 +28,7 @@ import { restoreAddress } from './single-sign-on';
 import { type Desk, DeskContext } from './desk';
 import { UserMenu } from './user-menu';
 
-const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Clients', '/clients'], ['Schemas', '/schemas'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Mirrors', '/mirrors'], ['Quotas and ACLs', '/access'], ['Live', '/live']] as const;
+const pages = [['Overview', '/'], ['Topics', '/topics'], ['Groups', '/groups'], ['Clients', '/clients'], ['Schemas', '/schemas'], ['Connect', '/connect'], ['Transactions', '/transactions'], ['Brokers', '/brokers'], ['Mirrors', '/mirrors'], ['Quotas and ACLs', '/access'], ['Live', '/live']] as const;
 
 /** An address may have been typed, or cut by somebody's mail. */
 function decoded(part: string) {
@@ -55,6 +56,7 @@ function page(path: string) {
       const subject = new URLSearchParams(location.search).get('name') ?? '';
       return { at: '/schemas', title: subject, body: <SubjectPage key={subject} name={subject} /> };
     }
+    case 'connect': return { at: '/connect', title: 'Kafka Connect', body: <ConnectPage /> };
     case 'mirrors': return { at: '/mirrors', title: 'Mirrors', body: <MirrorsPage /> };
     case 'transactions': return { at: '/transactions', title: 'Transactions', body: <TransactionsPage /> };
     case 'brokers': return { at: '/brokers', title: 'Brokers', body: <BrokersPage /> };

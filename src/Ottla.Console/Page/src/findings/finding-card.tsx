@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { connectorPath } from '../connectors/path';
 import { printable } from '../format';
 import { Badge } from '../parts';
 import { groupPath, Link, topicPath } from '../router';
@@ -18,6 +19,7 @@ function linkOf({ kind, name, partition, offset }: Subject): { to: string; text:
     case 'broker': return { to: `/broker/${name}`, text: `Broker ${name}` };
     case 'topic': return { to: topicPath(name, 'partitions'), text: `Topic ${name}` };
     case 'group': return { to: groupPath(name), text: `Group ${name}` };
+    case 'connector': return { to: connectorPath(name), text: `Connector ${name}` };
     case 'client': return { to: `/clients?${new URLSearchParams({ search: name })}`, text: `Client ${name}` };
     case 'transaction': return { to: '/transactions', text: `Transaction ${name}` };
     case 'mirror': return { to: '/mirrors', text: `Mirror ${name}` };

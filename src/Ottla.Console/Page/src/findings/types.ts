@@ -1,4 +1,4 @@
-export type SubjectKind = 'broker' | 'topic' | 'group' | 'client' | 'transaction' | 'mirror';
+export type SubjectKind = 'broker' | 'topic' | 'group' | 'connector' | 'client' | 'transaction' | 'mirror';
 
 /** What a finding is about. A topic with a partition and an offset is one message. */
 export interface Subject { kind: SubjectKind; name: string; partition?: number; offset?: number }
