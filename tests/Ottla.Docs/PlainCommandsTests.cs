@@ -162,6 +162,7 @@ public sealed partial class PlainCommandsTests
                     || PagesTests.OfTool().IsMatch(command.Text)
                     || steps.Exists(step => step.Contains(command.Text, StringComparison.Ordinal))
                     || command.Text == ConnectingTests.RunDotnet
+                    || ConnectAndStreamsTests.JavaCommands.Contains(command.Text)
                     || command.Text == FirstStepsTests.AddToPath
                     || Untyped.Contains(command.Text)
                     || integration.Contains(OutputFolder().Replace(command.Text, ""), StringComparison.Ordinal),

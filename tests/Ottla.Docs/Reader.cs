@@ -16,7 +16,7 @@ internal sealed partial class Reader : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ottla-docs").FullName;
     private readonly Dictionary<string, string> _ports = (
-        (string[])["9092", "9093", "9192", "8080", "8081"]
+        (string[])["9092", "9093", "9192", "8080", "8081", "8083"]
     ).ToDictionary(port => port, _ => $"{FreePort.Next()}");
     private readonly List<(Process Process, StringBuilder Printed)> _up = [];
 
