@@ -37,6 +37,30 @@ public sealed class ConnectorIncidentTests : IAsyncLifetime
         Assert.Equal(["archive", "billing", "orders"], finding.Subjects.Select(subject => subject.Name));
     }
 
+    [Fact]
+    public async Task A_task_that_fails_after_each_restart_has_one_finding()
+    {
+        Report("RUNNING", taskState: "FAILED");
+        await _task.Leave();
+        _incident.Step = async () =>
+        {
+            await _producer.Produce("orders", count: 10);
+            await _task.Join();
+            await _task.Leave();
+        };
+        Assert.Equal("connector-failed", Assert.Single(await FindingsAfterTenMinutes()).Rule);
+    }
+
+    [Fact]
+    public async Task An_unreachable_worker_is_advice_until_records_have_waited_too_long()
+    {
+        _incident.Connectors = new FixedReporter(new ConnectReport("http://w:1", Connectors: null, "It is down."));
+        await _task.Leave();
+        Assert.Equal(Harm.Advice, (await _incident.Finds("connect-unreachable", "It is down.")).Harm);
+        var warning = Assert.Single(await FindingsAfterTenMinutes(), finding => finding.Harm > Harm.Advice);
+        Assert.Equal("No task reads the records that wait for group billing.", warning.Effect);
+    }
+
     [Theory]
     [InlineData("PAUSED")]
     [InlineData("STOPPED")]

@@ -26,6 +26,12 @@ internal sealed class ConnectorRules(ClusterSnapshot cluster)
         var suspended = connectors.FindAll(connector => connector.IsSuspended());
 
         var sinkRules = new SinkGroupRules(cluster, findings);
+        var overdue = connectors.Count == 0 ? _sinks.FindAll(sinkRules.IsOverdue) : [];
+        var unreadable = cluster.ConnectReports.Where(report => report.Error is not null);
+        findings.AddRange(unreadable.Select(report => UnreachableFinding(report, overdue)));
+
+        foreach (var group in failed.SelectMany(GroupsOf))
+            findings.RemoveAll(finding => IsLoopOf(finding, group));
         foreach (var group in failed.Concat(suspended).SelectMany(GroupsOf))
             sinkRules.RemoveIdleFindings(group);
         var reportedGroups = connectors.SelectMany(GroupsOf).ToHashSet();
@@ -34,15 +40,23 @@ internal sealed class ConnectorRules(ClusterSnapshot cluster)
 
         findings.AddRange(failed.Select(FailedFinding));
         findings.AddRange(suspended.Except(failed).Select(SuspendedFinding));
-        findings.AddRange(cluster.ConnectReports.Where(report => report.Error is not null).Select(UnreachableFinding));
         if (failed.Count == 0 && cluster.ConnectReports.Any(report => report.Connectors is not null))
             findings.Add(Finding.Ok("connectors", $"{connectors.Count} connector(s) checked, and none has failed"));
     }
 
-    private static Finding UnreachableFinding(ConnectReport report) =>
+    /// <summary>A failing task that is restarted again and again also makes its group rebalance.</summary>
+    private static bool IsLoopOf(Finding finding, string group) =>
+        finding.Rule is "group-rebalance-loop" or "group-restart-loop" && finding.Concerns(Subject.Group(group));
+
+    /// <param name="overdue">The sinks whose unread records suggest that the workers are down.</param>
+    private static Finding UnreachableFinding(ConnectReport report, List<SinkGroup> overdue) =>
         new(Severity.Warning, "connect-unreachable", "the connectors of Kafka Connect could not be checked")
         {
-            Effect = "A failed connector may go unnoticed.",
+            Harm = overdue.Count == 0 ? Harm.Advice : Harm.Stall,
+            Effect =
+                overdue.Count == 0
+                    ? "A failed connector may go unnoticed."
+                    : $"No task reads the records that wait for {Named("group", overdue.Select(sink => sink.Group.Id))}.",
             Cause = report.Error,
             Remedy = "Check that the worker is running, and that its URL and credentials are right.",
         };

@@ -1,6 +1,7 @@
 using Ottla.Configuration.Settings;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Diagnosis.Findings;
+using Ottla.Diagnosis.Rules.Groups;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
@@ -34,6 +35,11 @@ internal sealed class SinkGroupRules(ClusterSnapshot cluster, List<Finding> find
     /// <summary>Removes the findings which say only that the group does not advance.</summary>
     public void RemoveIdleFindings(string group) => findings.RemoveAll(finding => SaysIdle(finding, group));
 
+    /// <summary>Whether the group has no members, and its records have waited for too long.</summary>
+    public bool IsOverdue(SinkGroup sink) =>
+        sink is { Group.HasMembers: false, HasOtherClients: false }
+        && findings.Exists(finding => finding.Harm == Harm.Stall && SaysIdle(finding, sink.Group.Id));
+
     public void Check(SinkGroup sink)
     {
         var idle = findings.FindAll(finding => SaysIdle(finding, sink.Group.Id));
@@ -60,8 +66,7 @@ internal sealed class SinkGroupRules(ClusterSnapshot cluster, List<Finding> find
         if (group.MembershipEvents is not [.., var last])
             return false;
 
-        return last.Change is MembershipChange.SessionExpired or MembershipChange.MissedRebalance
-            || last.Reason.Contains("poll timeout", StringComparison.Ordinal);
+        return last.Change == MembershipChange.SessionExpired || GroupFindings.MissedPoll(last);
     }
 
     private bool SaysIdle(Finding finding, string group)
