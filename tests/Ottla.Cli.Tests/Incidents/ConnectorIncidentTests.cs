@@ -110,6 +110,10 @@ public sealed class ConnectorIncidentTests : IAsyncLifetime
     public async Task Without_a_URL_a_task_that_may_be_paused_is_advice()
     {
         _incident.Step = () => Task.WhenAll(_producer.Produce("orders"), _task.Commit(10));
+
+        // Another consumer would get a warning after its poll interval, which is 30 minutes here.
+        for (var round = 0; round < 3; round++)
+            await FindingsAfterTenMinutes();
         var finding = Assert.Single(await FindingsAfterTenMinutes());
         Assert.Equal(Harm.Advice, finding.Harm);
         Assert.Contains("connector archive may be paused", finding.Cause);
