@@ -1,6 +1,7 @@
 using System.Globalization;
 using Ottla.Cli.Options;
 using Ottla.Protocol.Wire;
+using Ottla.Schemas.KafkaFormats;
 
 namespace Ottla.Cli.Dumping;
 

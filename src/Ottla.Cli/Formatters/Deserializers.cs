@@ -1,7 +1,7 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Ottla.Cli.Options;
+using Ottla.Schemas.KafkaFormats;
 
 namespace Ottla.Cli.Formatters;
 
@@ -18,24 +18,11 @@ internal static class Deserializers
         new()
         {
             ["StringDeserializer"] = bytes => Encoding.UTF8.GetString(bytes),
-            ["IntegerDeserializer"] = bytes =>
-                BinaryPrimitives.ReadInt32BigEndian(RequireLength(bytes, 4)).ToString(CultureInfo.InvariantCulture),
-            ["LongDeserializer"] = bytes =>
-                BinaryPrimitives.ReadInt64BigEndian(RequireLength(bytes, 8)).ToString(CultureInfo.InvariantCulture),
-            ["ShortDeserializer"] = bytes =>
-                BinaryPrimitives.ReadInt16BigEndian(RequireLength(bytes, 2)).ToString(CultureInfo.InvariantCulture),
-            ["DoubleDeserializer"] = bytes =>
-                EnsureDecimalPoint(
-                    BinaryPrimitives
-                        .ReadDoubleBigEndian(RequireLength(bytes, 8))
-                        .ToString("R", CultureInfo.InvariantCulture)
-                ),
-            ["FloatDeserializer"] = bytes =>
-                EnsureDecimalPoint(
-                    BinaryPrimitives
-                        .ReadSingleBigEndian(RequireLength(bytes, 4))
-                        .ToString("R", CultureInfo.InvariantCulture)
-                ),
+            ["IntegerDeserializer"] = Number(NumberFormat.Integer),
+            ["LongDeserializer"] = Number(NumberFormat.Long),
+            ["ShortDeserializer"] = Number(NumberFormat.Short),
+            ["DoubleDeserializer"] = Number(NumberFormat.Double),
+            ["FloatDeserializer"] = Number(NumberFormat.Float),
             ["BooleanDeserializer"] = bytes =>
                 RequireLength(bytes, 1)[0] switch
                 {
@@ -63,9 +50,8 @@ internal static class Deserializers
             ? bytes
             : throw new FormatException($"Size of data received by the deserializer is not {size}: {bytes.Length}");
 
-    /// <summary>Appends ".0" to an integral floating-point value, as Java does.</summary>
-    /// <remarks>Text with a decimal point, an exponent, the N of NaN or the infinity sign stays unchanged.</remarks>
-    private static string EnsureDecimalPoint(string text) => text.AsSpan().ContainsAny(".EN∞") ? text : text + ".0";
+    private static Deserializer Number(NumberFormat format) =>
+        bytes => format.Decode(RequireLength(bytes, format.Size))!;
 
     /// <summary>Printable ASCII as it is, everything else as \xHH.</summary>
     private static string Escaped(ReadOnlySpan<byte> bytes)

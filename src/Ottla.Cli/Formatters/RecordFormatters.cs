@@ -1,7 +1,7 @@
-using Ottla.Cli.Dumping;
 using Ottla.Cli.Options;
 using Ottla.Client.Consuming;
 using Ottla.Protocol.CoordinatorRecords;
+using Ottla.Schemas.KafkaFormats;
 
 namespace Ottla.Cli.Formatters;
 

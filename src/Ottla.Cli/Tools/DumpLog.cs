@@ -1,5 +1,6 @@
 using Ottla.Cli.Dumping;
 using Ottla.Cli.Options;
+using Ottla.Schemas.KafkaFormats;
 
 namespace Ottla.Cli.Tools;
 

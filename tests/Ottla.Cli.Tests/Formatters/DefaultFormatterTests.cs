@@ -48,6 +48,7 @@ public sealed class DefaultFormatterTests
     [InlineData("org.apache.kafka.common.serialization.LongDeserializer", "ffffffffffffffff", "-1")]
     [InlineData("ShortDeserializer", "0102", "258")]
     [InlineData("DoubleDeserializer", "4000000000000000", "2.0")]
+    [InlineData("DoubleDeserializer", "fff0000000000000", "-Infinity")]
     [InlineData("FloatDeserializer", "3fc00000", "1.5")]
     [InlineData("BooleanDeserializer", "01", "true")]
     [InlineData("BytesDeserializer", "6100ff", "a\\x00\\xFF")]

@@ -2,7 +2,7 @@ using Ottla.Protocol.CoordinatorRecords;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Wire;
 
-namespace Ottla.Cli.Dumping;
+namespace Ottla.Schemas.KafkaFormats;
 
 /// <summary>The coordinator that wrote a record. Record type IDs are unique only per coordinator.</summary>
 internal enum CoordinatorLog
@@ -72,6 +72,21 @@ internal static class CoordinatorRecords
             _ => _shareGroupState,
         };
         return Array.Find(kinds, kind => kind.Type == type);
+    }
+
+    /// <summary>
+    /// Writes an object with a key's record type or a value's version under <paramref name="name"/>, and the decoded
+    /// bytes under "data".
+    /// </summary>
+    public static void WriteEnvelope(JsonText json, string name, WriteRecord write, ReadOnlyMemory<byte> bytes)
+    {
+        json.BeginObject();
+        json.Name(name);
+        // A key starts with its record type and a value with its version, so ReadRecordKey reads both.
+        json.Value(StoredRecords.ReadRecordKey(bytes));
+        json.Name("data");
+        write(json, bytes);
+        json.EndObject();
     }
 
     private static CoordinatorRecordPrinter Of<TKey, TValue>(WriteRecord? expanded = null)
