@@ -1,3 +1,4 @@
+using System.Text;
 using Microsoft.AspNetCore.Http;
 using Ottla.Client.Consuming;
 using Ottla.Console.Http;
@@ -10,7 +11,7 @@ namespace Ottla.Console.Records;
 /// <param name="Stored">The record as it is in the log.</param>
 /// <param name="ForDisplay">What the page shows and filters see; the same object if nothing was decoded.</param>
 /// <param name="ForExport">
-/// The record for exports and downloads. It is decoded only with schemas that the user supplied, not by schema ID.
+/// The record for exports and downloads. It is decoded only with a format or a schema that the user chose.
 /// </param>
 internal readonly record struct DecodedRecord(
     ConsumedRecord Stored,
@@ -22,13 +23,19 @@ internal readonly record struct DecodedRecord(
 );
 
 /// <summary>
-/// Decodes keys and values to JSON for the web console. It uses the schema that the user supplied, or else looks up the
-/// record's schema ID in the schema registry. A field that cannot be decoded is left unchanged.
+/// Decodes keys and values for the web console. It uses the first that applies: the user's format, the user's schema,
+/// the record types of a coordinator's topic, or the record's schema ID in the schema registry.
+/// A field that cannot be decoded is left unchanged.
 /// </summary>
 /// <remarks>
 /// Belongs to one request; not thread-safe. If the registry fails, the remaining records are decoded without it.
 /// </remarks>
-internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSchema, RegistrySchemas? registry = null)
+internal sealed class RecordDecoder(
+    ValueSchema? keySchema,
+    ValueSchema? valueSchema,
+    RegistrySchemas? registry = null,
+    FieldFormats formats = default
+)
 {
     /// <summary>Why records with a schema ID are not decoded; null if they are.</summary>
     public string? RegistryProblem { get; private set; }
@@ -50,7 +57,12 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
     /// The request is for a key, so `schema` applies to it unless there is a `keySchema` field.
     /// </param>
     /// <exception cref="RefusedException">A schema is invalid.</exception>
-    public static RecordDecoder From(IFormCollection form, RegistryClient? client, bool isKeyOnly = false)
+    public static RecordDecoder From(
+        IFormCollection form,
+        RegistryClient? client,
+        bool isKeyOnly = false,
+        FieldFormats formats = default
+    )
     {
         var schema = form["schema"].ToString();
         var keySchema = form["keySchema"].ToString();
@@ -59,7 +71,7 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
         var registry = client is null ? null : new RegistrySchemas(client);
         var appliesSchemaToKey = isKeyOnly && !form.ContainsKey("keySchema") && keyMessage.Length == 0;
         if (appliesSchemaToKey)
-            return new RecordDecoder(keySchema: parsedValueSchema, valueSchema: null, registry);
+            return new RecordDecoder(keySchema: parsedValueSchema, valueSchema: null, registry, formats);
         try
         {
             var isKeyTypeInValueSchema =
@@ -69,7 +81,8 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
             return new RecordDecoder(
                 ValueSchema.Parse(isKeyTypeInValueSchema ? schema : keySchema, keyMessage),
                 parsedValueSchema,
-                registry
+                registry,
+                formats
             );
         }
         catch (RefusedException invalid)
@@ -85,14 +98,15 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
         var (key, _) = await DecodeField(record, isKey: true, cancellation).ConfigureAwait(false);
         var (value, schemaId) = await DecodeField(record, isKey: false, cancellation).ConfigureAwait(false);
         var forDisplay = WithDecoded(record, key, value);
-        // Exports use the decoded JSON only where the user supplied the schema.
-        var forExport = WithDecoded(record, keySchema is null ? null : key, valueSchema is null ? null : value);
+        var hasKeyChoice = keySchema is not null || formats.Key is not null;
+        var hasValueChoice = valueSchema is not null || formats.Value is not null;
+        var forExport = WithDecoded(record, hasKeyChoice ? key : null, hasValueChoice ? value : null);
         return new DecodedRecord(
             record,
             forDisplay,
             forExport,
-            HasKeySchemaMismatch: keySchema is not null && record.Key is not null && key is null,
-            HasValueSchemaMismatch: valueSchema is not null && record.Value is not null && value is null,
+            HasKeySchemaMismatch: hasKeyChoice && record.Key is not null && key is null,
+            HasValueSchemaMismatch: hasValueChoice && record.Value is not null && value is null,
             schemaId
         );
     }
@@ -103,8 +117,8 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
         ReadOnlyMemory<byte>? value
     ) => key is null && value is null ? record : record with { Key = key ?? record.Key, Value = value ?? record.Value };
 
-    /// <summary>Decodes the key or the value. The JSON is null if the field is null or cannot be decoded.</summary>
-    private async ValueTask<(ReadOnlyMemory<byte>? Json, int? SchemaId)> DecodeField(
+    /// <summary>Decodes the key or the value. The text is null if the field is null or cannot be decoded.</summary>
+    private async ValueTask<(ReadOnlyMemory<byte>? Text, int? SchemaId)> DecodeField(
         ConsumedRecord record,
         bool isKey,
         CancellationToken cancellation
@@ -112,12 +126,23 @@ internal sealed class RecordDecoder(ValueSchema? keySchema, ValueSchema? valueSc
     {
         if ((isKey ? record.Key : record.Value) is not { } bytes)
             return default;
+        var format = isKey ? formats.Key : formats.Value;
+        if (format is not null)
+        {
+            if (format.Decode(bytes.Span) is not { } text)
+                return default;
+            return (Encoding.UTF8.GetBytes(text), null);
+        }
+
         var userSchema = isKey ? keySchema : valueSchema;
         if (userSchema is not null)
         {
             var userJson = userSchema.ToJson(bytes.Span, out var id);
             return (userJson, id);
         }
+
+        if (CoordinatorTopicDecoder.LogOf(record.Topic) is { } log)
+            return (CoordinatorTopicDecoder.Decode(log, record, isKey), null);
 
         // A framed field has a schema ID, in a prefix or in a header.
         if (FramedField.Of(bytes, record.Headers, isKey) is not { } framed)

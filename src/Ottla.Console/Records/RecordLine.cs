@@ -66,10 +66,10 @@ internal sealed record RecordLine
     /// </summary>
     public string? Transaction { get; init; }
 
-    /// <summary>The value does not match the given schema and is shown as it is.</summary>
+    /// <summary>The value does not match the given format or schema and is shown as it is.</summary>
     public bool? IsUnfit { get; init; }
 
-    /// <summary>The key does not match the key schema and is shown as it is.</summary>
+    /// <summary>The key does not match the key format or schema and is shown as it is.</summary>
     public bool? IsKeyUnfit { get; init; }
 
     /// <summary>The key or the value is shown as JSON that differs from the stored bytes.</summary>
@@ -153,7 +153,7 @@ internal sealed record NewRecord(string? Key, string? Value, NewHeader[]? Header
 
 /// <summary>
 /// The browser's request to produce records. If it names a schema registry subject for the keys or the values, they are
-/// given as JSON, and are encoded with the subject's latest schema.
+/// given as JSON, and are encoded with the subject's latest schema. It may name <see cref="FieldFormats"/> instead.
 /// </summary>
 internal sealed record ProduceRequest(
     string Topic,
@@ -161,5 +161,7 @@ internal sealed record ProduceRequest(
     NewRecord[] Records,
     string? KeySubject = null,
     string? ValueSubject = null,
-    string? ValueMessage = null
+    string? ValueMessage = null,
+    string? KeyFormat = null,
+    string? ValueFormat = null
 );

@@ -9,6 +9,7 @@ using Ottla.Console.Http;
 using Ottla.Console.Subjects;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
+using Ottla.Schemas.KafkaFormats;
 using Ottla.Schemas.Remote;
 using Ottla.Schemas.Text;
 
@@ -37,6 +38,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     /// `value`; or `offset` or `time` to start at `value`.
     /// - `committed`: `1` for read_committed, or `marked` to also show aborted records and transaction markers.
     /// - `as`: `json` or `csv` for an export.
+    /// - `keyFormat` and `valueFormat`: see <see cref="FieldFormats"/>.
     /// A form body may add schemas for <see cref="RecordDecoder"/>, and a `cursor` with the offsets at which a page of
     /// results starts (empty for the first page).
     /// </remarks>
@@ -47,7 +49,7 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         var limit = (int)Math.Clamp(request.QueryNumber("limit", 100), 1, SearchRange.ResultsMax);
         var filter = RecordFilter.Parse(request.Query["filter"].ToString());
         var form = await ReadForm(request, cancellation).ConfigureAwait(false);
-        var decoder = RecordDecoder.From(form, schemaRegistry.Client);
+        var decoder = RecordDecoder.From(form, schemaRegistry.Client, formats: FieldFormats.Of(request));
         var committedMode = request.Query["committed"].ToString();
         var isolation = committedMode.Length > 0 ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted;
         var range = await SearchRange.Resolve(cluster, request, isolation, cancellation).ConfigureAwait(false);
@@ -97,7 +99,10 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         if (partitionCount == 0)
             throw new RefusedException($"Topic {topic} does not exist.");
 
-        var key = Encoding.UTF8.GetBytes(request.Query["key"].ToString());
+        var text = request.Query["key"].ToString();
+        var key = FieldFormats.Of(request).Key is { } format
+            ? format.Encode(text) ?? throw new RefusedException($"The key must be {format.Expected}.")
+            : Encoding.UTF8.GetBytes(text);
         var positiveHash = (int)(Murmur2.Hash(key) & int.MaxValue);
         return new PlaceResponse(positiveHash % partitionCount);
     }
@@ -111,7 +116,12 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
         using var slot = limits.Downloads.Acquire(context.User.Identity?.Name);
         var request = context.Request;
         var form = await ReadForm(request, context.RequestAborted).ConfigureAwait(false);
-        var decoder = RecordDecoder.From(form, schemaRegistry.Client, isKeyOnly: request.Query["part"] == "key");
+        var decoder = RecordDecoder.From(
+            form,
+            schemaRegistry.Client,
+            isKeyOnly: request.Query["part"] == "key",
+            FieldFormats.Of(request)
+        );
         var partition = new TopicPartition(
             request.RequiredQueryText("topic"),
             (int)request.QueryNumber("partition", 0)
@@ -143,9 +153,21 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             .ConfigureAwait(false);
         if (described.Count == 0 || described[0].Error != ErrorCode.None)
             throw new RefusedException($"Topic {request.Topic} does not exist.");
-        var encodeKey = await CreateEncoder("key", request.KeySubject, protobufMessage: null, cancellation)
+        var encodeKey = await CreateEncoder(
+                "key",
+                request.KeyFormat,
+                request.KeySubject,
+                protobufMessage: null,
+                cancellation
+            )
             .ConfigureAwait(false);
-        var encodeValue = await CreateEncoder("value", request.ValueSubject, request.ValueMessage, cancellation)
+        var encodeValue = await CreateEncoder(
+                "value",
+                request.ValueFormat,
+                request.ValueSubject,
+                request.ValueMessage,
+                cancellation
+            )
             .ConfigureAwait(false);
 
         var partitionsWithLeader = described[0]
@@ -235,16 +257,24 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
     }
 
     /// <summary>
-    /// Returns a function that encodes a key or value: from JSON with the subject's latest schema, or as UTF-8 if there
-    /// is no subject. Its second argument is the record's index, for error messages.
+    /// Returns a function that encodes a key or value: in a format, from JSON with the subject's latest schema, or
+    /// else as UTF-8. Its second argument is the record's index, for error messages.
     /// </summary>
     private async Task<Func<string?, int, byte[]?>> CreateEncoder(
         string part,
+        string? formatName,
         string? subject,
         string? protobufMessage,
         CancellationToken cancellation
     )
     {
+        if (FieldFormats.Parse(formatName) is { } format)
+        {
+            if (!string.IsNullOrEmpty(subject))
+                throw new RefusedException($"Choose either a format or a subject for the {part}.");
+            return (text, index) => text is null ? null : Encode(format, text, $"{part} of message {index + 1}");
+        }
+
         if (string.IsNullOrEmpty(subject))
             return (text, _) => EncodeUtf8(text);
         var (id, schema) = await new RegistrySchemas(schemaRegistry.RequiredClient)
@@ -264,6 +294,10 @@ internal sealed class RecordsApi(ConsoleCluster cluster, SearchLimits limits, Su
             }
         };
     }
+
+    private static byte[] Encode(IFieldFormat format, string text, string field) =>
+        format.Encode(text)
+        ?? throw new RefusedException($"The {field} must be {format.Expected}. Nothing was produced.");
 
     private static async Task<IFormCollection> ReadForm(HttpRequest request, CancellationToken cancellation) =>
         request.HasFormContentType

@@ -15,9 +15,9 @@ namespace Ottla.Console.Records.Filters;
 /// </summary>
 /// <remarks>
 /// Users type filters into the web console's record search, for example `value.city = New York and not offset &lt;
-/// 100`. A literal on its own is searched for in the key and the value. There is no tokenizer, because an unquoted
-/// literal may contain spaces, quotes and operators (`New York`, `"id":7`). Such a literal ends at the next `and` or
-/// `or`, or at the end of its group.
+/// 100`. A literal on its own is searched for in the key, the value and the headers. There is no tokenizer, because an
+/// unquoted literal may contain spaces, quotes and operators (`New York`, `"id":7`). Such a literal ends at the next
+/// `and` or `or`, or at the end of its group.
 /// <para>
 /// The Parse methods consume text, and return a predicate for what they have read. They look ahead with a
 /// <see cref="FilterScanner"/>. The Reject and Validate methods are not part of the grammar: they find likely mistakes,
@@ -150,8 +150,26 @@ internal sealed class FilterParser(string text)
     private Predicate<ConsumedRecord> ParseSearchText()
     {
         RejectComparisonWithUnknownField();
-        var bytes = Encoding.UTF8.GetBytes(ParseLiteral(isOperand: false).Text);
-        return record => FieldComparison.Contains(record.Key, bytes) || FieldComparison.Contains(record.Value, bytes);
+        var wanted = ParseLiteral(isOperand: false).Text;
+        var bytes = Encoding.UTF8.GetBytes(wanted);
+        return record =>
+            FieldComparison.Contains(record.Key, bytes)
+            || FieldComparison.Contains(record.Value, bytes)
+            || AnyHeaderContains(record, wanted, bytes);
+    }
+
+    private static bool AnyHeaderContains(ConsumedRecord record, string wanted, byte[] wantedBytes)
+    {
+        foreach (var header in record.Headers)
+        {
+            if (
+                header.Key.Contains(wanted, StringComparison.Ordinal)
+                || FieldComparison.Contains(header.Value, wantedBytes)
+            )
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>
