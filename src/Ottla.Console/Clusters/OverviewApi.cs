@@ -111,7 +111,9 @@ internal sealed class OverviewApi(ConsoleCluster cluster, TrafficMonitor traffic
             ? await FindController(quorum, metadata, cancellation).ConfigureAwait(false)
             : NoLeader;
 
-        var userTopics = metadata.Topics.Values.Where(topic => !topic.IsInternal).ToList();
+        var userTopics = metadata
+            .Topics.Values.Where(topic => !InternalTopic.Is(topic.Name, topic.IsInternal))
+            .ToList();
         var userPartitions = userTopics.Sum(topic => topic.Partitions.Count);
         var offline = unhealthy.Count(entry => !entry.Partition.HasLeader);
         var underReplicated = unhealthy.Count - offline;

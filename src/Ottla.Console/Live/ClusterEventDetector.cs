@@ -1,4 +1,5 @@
 using Ottla.Client.Clusters;
+using Ottla.Console.Clusters;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
 
@@ -88,7 +89,7 @@ internal sealed class ClusterEventDetector(TimeProvider time)
         {
             // A new or recreated topic has no earlier state to compare with.
             var oldTopic = before.Topic(topic.Name);
-            if (topic.IsInternal || oldTopic is null || oldTopic.Id != topic.Id)
+            if (InternalTopic.Is(topic.Name, topic.IsInternal) || oldTopic is null || oldTopic.Id != topic.Id)
                 continue;
 
             foreach (var (oldPartition, partition) in oldTopic.Partitions.Zip(topic.Partitions))

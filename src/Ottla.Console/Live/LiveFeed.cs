@@ -259,7 +259,7 @@ internal sealed class LiveFeed(ConsoleCluster cluster, QuorumOutageMonitor outag
         lock (_lock)
             topicFilters = [.. _topicFilters.Where(text => text.Length > 0).Distinct()];
         return metadata
-            .Topics.Values.Where(topic => !topic.IsInternal)
+            .Topics.Values.Where(topic => !InternalTopic.Is(topic.Name, topic.IsInternal))
             .OrderByDescending(MatchesFilter)
             .ThenByDescending(TrafficRank)
             .ThenBy(topic => topic.Name, StringComparer.Ordinal);

@@ -16,7 +16,14 @@ internal sealed record ConfigRow(
     bool ReadOnly,
     bool Sensitive,
     string? Documentation
-);
+)
+{
+    /// <summary>A duration or a size with its unit, such as "7 days".</summary>
+    public string? Readable => ConfigUnits.ToReadable(Name, Value);
+
+    /// <summary>Set if the value can be typed with a unit.</summary>
+    public string? Example => ConfigUnits.ExampleFor(Name);
+}
 
 /// <param name="Kind">`topic`, `broker` or `group`.</param>
 /// <param name="Value">Null deletes the override.</param>
@@ -58,6 +65,7 @@ internal sealed class ConfigsApi(ConsoleCluster cluster)
 
     public async Task<string> Alter(ConfigRequest request, CancellationToken cancellation)
     {
+        request = request with { Value = ConfigUnits.ToPlain(request.Name, request.Value) };
         var change = new ConfigChange(
             request.Name,
             request.Value is null ? ConfigOperation.Delete : ConfigOperation.Set,

@@ -76,7 +76,7 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
             long? size = sizes is not null && sizes.TryGetValue(topic.Name, out var bytes) ? bytes : null;
             return new TopicRow(
                 topic.Name,
-                topic.IsInternal,
+                InternalTopic.Is(topic.Name, topic.IsInternal),
                 partitions.Count,
                 replicationFactor,
                 underReplicated,
@@ -133,7 +133,13 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
                     moves.GetValueOrDefault(partition.Index)
                 );
             });
-        return new TopicResponse(name, described.Id.ToString(), described.IsInternal, [.. rows], mirror);
+        return new TopicResponse(
+            name,
+            described.Id.ToString(),
+            InternalTopic.Is(name, described.IsInternal),
+            [.. rows],
+            mirror
+        );
     }
 
     public async Task<string> Create(NewTopicRequest topic, CancellationToken cancellation)
@@ -142,7 +148,10 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
         {
             Partitions = topic.Partitions,
             ReplicationFactor = topic.Replicas,
-            Configs = topic.Configs ?? [],
+            Configs = (topic.Configs ?? []).ToDictionary(
+                config => config.Key,
+                config => ConfigUnits.ToPlain(config.Key, config.Value)
+            ),
         };
         var results = await cluster.Admin.CreateTopics([newTopic], cancellation: cancellation).ConfigureAwait(false);
         foreach (var result in results)
@@ -163,7 +172,9 @@ internal sealed class TopicsApi(ConsoleCluster cluster, LogSizeMonitor logSizes)
     {
         foreach (var result in await cluster.Admin.DeleteTopics([topic.Name], cancellation).ConfigureAwait(false))
             result.ThrowIfFailed();
-        return $"Deleted topic {topic.Name}.";
+        return topic.Name == InternalTopic.Schemas
+            ? $"Deleted topic {topic.Name}, which stored the schemas of the schema registry."
+            : $"Deleted topic {topic.Name}.";
     }
 
     /// <summary>Deletes all records. The offsets are not reset.</summary>
