@@ -68,7 +68,10 @@ internal static class ConsoleApi
         return routes
             .Get("/api/overview", Api.QueryHandler(ResponseJson.Default.OverviewResponse, overview.Describe))
             .Get("/api/quorum", Api.QueryHandler(ResponseJson.Default.QuorumResponse, quorum.Describe))
-            .Get("/api/history", Api.QueryHandler(ResponseJson.Default.HistoryPointArray, history.List))
+            .Get(
+                "/api/history",
+                Api.QueryHandler(ResponseJson.Default.HistoryPointArray, new HistoryApi(cluster, history).List)
+            )
             .Get("/api/broker", Api.QueryHandler(ResponseJson.Default.BrokerResponse, broker.Describe))
             .Get(
                 "/api/balance",

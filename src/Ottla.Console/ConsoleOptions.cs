@@ -1,5 +1,6 @@
 using Ottla.Client;
 using Ottla.Configuration.Settings;
+using Ottla.Console.Clusters;
 using Ottla.Console.Live;
 using Ottla.Console.Subjects;
 using Ottla.Network;
@@ -75,6 +76,9 @@ public sealed record ConsoleOptions(Func<IReadOnlyList<NodeAddress>> BootstrapSe
 
     /// <summary>Null if there is no schema registry.</summary>
     public ConsoleRegistry? Registry { get; init; }
+
+    /// <summary>Stays empty unless the node runs periodic checks.</summary>
+    internal PeriodicLagHistory PeriodicLags { get; } = new();
 
     /// <summary>Receives logins and changes for the audit log. Any thread.</summary>
     internal Action<AuditEvent>? Audit { get; init; }

@@ -17,6 +17,9 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
 {
     private readonly NetworkPlatform _platform = platform with { Security = connection.Security };
 
+    /// <summary>Receives what the run has read, if it reaches the cluster.</summary>
+    public Action<ClusterSnapshot>? OnSnapshot { get; init; }
+
     public async Task<IReadOnlyList<Finding>> Run(CancellationToken cancellation)
     {
         using var examinationCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -97,7 +100,9 @@ internal sealed class RemoteDiagnosis(ClientOptions connection, NetworkPlatform 
         );
         try
         {
-            return (await diagnosis.Examine(_platform.Time.MonotonicMs() - startedMs, cancellation)).Findings;
+            var result = await diagnosis.Examine(_platform.Time.MonotonicMs() - startedMs, cancellation);
+            OnSnapshot?.Invoke(result.Snapshot);
+            return result.Findings;
         }
         catch (BrokerException failed)
         {

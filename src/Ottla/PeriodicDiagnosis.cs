@@ -74,7 +74,11 @@ internal sealed partial class PeriodicDiagnosis(ConsoleOptions console, TimeSpan
             TimeoutMs = TimeoutMs,
             MetricsToken = console.MetricsToken,
         };
-        return new RemoteDiagnosis(connection, console.Platform, options).Run(stopping);
+        var diagnosis = new RemoteDiagnosis(connection, console.Platform, options)
+        {
+            OnSnapshot = console.PeriodicLags.Record,
+        };
+        return diagnosis.Run(stopping);
     }
 
     [LoggerMessage(

@@ -53,6 +53,8 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
 
     public ConsoleRegistry? Registry => options.Registry;
 
+    public PeriodicLagHistory PeriodicLags => options.PeriodicLags;
+
     public TimeProvider Time => options.Platform.Time;
 
     /// <summary>The results of the `ottla doctor` checks, which several pages show.</summary>

@@ -109,7 +109,10 @@ internal sealed class GroupsApi(ConsoleCluster cluster, ShareBacklogReader backl
         LagRow[] rows = [.. partitions.Select(partition => BuildLagRow(group, partition, endOffsets))];
         var isLagUnknown =
             group.Positions.Count == 0 || Array.Exists(rows, row => row is { Committed: not null, End: null });
-        var history = _lagHistory.Add(id, isLagUnknown ? null : rows.Sum(row => row.Lag ?? 0));
+        var viewed = _lagHistory.Add(id, isLagUnknown ? null : rows.Sum(row => row.Lag ?? 0));
+        var topics = group.Positions.Keys.Select(partition => new GroupTopic(id, partition.Topic)).Distinct();
+        var periodic = cluster.PeriodicLags.TotalOf(topics).Select(point => new[] { point.AtMs, point.Lag });
+        long[][] history = [.. periodic.Concat(viewed).OrderBy(point => point[0])];
         // The oldest waiting record and the member events come from the latest run of the `ottla doctor` checks, if
         // there is one.
         var status = GroupStatus.Of(id, cluster.Diagnosis.GetLatestWithoutWaiting());

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Http;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
@@ -12,7 +11,11 @@ namespace Ottla.Console.Live;
 /// time.
 /// </summary>
 /// <param name="At">Milliseconds since 1970.</param>
-internal sealed record HistoryPoint(long At, long? In, long? Out, long? Lag);
+internal sealed record HistoryPoint(long At, long? In, long? Out, long? Lag)
+{
+    /// <summary>True for a point from the periodic checks, which has only the lag. Otherwise it is null.</summary>
+    public bool? IsPeriodic { get; init; }
+}
 
 /// <summary>Keeps the last hour of throughput and lag for the web console's history chart.</summary>
 /// <remarks>
@@ -32,9 +35,6 @@ internal sealed class ClusterHistory(TimeProvider time, Func<Task<HistoryPoint>>
 
     public ClusterHistory(ConsoleCluster cluster, TrafficMonitor traffic, GroupsApi groups)
         : this(cluster.Time, () => Measure(cluster, traffic, groups)) { }
-
-    public Task<HistoryPoint[]> List(HttpRequest request, CancellationToken cancellation) =>
-        Task.FromResult(GetPointsAndKeepSampling());
 
     /// <summary>The samples so far, oldest first.</summary>
     public HistoryPoint[] GetPointsAndKeepSampling()
