@@ -92,6 +92,7 @@ public sealed class FindingPageTests(ConsoleInBrowser console) : IClassFixture<C
             await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Events" })).ToContainTextAsync(text);
         await Open(page, "Brokers");
         await Open(page, "3");
+        await page.Locator(".finding", new() { HasText = "are under-replicated: archive-0" }).ClickAsync();
         await Expect(page.GetByText("are under-replicated: archive-0")).ToBeVisibleAsync();
         await Open(page, "Brokers");
         await Open(page, "1");
@@ -118,7 +119,20 @@ public sealed class FindingPageTests(ConsoleInBrowser console) : IClassFixture<C
     /// </summary>
     private static async Task Open(IPage page, string name)
     {
-        var link = page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).First;
+        var links = page.GetByRole(
+            AriaRole.Link,
+            new()
+            {
+                Name = name,
+                Exact = true,
+                IncludeHidden = true,
+            }
+        );
+        await Expect(links.First).ToBeAttachedAsync();
+        var closedFindings = page.Locator(".finding:not([open])", new() { Has = links });
+        if (await closedFindings.CountAsync() > 0)
+            await closedFindings.First.ClickAsync();
+        var link = links.First;
         await Expect(link).ToBeVisibleAsync();
         if (Environment.GetEnvironmentVariable("OTTLA_SCREENSHOTS") is { } folder)
             await page.ScreenshotAsync(

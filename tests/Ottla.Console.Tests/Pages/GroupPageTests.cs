@@ -86,9 +86,10 @@ public sealed class GroupPageTests(ConsoleInBrowser console) : IClassFixture<Con
         consumer.Subscribe(["read"]);
         await consumer.Poll(100);
         var cells = page.GetByRole(AriaRole.Row, new() { Name = name }).GetByRole(AriaRole.Cell);
-        await Expect(cells.Nth(4)).ToHaveTextAsync("1", new() { Timeout = 30_000 });
         await Expect(cells.Nth(1)).ToHaveTextAsync("0");
         await Expect(cells.Nth(1)).ToBeInViewportAsync(new() { Ratio = 0.99f });
+        await page.SetViewportSizeAsync(1366, 768);
+        await Expect(cells.Nth(4)).ToHaveTextAsync("1", new() { Timeout = 30_000 });
     }
 
     [Fact]
@@ -115,6 +116,6 @@ public sealed class GroupPageTests(ConsoleInBrowser console) : IClassFixture<Con
             .ToHaveCountAsync(3);
         await Expect(page.GetByRole(AriaRole.Columnheader, new() { Name = "ISR" })).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Configs" }).ClickAsync();
-        await Expect(page.Locator(".configs li").First).ToContainTextAsync("76543212.1 hours");
+        await Expect(page.Locator(".configs li").First).ToContainTextAsync("about 2.1 hours7654321");
     }
 }

@@ -28,7 +28,7 @@ public sealed class KeyboardTests(ConsoleInBrowser console) : IClassFixture<Cons
 
         var button = page.GetByRole(AriaRole.Button, new() { Name = "Edit cleanup.policy" });
         await button.PressAsync("Enter");
-        await Expect(page.GetByLabel("Value")).ToBeFocusedAsync();
+        await Expect(page.GetByLabel("Value", new() { Exact = true })).ToBeFocusedAsync();
         await page.Keyboard.PressAsync("Enter");
         await Expect(page.Locator("dialog")).ToHaveCountAsync(0);
         await Expect(button).ToBeFocusedAsync();

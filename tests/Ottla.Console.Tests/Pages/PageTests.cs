@@ -152,12 +152,12 @@ public sealed partial class PageTests(ConsoleInBrowser console) : IClassFixture<
     {
         var (page, _) = await console.Visit("/broker/1");
         await page.GetByRole(AriaRole.Button, new() { Name = "Edit log.retention.ms" }).ClickAsync();
-        await page.GetByLabel("Value").FillAsync("nonsense");
+        await page.GetByLabel("Value", new() { Exact = true }).FillAsync("nonsense");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("log.retention.ms");
-        await page.GetByLabel("Value").FillAsync("86400000");
+        await page.GetByLabel("Value", new() { Exact = true }).FillAsync("24 hours");
         await page.GetByRole(AriaRole.Button, new() { Name = "Save" }).ClickAsync();
-        await Expect(page.Locator(".configs li").First).ToContainTextAsync("86400000");
+        await Expect(page.Locator(".configs li").First).ToContainTextAsync("1 day86400000");
     }
 
     [GeneratedRegex("/topic/mytopic/records\\?.*filter=value.rain")]

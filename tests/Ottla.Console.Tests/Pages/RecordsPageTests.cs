@@ -102,7 +102,7 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         async Task<string> Save(string format)
         {
             await page.GetByRole(AriaRole.Button, new() { Name = "Export" }).ClickAsync();
-            await page.GetByLabel("Format").SelectOptionAsync(format);
+            await page.GetByLabel("Format", new() { Exact = true }).SelectOptionAsync(format);
             var file = await page.RunAndWaitForDownloadAsync(() =>
                 page.GetByRole(AriaRole.Button, new() { Name = "Download" }).ClickAsync()
             );
@@ -117,7 +117,7 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         await CreateTopic("bare", null, _ => Task.CompletedTask);
         var (page, _) = await console.Visit("/topic/bare/records");
         await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
-        await page.GetByLabel("Value").FillAsync("alone\u0007");
+        await page.GetByLabel("Value", new() { Exact = true }).FillAsync("alone\u0007");
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         await Expect(page.Locator(".message .key")).ToHaveTextAsync("null");
         await Expect(page.Locator(".message")).ToContainTextAsync("alone\\u0007");
@@ -223,7 +223,7 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         await CreateTopic("headed", null, _ => Task.CompletedTask);
         var (page, browserErrors) = await console.Visit("/topic/headed/records");
         await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
-        await page.GetByLabel("Value").FillAsync("first");
+        await page.GetByLabel("Value", new() { Exact = true }).FillAsync("first");
         await page.GetByLabel("Headers").FillAsync("trace=1\ntrace=2=3");
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         await page.Locator(".message").ClickAsync();
@@ -369,6 +369,56 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
             await page.GetByLabel("Filter").PressAsync("Enter");
             await Expect(page.Locator(".message .key")).ToHaveTextAsync(keys);
         }
+    }
+
+    [Theory]
+    [InlineData("fffffff9", "Integer", "-7")]
+    [InlineData("4035800000000000", "Double", "21.5")]
+    [InlineData("123e4567e89b12d3a456426614174000", "UUID", "123e4567-e89b-12d3-a456-426614174000")]
+    [InlineData("70617269730000019c13ec9e00", "Time window", "12:00:00.000Z")]
+    [InlineData("00200000000000010000019c13ec9e00", "Time window", "9007199254740993")]
+    [InlineData("70617269730000019c13edff840000019c13ec9e00", "Session window", "12:01:30.500Z")]
+    [InlineData("70617269730000019c13ec9e0000000003", "Window store changelog", "sequence")]
+    public async Task A_format_is_offered_when_the_bytes_fit_and_stays_in_the_address(
+        string hex,
+        string format,
+        string shown
+    )
+    {
+        var record = new ProducerRecord(hex) { Key = Convert.FromHexString(hex), Value = "8 letter"u8.ToArray() };
+        await CreateTopic(hex, null, producer => producer.Send(record));
+        var (page, browserErrors) = await console.Visit($"/topic/{hex}");
+        await page.GetByRole(AriaRole.Button, new() { Name = $"Show keys as {format}" }).ClickAsync();
+        await page.ReloadAsync();
+        await Expect(page.Locator(".message .key")).ToContainTextAsync(shown);
+        await Expect(page.Locator(".format-offers")).ToHaveCountAsync(0);
+        Assert.Empty(browserErrors);
+    }
+
+    [Fact]
+    public async Task The_produce_form_fits_a_laptop_and_keeps_its_key_and_headers_for_several_lines()
+    {
+        await CreateTopic("again", null, _ => Task.CompletedTask);
+        var (page, browserErrors) = await console.Visit("/topic/again?valueFormat=long");
+        await page.SetViewportSizeAsync(1366, 768);
+        var produce = page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true });
+        await produce.ClickAsync();
+        await page.GetByLabel("Key", new() { Exact = true }).FillAsync("paris");
+        await page.GetByLabel("Headers").FillAsync("trace=1");
+        await page.GetByLabel("Value", new() { Exact = true }).FillAsync("1");
+        await Expect(produce.Last).ToBeInViewportAsync(new() { Ratio = 1 });
+        await produce.Last.ClickAsync();
+        await Expect(page.Locator(".message .value")).ToHaveTextAsync("1");
+        Assert.InRange((await page.Locator(".message").BoundingBoxAsync())!.Y, 0, 320);
+
+        await produce.ClickAsync();
+        await page.GetByLabel("Mode").SelectOptionAsync("lines");
+        await page.GetByLabel("Key separator").FillAsync(":");
+        await page.GetByRole(AriaRole.Textbox, new() { Name = "Messages" }).FillAsync("2\nlyon:3");
+        await produce.Last.ClickAsync();
+        await Expect(page.Locator(".message .key")).ToHaveTextAsync(["lyon", "paris", "paris"]);
+        await Expect(page.Locator(".message .header-count")).ToHaveTextAsync(["1", "1", "1"]);
+        Assert.Empty(browserErrors);
     }
 
     private async Task CreateTopic(

@@ -41,7 +41,7 @@ public sealed class ResendPageTests(ConsoleInBrowser console) : IClassFixture<Co
         Assert.Equal([$" {Convert.ToHexString(binary)} h=FF,h=null,h=", "80 null "], await Read("copies", 2));
 
         await OpenDialog(page, 1);
-        await page.GetByRole(AriaRole.Dialog).GetByLabel("Value").FillAsync("ok");
+        await page.GetByRole(AriaRole.Dialog).GetByLabel("Value", new() { Exact = true }).FillAsync("ok");
         await page.GetByLabel("To topic").PressAsync("Enter");
         await Expect(page.Locator(".message")).ToHaveCountAsync(4);
         Assert.Equal("610D0A62 6F6B h=FE", (await Read("originals", 4))[3]);

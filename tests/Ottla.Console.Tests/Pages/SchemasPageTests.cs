@@ -61,7 +61,8 @@ public sealed class SchemasPageTests(ConsoleInBrowser console) : IClassFixture<C
         await using var web = Serve(console.Node.RegistryUrl);
         var (page, _) = await console.Visit("/topic/orders/records", of: web);
         await Click(page, "Produce");
-        await Expect(Input(page, "Encode values with")).ToHaveValueAsync("orders-value", new() { Timeout = WaitMs });
+        await Expect(Input(page, "Encode values with"))
+            .ToHaveValueAsync("subject:orders-value", new() { Timeout = WaitMs });
         var submit = page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" });
         await Input(page, "Value").FillAsync("""{"item":7}""");
         await submit.ClickAsync();

@@ -40,7 +40,7 @@ public sealed class TopicListTests(ConsoleInBrowser console) : IClassFixture<Con
         await page.GetByLabel("Other configs").FillAsync("\nretention.bytes 1048576");
         await create.ClickAsync();
         await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("line 2: expected name=value");
-        await page.GetByLabel("Other configs").FillAsync("retention.bytes = 1048576");
+        await page.GetByLabel("Other configs").FillAsync("retention.bytes = 1 MiB");
         await create.ClickAsync();
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "Messages" }))
             .ToHaveAttributeAsync("aria-current", "page");
@@ -51,7 +51,7 @@ public sealed class TopicListTests(ConsoleInBrowser console) : IClassFixture<Con
         await page.GotoAsync("/topics");
         var cells = page.GetByRole(AriaRole.Row, new() { Name = "listed" }).GetByRole(AriaRole.Cell);
         await Expect(cells.Nth(1)).ToHaveTextAsync("3", new() { Timeout = 30_000 });
-        await Expect(cells.Nth(7)).ToHaveTextAsync("1.5 hours, 1.0 MiB per partition", new() { Timeout = 30_000 });
+        await Expect(cells.Nth(7)).ToHaveTextAsync("1.5 hours, 1 MiB per partition", new() { Timeout = 30_000 });
         await Expect(cells.Nth(8)).ToHaveTextAsync("compact,delete");
 
         // The page converts hours in both directions, so only the stored value can show a wrong factor.

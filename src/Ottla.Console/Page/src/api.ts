@@ -16,7 +16,7 @@ export interface Overview {
 }
 export interface QuorumOutage { summary: string; details: string; downNodes: number[] }
 export interface QuorumStatus { outage?: QuorumOutage; ageMs?: number }
-export interface HistoryPoint { at: number; in?: number; out?: number; lag?: number }
+export interface HistoryPoint { at: number; in?: number; out?: number; lag?: number; isPeriodic?: boolean }
 export interface TopicDetails {
   name: string; messages?: number; retentionMs?: number; retentionBytes?: number; cleanupPolicy?: string; mirror?: string;
 }
@@ -27,7 +27,7 @@ export interface Partition { index: number; leader: number; replicas: number[]; 
 export interface Topic { name: string; id: string; internal: boolean; partitions: Partition[]; mirror?: string }
 /** `bytes` is missing where it is all of a log: nobody tells of its segments. */
 export interface Segment { partition: number; first: number; next: number; bytes?: number; newest?: number; due?: number }
-export interface Config { name: string; value?: string; source: string; own: boolean; readOnly: boolean; sensitive: boolean; documentation?: string }
+export interface Config { name: string; value?: string; source: string; own: boolean; readOnly: boolean; sensitive: boolean; documentation?: string; readable?: string; example?: string }
 export interface GroupRow { id: string; state: string; type: string; lag?: number; topics: string[]; members?: number; waitingMs?: number }
 export interface Member { id: string; instance?: string; client: string; host: string; partitions: string[] }
 export interface Lag { topic: string; partition: number; committed?: number; end?: number; lag?: number; member?: string }

@@ -45,7 +45,7 @@ export function Lines({ times, lines, format }: ChartProps) {
       ],
       series: [{}, ...lines.map((_, at): uPlot.Series => ({
         points: { show: (self: uPlot) => self.data[0].length === 1 },
-        stroke: color(at === 0 ? '--accent' : '--warn'),
+        stroke: color(at === 0 ? '--accent' : '--second'),
         dash: at === 0 ? undefined : [6, 4],
         width: 2,
       }))],

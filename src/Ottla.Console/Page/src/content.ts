@@ -11,7 +11,11 @@ export const loadedSize = ({ text, hex }: Field) => hex === undefined ? new Text
 
 export const isCompleteText = (field?: Field) => !field || (field.text !== undefined && loadedSize(field) === field.size);
 
-export const preview = ({ text, hex }: Field) => text === undefined ? `0x${hex!.slice(0, PreviewMax)}` : printable(text.slice(0, PreviewMax));
+/** A small number is valid UTF-8 by accident, but is shown in hex like a larger one. */
+export function preview(field: Field) {
+  if (field.text !== undefined && !(field.size <= 8 && field.text.startsWith('\0'))) return printable(field.text.slice(0, PreviewMax));
+  return `0x${Array.from(bytesOf(field).subarray(0, PreviewMax / 2), hexOf).join('')}`;
+}
 
 export function fieldOf(bytes: Uint8Array): Field {
   try {
@@ -21,11 +25,13 @@ export function fieldOf(bytes: Uint8Array): Field {
   }
 }
 
+export const bytesOf = ({ text, hex }: Field): Uint8Array => text === undefined
+  ? Uint8Array.from({ length: hex!.length / 2 }, (_, at) => parseInt(hex!.slice(2 * at, 2 * at + 2), 16))
+  : new TextEncoder().encode(text);
+
 /** A hex dump with 16 bytes on each line. */
-export function dump({ text, hex }: Field) {
-  const all = text === undefined
-    ? Uint8Array.from({ length: hex!.length / 2 }, (_, at) => parseInt(hex!.slice(2 * at, 2 * at + 2), 16))
-    : new TextEncoder().encode(text);
+export function dump(field: Field) {
+  const all = bytesOf(field);
   const rows = Array.from({ length: Math.ceil(Math.min(all.length, DumpMax) / 16) }, (_, row) => {
     const bytes = [...all.subarray(16 * row, 16 * row + 16)];
     const letters = bytes.map(byte => byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '.').join('');

@@ -24,6 +24,9 @@ export function bytes(value?: number) {
 
 export const perSecond = (value?: number) => value === undefined ? '–' : `${bytes(value)}/s`;
 
+/** Leaves out the middle of very long names, so that the rest of a sentence stays in view. */
+export const shortenNames = (text: string) => text.replace(/(\S{30})\S{14,}(\S{16})/gu, '$1…$2');
+
 /** Years first, in the reader's own time zone. */
 export const when = (ms?: number) => ms === undefined || ms < 0 ? '–' : (time ??= new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' })).format(ms);
 

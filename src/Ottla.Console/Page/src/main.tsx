@@ -92,6 +92,12 @@ function App() {
   const place = path.split('/').slice(0, 3).join('/');
   const last = useRef(place);
   useEffect(() => { if (last.current !== place) toMain(); last.current = place; }, [place]);
+  // On a phone, the menu scrolls sideways.
+  useEffect(() => {
+    const current = document.querySelector<HTMLElement>('header nav [aria-current]');
+    const menu = current?.parentElement;
+    if (current && menu) menu.scrollLeft = current.offsetLeft - (menu.clientWidth - current.clientWidth) / 2;
+  }, [shown.at, overview.data?.user]);
   const desk: Desk = { say, overview, readOnly: overview.data?.readOnly ?? true, outage };
   return (
     <DeskContext.Provider value={desk}>

@@ -62,10 +62,12 @@ export function Dialog({ title, action, danger, children, onSubmit, onClose }: {
       }}>
         <h2 id="dialog-title">{title}</h2>
         {children}
-        {problem && <p class="notice bad" role="alert">{problem}</p>}
-        <div class="buttons">
-          <button type="button" onClick={() => onClose()}>Cancel</button>
-          <button type="submit" class={danger ? 'danger' : 'primary'} disabled={isBusy}>{action}</button>
+        <div class="dialog-end">
+          {problem && <p class="notice bad" role="alert">{problem}</p>}
+          <div class="buttons">
+            <button type="button" onClick={() => onClose()}>Cancel</button>
+            <button type="submit" class={danger ? 'danger' : 'primary'} disabled={isBusy}>{action}</button>
+          </div>
         </div>
       </form>
     </dialog>

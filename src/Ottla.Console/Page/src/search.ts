@@ -1,9 +1,10 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { lines, type RecordLine, sentence, url } from './api';
+import type { Formats } from './formats/formats';
 import type { Schemas } from './messages/schemas';
 import { alone } from './shared';
 
-export interface Search {
+export interface Search extends Formats {
   from: string;
   value: string;
   partition: string;

@@ -1,5 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { RowCheckbox } from './bulk/row-checkbox';
+import type { RowSelection } from './bulk/row-selection';
+import { Fitted } from './fitted';
 
 export interface Column<T> {
   title: string;
@@ -10,6 +13,8 @@ export interface Column<T> {
   right?: boolean;
   /** Left out on narrow screens. */
   wide?: boolean;
+  /** Sentences wrap instead of being shortened. */
+  wraps?: boolean;
 }
 
 const RowHeight = 44;
@@ -20,8 +25,10 @@ const compare = (left: string, right: string) => (names ??= new Intl.Collator('e
 const rangeFrom = (first: number): [number, number] => [first, first + Math.ceil(innerHeight / RowHeight) + 2 * Beyond];
 
 /** A table of any length: only the rows near the window exist. */
-export function Table<T>({ label, rows, columns, keyOf, empty, sortedBy, descending = false }: {
+export function Table<T>({ label, rows, columns, keyOf, empty, sortedBy, descending = false, selection }: {
   label: string; rows: T[]; columns: Column<T>[]; keyOf: (row: T) => string | number; empty: ComponentChildren; sortedBy?: string; descending?: boolean;
+  /** Adds checkboxes, which select rows by their keys. */
+  selection?: RowSelection;
 }) {
   const [sort, setSort] = useState<{ title?: string; down: boolean }>({ title: sortedBy, down: descending });
   const body = useRef<HTMLTableSectionElement>(null);
@@ -50,6 +57,8 @@ export function Table<T>({ label, rows, columns, keyOf, empty, sortedBy, descend
 
   if (rows.length === 0) return <div class="empty">{empty}</div>;
   const [from, to] = [Math.min(range[0], Math.max(0, sorted.length - 1)), Math.min(range[1], sorted.length)];
+  const selectionOf = (column: Column<T>) => column === columns[0] ? selection : undefined;
+  const keys = selection ? rows.map(row => String(keyOf(row))) : [];
   return (
     <div class="scroll" tabIndex={0} role="region" aria-label={label}>
       <table aria-rowcount={sorted.length + 1}>
@@ -57,9 +66,11 @@ export function Table<T>({ label, rows, columns, keyOf, empty, sortedBy, descend
           <tr>{columns.map(column => (
             <th key={column.title} class={`${column.right ? 'right' : ''} ${column.wide ? 'wide' : ''}`}
               aria-sort={sort.title === column.title ? (sort.down ? 'descending' : 'ascending') : undefined}>
-              {column.by
-                ? <button onClick={() => setSort(known => ({ title: column.title, down: known.title === column.title ? !known.down : !!column.right }))}>{column.title}</button>
-                : column.title}
+              <RowCheckbox selection={selectionOf(column)} names={keys} label="Select all listed">
+                {column.by
+                  ? <button onClick={() => setSort(known => ({ title: column.title, down: known.title === column.title ? !known.down : !!column.right }))}>{column.title}</button>
+                  : column.title}
+              </RowCheckbox>
             </th>
           ))}</tr>
         </thead>
@@ -67,7 +78,11 @@ export function Table<T>({ label, rows, columns, keyOf, empty, sortedBy, descend
           {from > 0 && <tr aria-hidden="true" style={{ height: `${from * RowHeight}px` }} />}
           {sorted.slice(from, to).map((row, at) => (
             <tr key={keyOf(row)} aria-rowindex={from + at + 2}>{columns.map(column => (
-              <td key={column.title} class={`${column.right ? 'right' : ''} ${column.wide ? 'wide' : ''}`}>{column.cell(row)}</td>
+              <td key={column.title} class={`${column.right ? 'right' : ''} ${column.wide ? 'wide' : ''}`}>
+                <RowCheckbox selection={selectionOf(column)} names={[String(keyOf(row))]} label={`Select ${keyOf(row)}`}>
+                  {column.wraps ? <div class="wrapped">{column.cell(row)}</div> : <Fitted>{column.cell(row)}</Fitted>}
+                </RowCheckbox>
+              </td>
             ))}</tr>
           ))}
           {to < sorted.length && <tr aria-hidden="true" style={{ height: `${(sorted.length - to) * RowHeight}px` }} />}

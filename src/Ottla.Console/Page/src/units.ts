@@ -14,15 +14,4 @@ export function timeLimit(ms: number) {
   return `${value} ${value === 1 ? unit[0].slice(0, -1) : unit[0]}`;
 }
 
-export const sizeLimit = (size: number) => isUnlimited(size) ? 'unlimited' : bytes(size);
-
-/** A config's value in readable units; undefined if that would add nothing. */
-export function readableValue(name: string, text = '') {
-  if (!/^-?\d+$/.test(text)) return undefined;
-  const value = Number(text);
-  // in other configs, -1 means a default
-  const keepsForever = value === -1 && /^(log\.)?retention\./.test(name);
-  if (name.endsWith('.ms') && (value >= 1000 || keepsForever)) return timeLimit(value);
-  if (/\.(bytes|buffer\.size)$/.test(name) && (value >= 1024 || keepsForever)) return sizeLimit(value);
-  return undefined;
-}
+export const sizeLimit = (size: number) => isUnlimited(size) ? 'unlimited' : bytes(size).replace('.0 ', ' ');

@@ -15,7 +15,7 @@ const keyOf = (row: ClientRow) => JSON.stringify({ ...row, bytesPerSecond: 0, id
 
 const columns: Column<ClientRow>[] = [
   { title: 'Client ID', by: row => row.clientId, cell: row => printable(row.clientId) },
-  { title: 'Principal', by: row => row.principal, cell: row => printable(row.principal) },
+  { title: 'Principal', wide: true, by: row => row.principal, cell: row => printable(row.principal) },
   { title: 'Topic', by: row => row.topic, cell: row => row.topic && <Link to={topicPath(row.topic)}>{row.topic}</Link> },
   { title: 'Access', by: access, cell: access },
   { title: 'Rate', right: true, wide: true, by: row => row.bytesPerSecond, cell: row => row.topic && perSecond(row.bytesPerSecond) },

@@ -9,9 +9,9 @@ import type { ClientError, ClientErrors } from './types';
 const columns: Column<ClientError>[] = [
   { title: 'Client ID', by: row => row.clientIds[0], cell: row => printable(row.clientIds.join(', ')) },
   { title: 'Principal', wide: true, by: row => row.principal, cell: row => printable(row.principal) },
-  { title: 'Error', by: row => row.error, cell: row => <>{row.error}<br /><small>{printable(row.detail ?? '')}</small></> },
+  { title: 'Error', wraps: true, by: row => row.error, cell: row => <>{row.error}<br /><small>{printable(row.detail ?? '')}</small></> },
   { title: 'Resource', by: row => row.resource, cell: row => printable(row.resource ?? '') },
-  { title: 'Count', right: true, by: row => row.count, cell: row => number(row.count) },
+  { title: 'Count', right: true, wide: true, by: row => row.count, cell: row => number(row.count) },
   { title: 'Last', right: true, wide: true, by: row => row.lastAgoMs, cell: row => `${duration(row.lastAgoMs)} ago` },
   { title: 'Address', wide: true, by: row => row.host, cell: row => row.host },
   { title: 'Broker', right: true, wide: true, by: row => row.broker, cell: row => row.broker },

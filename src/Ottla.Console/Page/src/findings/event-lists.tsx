@@ -13,7 +13,7 @@ export function MemberEvents({ events = [] }: { events?: MemberEvent[] }): JSX.E
         { title: 'Time', cell: event => when(event.at) },
         { title: 'Client', cell: event => `${printable(event.client)} at ${event.host}` },
         { title: 'Event', cell: event => event.action },
-        { title: 'Reason', cell: event => printable(event.reason) },
+        { title: 'Reason', wraps: true, cell: event => printable(event.reason) },
       ]} />
   </>;
 }

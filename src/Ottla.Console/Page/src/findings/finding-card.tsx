@@ -1,8 +1,9 @@
 import type { JSX } from 'preact';
-import { printable } from '../format';
-import { Badge } from '../parts';
+import { printable, shortenNames } from '../format';
+import { Badge, type Tone } from '../parts';
 import { groupPath, Link, topicPath } from '../router';
 import type { Finding, Subject } from './types';
+import { isAdvice } from './verdict';
 
 const LinksMax = 6;
 
@@ -40,20 +41,21 @@ function Explanation({ finding }: { finding: Finding }): JSX.Element {
   </>;
 }
 
+function styleOf(finding: Finding): { verdict: string; tone: Tone; classes: string } {
+  if (finding.isFailure) return { verdict: 'failure', tone: 'bad', classes: 'problem bad' };
+  if (isAdvice(finding)) return { verdict: 'advice', tone: 'quiet', classes: 'advice' };
+  return { verdict: 'warning', tone: 'warn', classes: 'problem' };
+}
+
+/** One line, which opens to the explanation. */
 export function FindingCard({ finding }: { finding: Finding }): JSX.Element {
-  if (finding.harm === 'advice') {
-    return (
-      <details class="finding advice wrapping">
-        <summary><Badge tone="quiet">advice</Badge> {printable(`${finding.summary} ${finding.cause ?? ''}`)}</summary>
-        <Explanation finding={{ ...finding, cause: undefined }} />
-      </details>
-    );
-  }
+  const { verdict, tone, classes } = styleOf(finding);
   return (
-    <section class={finding.isFailure ? 'problem finding bad' : 'problem finding'}>
-      <Badge tone={finding.isFailure ? 'bad' : 'warn'}>{finding.isFailure ? 'failure' : 'warning'}</Badge>
-      <strong>{printable(finding.summary)}</strong>
-      <Explanation finding={finding} />
-    </section>
+    <details class={`finding ${classes}`}>
+      <summary title={printable(finding.summary)}>
+        <Badge tone={tone}>{verdict}</Badge> {printable(shortenNames(finding.summary))}
+      </summary>
+      <div><Explanation finding={finding} /></div>
+    </details>
   );
 }

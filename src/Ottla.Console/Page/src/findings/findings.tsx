@@ -5,6 +5,7 @@ import { count, printable } from '../format';
 import { Badge } from '../parts';
 import { FindingCard } from './finding-card';
 import type { Finding, SubjectKind } from './types';
+import { isAdvice } from './verdict';
 
 const ShownAtFirst = 5;
 
@@ -29,31 +30,43 @@ function isIncident(finding: Finding): boolean {
   return finding.isFailure || finding.harm === 'loss' || finding.harm === 'stall';
 }
 
-/** Incidents are always shown. A long list hides only risks and advice. */
-export function FindingList({ findings }: { findings: Finding[] }): JSX.Element {
-  const [showsAll, setShowsAll] = useState(false);
-  const shown = showsAll ? findings : findings.filter((finding, index) => index < ShownAtFirst || isIncident(finding));
-  return <>
-    {shown.map((finding, index) => <FindingCard key={index} finding={finding} />)}
-    {shown.length < findings.length && <p>
-      <button onClick={() => setShowsAll(true)}>Show all {count(findings.length, 'finding')}</button>
-    </p>}
-  </>;
+/** An open finding must stay open when its numbers change, or when another one appears above it. */
+function keyOf(finding: Finding, all: Finding[]): string {
+  const identityOf = ({ rule, subjects }: Finding) => `${rule} ${subjects[0]?.name}`;
+  const alike = all.filter(other => identityOf(other) === identityOf(finding));
+  return `${identityOf(finding)} ${alike.indexOf(finding)}`;
 }
 
-/** The findings at the top of the page of a topic, a group or a broker. */
+/** By default, incidents are always shown, and a long list hides only risks and advice. */
+export function FindingList({ findings, shownMax }: { findings: Finding[]; shownMax?: number }): JSX.Element | null {
+  const [showsAll, setShowsAll] = useState(false);
+  if (findings.length === 0) return null;
+  const first = findings.filter((finding, index) => index < ShownAtFirst || isIncident(finding)).slice(0, shownMax);
+  // The button takes a line too, so it never hides a single finding.
+  const shown = showsAll || findings.length === first.length + 1 ? findings : first;
+  return (
+    <div class="findings">
+      {shown.map(finding => <FindingCard key={keyOf(finding, findings)} finding={finding} />)}
+      {shown.length < findings.length &&
+        <button onClick={() => setShowsAll(true)}>Show all {count(findings.length, 'finding')}</button>}
+    </div>
+  );
+}
+
+/** The findings at the top of the page of a topic, a group or a broker. A topic needs the room for its messages. */
 export function FindingsOf({ kind, name }: { kind: SubjectKind; name: string }): JSX.Element {
-  return <FindingList findings={useFindings()(kind, name)} />;
+  return <FindingList findings={useFindings()(kind, name)} shownMax={kind === 'topic' ? 1 : undefined} />;
 }
 
 /** Marks a row of a list. Without a finding, it shows its children instead. */
 export function FindingMark({ kind, name, children }: { kind: SubjectKind; name: string; children?: JSX.Element }): JSX.Element | null {
   const findings = useFindings()(kind, name);
-  const [first] = findings;
-  if (!first) return children ?? null;
-  if (first.harm === 'advice') return <Badge tone="quiet">advice</Badge>;
+  if (findings.length === 0) return children ?? null;
+  const problems = findings.filter(finding => !isAdvice(finding));
+  const [first] = problems;
+  if (!first) return <Badge tone="quiet">advice</Badge>;
   const label = kind === 'group' ? labels[first.rule] : undefined;
-  return <Badge tone={first.isFailure ? 'bad' : 'warn'}>{label ?? count(findings.length, 'problem')}</Badge>;
+  return <Badge tone={first.isFailure ? 'bad' : 'warn'}>{label ?? count(problems.length, 'problem')}</Badge>;
 }
 
 export function NotChecked({ lines = [] }: { lines?: string[] }): JSX.Element | null {

@@ -3,6 +3,7 @@ import { type Field, type RecordLine, url } from '../api';
 import { dump, fieldOf, loadedSize } from '../content';
 import { useDesk } from '../desk';
 import { bytes, printable } from '../format';
+import type { Formats } from '../formats/formats';
 import { CopyButton } from './copy-button';
 import { parseJson } from './json';
 import { JsonView } from './json-view';
@@ -16,11 +17,12 @@ const AutoLoadMax = 256 << 10;
 const LoadMax = 4 << 20;
 
 /** The key or the value of an expanded message. */
-export function FieldView({ topic, record, part, schemas }: {
+export function FieldView({ topic, record, part, schemas, formats }: {
   topic: string;
   record: RecordLine;
   part: 'key' | 'value';
   schemas: Schemas;
+  formats: Formats;
 }) {
   const { say } = useDesk();
   const [field, setField] = useState<Field>(record[part]!);
@@ -31,10 +33,13 @@ export function FieldView({ topic, record, part, schemas }: {
   const isTruncated = loaded < field.size;
   const address = url('record', { topic, partition: record.partition, offset: record.offset, part });
   const name = part === 'key' ? 'Key' : 'Value';
-  const views = [...json ? ['JSON'] : [], ...field.text === undefined ? [] : ['Text'], 'Hex'];
+  // The size and the hex dump of a formatted field would be those of its text, not of the stored bytes.
+  const isFormatted = formats[`${part}Format`] !== '' && !(part === 'key' ? record.isKeyUnfit : record.isUnfit);
+  const views = [...json ? ['JSON'] : [], ...field.text === undefined ? [] : ['Text'], ...isFormatted ? [] : ['Hex']];
   const current = view && views.includes(view) ? view : views[0];
 
-  const fetchAll = async () => fieldOf(new Uint8Array(await (await postForm(`${address}&decode=1`, schemas)).arrayBuffer()));
+  const decodedAddress = `${address}&${new URLSearchParams({ decode: '1', ...formats })}`;
+  const fetchAll = async () => fieldOf(new Uint8Array(await (await postForm(decodedAddress, schemas)).arrayBuffer()));
   const load = async () => {
     setLoading(true);
     try {
@@ -55,7 +60,7 @@ export function FieldView({ topic, record, part, schemas }: {
   return <>
     <div class="message-part">
       <strong>{name}</strong>
-      <span>{bytes(field.size)}{isTruncated && `, showing the first ${bytes(loaded)}`}</span>
+      {!isFormatted && <span>{bytes(field.size)}{isTruncated && `, showing the first ${bytes(loaded)}`}</span>}
       {views.length > 1 && <span class="views">
         {views.map(one =>
           <button key={one} type="button" class="small" aria-pressed={one === current} onClick={() => setView(one)}>{one}</button>)}

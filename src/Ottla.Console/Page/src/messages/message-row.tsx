@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { RecordLine } from '../api';
 import { isCompleteText, preview } from '../content';
+import type { Formats } from '../formats/formats';
 import { Badge } from '../parts';
 import { FieldView } from './field-view';
 import { HeaderTable } from './header-table';
@@ -15,10 +16,11 @@ const canProduce = (record: RecordLine) => !record.transaction && !record.isDeco
   && [record.key, record.value, ...(record.headers ?? []).map(header => header.value)].every(isCompleteText);
 
 /** A table row that expands to show the headers, key and value. */
-export function MessageRow({ topic, record, schemas, selection, onProduce }: {
+export function MessageRow({ topic, record, schemas, formats, selection, onProduce }: {
   topic: string;
   record: RecordLine;
   schemas: Schemas;
+  formats: Formats;
   selection?: Selection;
   onProduce?: (template: RecordLine) => void;
 }) {
@@ -41,20 +43,20 @@ export function MessageRow({ topic, record, schemas, selection, onProduce }: {
       <td class="key">
         {selection && canResend(record) && <input type="checkbox" checked={selection.has(record)} onChange={() => selection.toggle(record)}
           aria-label={`Select message ${record.partition}/${record.offset}`} />}
-        {record.isKeyUnfit && <Badge tone="warn">schema mismatch</Badge>}
+        {record.isKeyUnfit && <Badge tone="warn">{formats.keyFormat ? 'format' : 'schema'} mismatch</Badge>}
         {key ? preview(key) : <em>null</em>}
       </td>
       <td class="value">
         {transaction && <Badge tone={transaction === 'commit' ? 'good' : 'warn'}>{transactionLabels[transaction]}</Badge>}
-        {record.isUnfit && <Badge tone="warn">schema mismatch</Badge>}
+        {record.isUnfit && <Badge tone="warn">{formats.valueFormat ? 'format' : 'schema'} mismatch</Badge>}
         {value ? preview(value) : <Badge tone="quiet">tombstone</Badge>}
       </td>
       <td class="header-count">{headers?.length ?? 0}</td>
     </tr>
     {isOpen && <tr class="message-details">
       <td colSpan={6}>
-        {key && <FieldView topic={topic} record={record} part="key" schemas={schemas} />}
-        {value && <FieldView topic={topic} record={record} part="value" schemas={schemas} />}
+        {key && <FieldView topic={topic} record={record} part="key" schemas={schemas} formats={formats} />}
+        {value && <FieldView topic={topic} record={record} part="value" schemas={schemas} formats={formats} />}
         {headers && <HeaderTable headers={headers} />}
         <div class="message-part">
           {record.schemaId !== undefined && <span>Schema ID {record.schemaId}</span>}

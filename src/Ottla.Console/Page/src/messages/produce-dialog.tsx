@@ -1,87 +1,116 @@
+import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { change, get, type RecordLine, url } from '../api';
+import { change, get, url } from '../api';
+import { type Formats, type Part, windowExample } from '../formats/formats';
 import { Dialog, Field } from '../parts';
-import { SubjectFields } from '../schemas/subject-fields';
+import { useSubjects } from '../schemas/use-subjects';
+import { EncodingField } from './encoding-field';
+import { type Encoding, type ProduceDraft, recordsOf } from './produce-draft';
 
-const parseHeaders = (text: string) => text.split('\n').filter(line => line.trim()).map(line => {
-  const at = line.indexOf('=');
-  if (at < 1) throw new Error(`Invalid header '${line}'. Use name=value.`);
-  return { key: line.slice(0, at).trim(), value: line.slice(at + 1) };
-});
+type TextName = Exclude<keyof ProduceDraft, 'hasKey' | 'encodings'>;
 
-const parseLines = (text: string, separator: string) => text.split('\n').filter(Boolean).map(line => {
-  const at = separator ? line.indexOf(separator) : -1;
-  return at < 0 ? { key: null, value: line } : { key: line.slice(0, at), value: line.slice(at + separator.length) };
-});
+/** Names the partition of a key, except for a key that a schema encodes. */
+function useKeyHint(topic: string, key: string, { format = '', subject }: Encoding): string {
+  const [partition, setPartition] = useState<number>();
+  useEffect(() => {
+    setPartition(undefined);
+    if (!key || subject) return undefined;
+    const abort = new AbortController();
+    const address = url('place', { topic, key, keyFormat: format });
+    get<{ partition: number }>(address, abort.signal).then(found => setPartition(found.partition), () => {});
+    return () => abort.abort();
+  }, [key, format, subject]);
+  if (partition !== undefined) return `Maps to partition ${partition}`;
+  return windowExample(format) ?? 'Messages with the same key stay in order';
+}
 
-/** Produces one message, a tombstone, or one message per line. `template` fills in the form. */
-export function ProduceDialog({ topic, partitions, template, onClose }: {
+/** Produces one message, a tombstone, or one message per line. `onProduced` gets the form for the next message. */
+export function ProduceDialog({ topic, partitions, formats, initial, onProduced, onClose }: {
   topic: string;
   partitions: number;
-  template?: RecordLine;
+  formats: Formats;
+  initial: ProduceDraft;
+  onProduced: (next: ProduceDraft) => void;
   onClose: (done?: string) => void;
-}) {
-  const [mode, setMode] = useState(template && !template.value ? 'tombstone' : 'one');
-  const [key, setKey] = useState(template?.key?.text ?? '');
-  const [hasKey, setHasKey] = useState(template?.key !== undefined);
-  const [keyPartition, setKeyPartition] = useState<number>();
-  useEffect(() => {
-    const abort = new AbortController();
-    setKeyPartition(undefined);
-    if (key) get<{ partition: number }>(url('place', { topic, key }), abort.signal).then(found => setKeyPartition(found.partition), () => {});
-    return () => abort.abort();
-  }, [key]);
+}): JSX.Element {
+  const [draft, setDraft] = useState(initial);
+  const subjects = useSubjects();
+  const defaultEncoding = (part: Part): Encoding => {
+    const format = formats[`${part}Format`];
+    return format ? { format } : { subject: subjects.find(name => name === `${topic}-${part}`) };
+  };
+  const keyEncoding = draft.encodings.key ?? defaultEncoding('key');
+  const valueEncoding = draft.encodings.value ?? defaultEncoding('value');
+  const keyHint = useKeyHint(topic, draft.key, keyEncoding);
 
-  const editKey = (text: string) => {
-    setKey(text);
-    setHasKey(text !== '');
+  const edit = (changed: Partial<ProduceDraft>) => setDraft(known => ({ ...known, ...changed }));
+  const bind = (name: TextName) => {
+    const update = (event: { currentTarget: { value: string } }) => edit({ [name]: event.currentTarget.value });
+    return { name, value: draft[name], onInput: update, onChange: update };
   };
-  const onSubmit = (form: FormData) => {
-    const text = (name: string) => String(form.get(name) ?? '');
-    const records = mode === 'lines'
-      ? parseLines(text('value'), text('separator'))
-      : [{ key: hasKey ? key : null, value: mode === 'one' ? text('value') : null, headers: parseHeaders(text('headers')) }];
-    const schemas = { keySubject: text('keySubject'), valueSubject: text('valueSubject'), valueMessage: text('valueMessage') };
-    return change('records', { topic, partition: text('partition') ? Number(text('partition')) : null, records, ...schemas });
+  const onSubmit = async () => {
+    const done = await change('records', {
+      topic,
+      partition: draft.partition ? Number(draft.partition) : null,
+      records: recordsOf(draft),
+      keyFormat: keyEncoding.format,
+      keySubject: keyEncoding.subject,
+      valueFormat: valueEncoding.format,
+      valueSubject: valueEncoding.subject,
+      valueMessage: draft.valueMessage,
+    });
+    // A tombstone deletes a key, so the form never starts with one.
+    onProduced({ ...draft, value: '', mode: draft.mode === 'tombstone' ? 'one' : draft.mode });
+    return done;
   };
-  const keyHint = keyPartition === undefined ? 'Messages with the same key stay in order' : `Maps to partition ${keyPartition}`;
-  const headers = template?.headers?.map(header => `${header.key}=${header.value?.text ?? ''}`).join('\n');
 
   return (
     <Dialog title={`Produce to ${topic}`} action="Produce" onClose={onClose} onSubmit={onSubmit}>
-      <Field label="Mode">
-        <select value={mode} onChange={event => setMode(event.currentTarget.value)}>
-          <option value="one">One message</option>
-          <option value="lines">One message per line</option>
-          <option value="tombstone">Tombstone (deletes the key in a compacted topic)</option>
-        </select>
-      </Field>
-      {mode !== 'tombstone' && <Field label={mode === 'lines' ? 'Messages' : 'Value'}>
-        <textarea name="value" rows={6} autofocus spellcheck={false} defaultValue={template?.value?.text} />
-      </Field>}
-      {mode === 'lines' && <Field label="Key separator" hint="Leave empty to produce each line as a value without a key">
-        <input name="separator" placeholder="None" />
-      </Field>}
-      {mode !== 'lines' && <>
-        <div class="pair">
-          <Field label="Key" hint={keyHint}>
-            <input name="key" autocomplete="off" value={key} onInput={event => editKey(event.currentTarget.value)} />
-          </Field>
+      <div class="produce-form">
+        <Field label="Mode">
+          <select {...bind('mode')}>
+            <option value="one">One message</option>
+            <option value="lines">One message per line</option>
+            <option value="tombstone">Tombstone (deletes the key in a compacted topic)</option>
+          </select>
+        </Field>
+        <Field label="Partition">
+          <select {...bind('partition')}>
+            <option value="">Automatic (by key, or in turn)</option>
+            {Array.from({ length: partitions }, (_, at) => <option key={at} value={at}>{at}</option>)}
+          </select>
+        </Field>
+        <Field label="Key" hint={keyHint}>
+          <input name="key" autocomplete="off" spellcheck={false} value={draft.key}
+            onInput={({ currentTarget: { value } }) => edit({ key: value, hasKey: value !== '' })} />
+        </Field>
+        <div>
+          <EncodingField part="key" encoding={keyEncoding} subjects={subjects}
+            onChange={key => edit({ encodings: { ...draft.encodings, key } })} />
           <label class="check">
-            <input type="checkbox" checked={hasKey} onChange={event => setHasKey(event.currentTarget.checked)} /> Send a key
+            <input type="checkbox" checked={draft.hasKey} onChange={event => edit({ hasKey: event.currentTarget.checked })} />
+            Send a key
           </label>
         </div>
+        {draft.mode !== 'tombstone' && <>
+          <Field label={draft.mode === 'lines' ? 'Messages' : 'Value'}>
+            <textarea {...bind('value')} rows={7} autofocus spellcheck={false} />
+          </Field>
+          <div>
+            <EncodingField part="value" encoding={valueEncoding} subjects={subjects}
+              onChange={value => edit({ encodings: { ...draft.encodings, value } })} />
+            {valueEncoding.subject && <Field label="Message type" hint="Protobuf only">
+              <input {...bind('valueMessage')} placeholder="The first" autocomplete="off" />
+            </Field>}
+          </div>
+        </>}
         <Field label="Headers" hint="One per line, such as trace=4711">
-          <textarea name="headers" rows={2} spellcheck={false} defaultValue={headers} />
+          <textarea {...bind('headers')} rows={2} spellcheck={false} />
         </Field>
-      </>}
-      <SubjectFields topic={topic} isCopy={template !== undefined} />
-      <Field label="Partition">
-        <select name="partition">
-          <option value="">Automatic (by key, or in turn without a key)</option>
-          {Array.from({ length: partitions }, (_, at) => <option key={at} value={at}>{at}</option>)}
-        </select>
-      </Field>
+        {draft.mode === 'lines' && <Field label="Key separator" hint="A line without it gets the key above">
+          <input {...bind('separator')} placeholder="None" />
+        </Field>}
+      </div>
     </Dialog>
   );
 }

@@ -17,7 +17,8 @@ export function SearchForm({ search, partitions, problem, onChange, onSearch }: 
 }) {
   const [hasHelp, setHelp] = useState(false);
   // A phone shows the selections only on request, unless the address has set one.
-  const [hasOptions, setOptions] = useState(search.from !== 'latest' || Boolean(search.partition || search.committed));
+  const hasSelection = Boolean(search.partition || search.committed || search.keyFormat || search.valueFormat);
+  const [hasOptions, setOptions] = useState(search.from !== 'latest' || hasSelection);
   const edit = (part: Partial<Search>) => onChange({ ...search, ...part });
   // A selection applies at once, unless the search still needs an offset or a time.
   const select = (part: Partial<Search>) => {

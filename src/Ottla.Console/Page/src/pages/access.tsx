@@ -52,7 +52,7 @@ export const AccessPage = () => <>
     keyOf={quota => whose(quota.entity)} empty="There are no quotas." form={<QuotaForm />} read={quotaOf}
     remove={quota => ['quotas', { entity: quota.entity, limits: Object.fromEntries(Object.keys(quota.limits).map(name => [name, null])) }]} columns={[
       { title: 'Entity', by: quota => whose(quota.entity), cell: quota => whose(quota.entity) },
-      { title: 'Quotas', cell: quota => Object.entries(quota.limits).map(([name, value]) => limits[name] ? `${limits[name][0]} ${limits[name][1](value)}` : `${name} ${value}`).join(', ') },
+      { title: 'Quotas', wraps: true, cell: quota => Object.entries(quota.limits).map(([name, value]) => limits[name] ? `${limits[name][0]} ${limits[name][1](value)}` : `${name} ${value}`).join(', ') },
     ]} />
   <Section<User> title="Users" one="user" path="users" needs="Alter"
     about="SCRAM credentials, which SASL listeners use to authenticate clients."
@@ -66,7 +66,7 @@ export const AccessPage = () => <>
       { title: 'Principal', by: acl => acl.principal, cell: acl => acl.principal },
       { title: 'Permission', cell: acl => <Badge tone={acl.permission === 'Allow' ? 'good' : 'bad'}>{acl.permission.toLowerCase()}</Badge> },
       { title: 'Operation', by: acl => acl.operation, cell: acl => acl.operation },
-      { title: 'Resource', by: acl => `${acl.type} ${acl.name}`, cell: acl => `${acl.type} ${acl.name}${acl.pattern === 'Prefixed' ? '…' : ''}` },
+      { title: 'Resource', wraps: true, by: acl => `${acl.type} ${acl.name}`, cell: acl => `${acl.type} ${acl.name}${acl.pattern === 'Prefixed' ? '…' : ''}` },
       { title: 'Host', wide: true, cell: acl => acl.host },
     ]} />
   <Section<Subscription> title="Client metrics" one="subscription" path="subscriptions" needs="AlterConfigs"

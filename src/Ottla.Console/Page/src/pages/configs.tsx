@@ -3,14 +3,14 @@ import { change, type Config, url, useData } from '../api';
 import { useDesk } from '../desk';
 import { Badge, Dialog, Field, Shown } from '../parts';
 import { useRights } from '../rights';
-import { readableValue } from '../units';
+import { compareConfigs, isCommon } from './config-order';
 
 /** Apache Kafka describes its configs in HTML, of which only the words are shown. */
 const plain = (text = '') => !/<\/?[a-z]+[^>]*>/i.test(text) ? text
   : (new DOMParser().parseFromString(text.replace(/<li\b[^>]*>/gi, '\n• ').replace(/<(p|br)\b[^>]*>/gi, '\n'), 'text/html').body.textContent ?? '').trim();
 
-/** A broker has hundreds of configs. At first, its page shows the overridden ones and these. */
-const mainBrokerConfigs = /^(advertised\.listeners|auto\.create\.topics\.enable|default\.replication\.factor|listeners|log\.(dirs|retention\.(bytes|hours|ms))|message\.max\.bytes|min\.insync\.replicas|num\.partitions)$/;
+/** Saving the form unchanged must keep the exact value, so a rounded one is edited as a number. */
+const editable = ({ readable = '', value = '' }: Config) => /^\d/.test(readable) ? readable : value;
 
 /** The configs of a topic, a broker or a group: those set there first, each with what it means, changed in place. */
 export function Configs({ kind, of, hidden }: { kind: 'topic' | 'broker' | 'group'; of: string; hidden?: RegExp }) {
@@ -22,18 +22,18 @@ export function Configs({ kind, of, hidden }: { kind: 'topic' | 'broker' | 'grou
   const close = (done?: string) => { setEdited(undefined); if (done) { say(done); configs.reload(); } };
   const wanted = search.toLowerCase();
   const [showsAll, setShowsAll] = useState(kind !== 'broker');
-  const isShown = (config: Config) => showsAll || search !== '' || config.own || mainBrokerConfigs.test(config.name);
+  const isShown = (config: Config) => showsAll || search !== '' || config.own || isCommon(config);
   return <>
     <div class="tools"><input type="search" aria-label="Search configs" placeholder="Search configs" value={search} onInput={event => setSearch(event.currentTarget.value)} /></div>
     <Shown from={configs}>{data => (
-      <ul class="configs">{data.filter(config => isShown(config) && !hidden?.test(config.name) && `${config.name} ${config.documentation}`.toLowerCase().includes(wanted)).toSorted((a, b) => Number(b.own) - Number(a.own)).map(config => (
+      <ul class="configs">{data.filter(config => isShown(config) && !hidden?.test(config.name) && `${config.name} ${config.documentation}`.toLowerCase().includes(wanted)).toSorted(compareConfigs).map(config => (
         <li key={config.name}>
           <div>
             <code class="name">{config.name}</code>
             {config.own ? <Badge tone="good">overridden</Badge> : config.source !== 'default' && <Badge tone="quiet">{config.source}</Badge>}
             {config.documentation && <p>{plain(config.documentation)}</p>}
           </div>
-          <code class="value">{config.sensitive ? 'hidden' : config.value || '–'}<small>{readableValue(config.name, config.value)}</small></code>
+          <code class="value">{config.sensitive ? 'hidden' : config.readable || config.value || '–'}<small>{config.readable && config.value}</small></code>
           {!readOnly && !config.readOnly && <button aria-label={`Edit ${config.name}`} onClick={() => setEdited(config)}>Edit</button>}
         </li>
       ))}</ul>
@@ -41,7 +41,7 @@ export function Configs({ kind, of, hidden }: { kind: 'topic' | 'broker' | 'grou
     {configs.data?.some(config => !isShown(config)) && <p><button onClick={() => setShowsAll(true)}>Show all {configs.data.length} configs</button></p>}
     {edited && <Dialog title={edited.name} action="Save" onClose={close} onSubmit={form => change('configs', { kind, of, name: edited.name, value: form.get('reset') ? null : form.get('value') })}>
       {edited.documentation && <p class="about">{plain(edited.documentation)}</p>}
-      <Field label="Value"><input name="value" defaultValue={edited.value ?? ''} autofocus autocomplete="off" spellcheck={false} /></Field>
+      <Field label="Value" hint={edited.example && `A plain number, or a number with a unit, such as ${edited.example}`}><input name="value" defaultValue={editable(edited)} autofocus autocomplete="off" spellcheck={false} /></Field>
       {edited.own && <label class="check"><input type="checkbox" name="reset" value="1" /> Remove the override and use the default</label>}
     </Dialog>}
   </>;

@@ -60,7 +60,7 @@ export function CreateTopic({ onClose }: { onClose: (done?: string) => void }) {
         <option value="compact,delete">compact and delete</option>
       </select>
     </Field>
-    <Field label="Other configs" hint="One per line, such as max.message.bytes=2097152">
+    <Field label="Other configs" hint="One per line, such as max.message.bytes=2 MiB">
       <textarea name="configs" rows={2} spellcheck={false} />
     </Field>
   </Dialog>;

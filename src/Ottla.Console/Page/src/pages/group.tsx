@@ -5,7 +5,7 @@ import { useDesk } from '../desk';
 import { MemberEvents } from '../findings/event-lists';
 import { messagePath } from '../findings/finding-card';
 import { FindingsOf } from '../findings/findings';
-import { count, duration, number, when } from '../format';
+import { count, duration, number, shortenNames, when } from '../format';
 import { Dialog, Field, Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { go, Link, topicPath } from '../router';
@@ -23,7 +23,7 @@ export function GroupPage({ id }: { id: string }) {
   const close = (done?: string) => { setMoved(undefined); setDeleted(undefined); if (done) { say(done); group.reload(); } };
   return <>
     <p class="crumb"><Link to="/groups">Groups</Link></p>
-    <div class="heading"><h1>{id}</h1>{!readOnly && group.data && <Actions group={group.data} reload={group.reload} />}</div>
+    <div class="heading"><h1 title={id}>{id}</h1>{!readOnly && group.data && <Actions group={group.data} reload={group.reload} />}</div>
     <FindingsOf kind="group" name={id} />
     <Shown from={group}>{data => {
       // while a leader is silent, the sum of the others would be too little
@@ -36,7 +36,7 @@ export function GroupPage({ id }: { id: string }) {
           <Figure name="State" value={<State of={data.state} group={id} />} />
           <Figure name="Lag" value={isKnown && hasOffsets ? number(lag) : 'unknown'}
             note={!hasOffsets ? 'no committed offsets' : uncommitted > 0 ? `excludes ${count(uncommitted, 'partition')} without a committed offset` : undefined} />
-          {data.oldest && <Figure name="Oldest record has waited" note={`at offset ${data.oldest.offset} of ${data.oldest.topic}-${data.oldest.partition}`}
+          {data.oldest && <Figure name="Oldest record has waited" note={`at offset ${data.oldest.offset} of ${shortenNames(data.oldest.topic)}-${data.oldest.partition}`}
             value={<Link to={messagePath(data.oldest.topic, data.oldest.partition, data.oldest.offset)}>{duration(data.oldest.waitingMs)}</Link>} />}
           <Figure name="Members" value={number(data.members.length)} />
         </dl>

@@ -2,7 +2,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { change, type LabNode, type Live, type LiveGroup, url, useData } from '../api';
 import { useDesk } from '../desk';
 import { ClusterEvents } from '../findings/event-lists';
-import { number } from '../format';
+import { Fitted } from '../fitted';
+import { number, shortenNames } from '../format';
 import { Age, Asking, Badge } from '../parts';
 import { go, groupPath, Link, topicPath } from '../router';
 import { hear } from '../shared';
@@ -109,7 +110,7 @@ export function LivePage() {
             const id = `${partition.topic}-${partition.index}`;
             const perSecond = rate(id, partition.end);
             return <tr key={id}>
-              <td><Link to={topicPath(partition.topic, 'partitions')}>{id}</Link></td>
+              <td><Fitted><Link to={topicPath(partition.topic, 'partitions')}>{shortenNames(id)}</Link></Fitted></td>
               {brokers.map(broker => <ReplicaCell key={broker} partition={partition} broker={broker} isOffline={isOffline(broker)} isStale={isStale} />)}
               <td class={`right ${perSecond > 0 ? 'flows' : ''}`}>{partition.end === undefined ? '–' : number(perSecond)}</td>
             </tr>;

@@ -3,11 +3,15 @@ import type { RecordLine } from '../api';
 import { currentPath } from '../base';
 import { useDesk } from '../desk';
 import { count, number } from '../format';
+import { FormatOffers } from '../formats/format-offers';
+import { FormatSelect } from '../formats/format-select';
+import type { Formats } from '../formats/formats';
 import { useRights } from '../rights';
 import { ExportDialog } from '../messages/export-dialog';
 import { MessageTable } from '../messages/message-table';
 import { Pager } from '../messages/pager';
 import { ProduceDialog } from '../messages/produce-dialog';
+import { copyOf, emptyDraft } from '../messages/produce-draft';
 import { deadLetterGroups, RedriveDialog } from '../messages/redrive-dialog';
 import { ResendDialog } from '../messages/resend-dialog';
 import { SchemaDialog } from '../messages/schema-dialog';
@@ -28,6 +32,8 @@ function searchFromAddress(): Search {
     filter: get('filter'),
     limit: get('limit', '50'),
     committed: get('committed'),
+    keyFormat: get('keyFormat'),
+    valueFormat: get('valueFormat'),
   };
 }
 
@@ -41,8 +47,10 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
   const [query, setQuery] = useState<Query>(() => ({ search: draft, schemas: loadSchemas(topic), cursors: [] }));
   const [dialog, setDialog] = useState<'produce' | 'schema' | 'export' | 'resend' | 'redrive'>();
   const [template, setTemplate] = useState<RecordLine>();
+  const [lastProduced, setLastProduced] = useState(emptyDraft);
   const { records, progress, problem, isReading, nextCursor, stop } = useRecords(topic, query);
   const { search, schemas, cursors } = query;
+  const formats = { keyFormat: search.keyFormat, valueFormat: search.valueFormat };
   const isLive = search.from === 'end';
   const isTailing = isLive && isReading;
 
@@ -50,6 +58,11 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
     go(`${currentPath()}?${new URLSearchParams(Object.entries(wanted).filter(([, value]) => value))}`, true);
     setDraft(wanted);
     setQuery({ search: wanted, schemas: loadSchemas(topic), cursors: [] });
+  };
+  const changeFormats = (changed: Partial<Formats>) => {
+    run({ ...search, ...changed });
+    setDraft({ ...draft, ...changed });
+    setLastProduced({ ...lastProduced, encodings: {} });
   };
   const produce = (like?: RecordLine) => {
     setTemplate(like);
@@ -97,13 +110,18 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
           <progress value={progress.read} max={progress.total || 1} aria-label="Search progress" />}
         {!problem && status.filter(Boolean).join(', ')}
       </p>
+      <div class="format-selects">
+        <FormatSelect part="key" formats={formats} onChange={changeFormats} />
+        <FormatSelect part="value" formats={formats} onChange={changeFormats} />
+      </div>
       {!isLive && (nextCursor || cursors.length > 0) &&
         <Pager cursors={cursors} next={nextCursor} onChange={changed => setQuery({ ...query, cursors: changed })} />}
     </div>
     {problem && !isFilterProblem && <p class="notice bad" role="alert">{problem}</p>}
     {progress?.problem && <p class="notice" role="status">{progress.problem}</p>}
+    <FormatOffers records={records} formats={formats} onChange={changeFormats} />
     {records.length > 0 &&
-      <MessageTable topic={topic} records={records} schemas={schemas} selection={selection.isActive ? selection : undefined}
+      <MessageTable topic={topic} records={records} schemas={schemas} formats={formats} selection={selection.isActive ? selection : undefined}
         onProduce={readOnly ? undefined : produce} />}
     {records.length === 0 && !isReading && !problem &&
       <div class="empty">{search.filter ? 'No messages match the filter.' : 'No messages found.'}</div>}
@@ -111,6 +129,8 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
     {dialog === 'resend' && <ResendDialog topic={topic} records={selection.records} onClose={close} />}
     {dialog === 'redrive' && <RedriveDialog topic={topic} groups={groups} onClose={close} />}
     {dialog === 'export' && <ExportDialog topic={topic} query={query} onClose={close} />}
-    {dialog === 'produce' && <ProduceDialog topic={topic} partitions={partitions} template={template} onClose={close} />}
+    {dialog === 'produce' && <ProduceDialog topic={topic} partitions={partitions} formats={formats}
+      initial={template ? copyOf(template) : lastProduced}
+      onProduced={next => setLastProduced(template ? { ...next, encodings: {} } : next)} onClose={close} />}
   </>;
 }

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { type TopicDetails, type TopicRow, url, useData } from '../api';
+import type { RowSelection } from '../bulk/row-selection';
 import { useDesk } from '../desk';
 import { FindingMark } from '../findings/findings';
 import { bytes, number, perSecond } from '../format';
@@ -26,7 +27,7 @@ function state(topic: TopicRow, hasQuorum: boolean) {
   return <FindingMark kind="topic" name={topic.name}><Badge tone="good">in sync</Badge></FindingMark>;
 }
 
-export function TopicTable({ topics, search }: { topics: TopicRow[]; search: string }) {
+export function TopicTable({ topics, search, selection }: { topics: TopicRow[]; search: string; selection?: RowSelection }) {
   const { outage } = useDesk();
   const [requested, setRequested] = useState(search);
   useEffect(() => {
@@ -37,22 +38,23 @@ export function TopicTable({ topics, search }: { topics: TopicRow[]; search: str
   const details = new Map(loaded.map(topic => [topic.name, topic]));
   const of = (topic: TopicRow) => details.get(topic.name);
   const nameOf = (topic: TopicRow) => <>
-    <span class="long-name" title={topic.name}><Link to={topicPath(topic.name)}>{topic.name}</Link></span>
+    <Link to={topicPath(topic.name)}>{topic.name}</Link>
+    {topic.internal && <> <Badge tone="quiet">internal</Badge></>}
     {of(topic)?.mirror && <> <Badge tone="quiet">mirrored</Badge></>}
   </>;
   return <>
     {loaded.length >= DetailsMax && <p class="lead">
       Message counts and retention are shown for {number(DetailsMax)} topics. Search to see them for the others.
     </p>}
-    <Table<TopicRow> label="Topics" rows={topics} keyOf={topic => topic.name} sortedBy="Topic"
+    <Table<TopicRow> label="Topics" rows={topics} keyOf={topic => topic.name} sortedBy="Topic" selection={selection}
       empty={search ? `No topic matches "${search}".` : 'There are no topics yet.'}
       columns={[
         { title: 'Topic', by: topic => topic.name, cell: nameOf },
         { title: 'Messages', right: true, by: topic => of(topic)?.messages, cell: topic => number(of(topic)?.messages) },
         { title: 'State', by: topic => topic.offline * 1e6 + topic.outOfSync, cell: topic => state(topic, !outage) },
-        { title: 'Partitions', right: true, by: topic => topic.partitions, cell: topic => number(topic.partitions) },
+        { title: 'Partitions', right: true, wide: true, by: topic => topic.partitions, cell: topic => number(topic.partitions) },
         { title: 'Replication factor', right: true, wide: true, by: topic => topic.replicas, cell: topic => topic.replicas },
-        { title: 'Size', right: true, by: topic => topic.bytes, cell: topic => bytes(topic.bytes) },
+        { title: 'Size', right: true, wide: true, by: topic => topic.bytes, cell: topic => bytes(topic.bytes) },
         { title: 'Growth', right: true, wide: true, by: topic => topic.growth, cell: topic => perSecond(topic.growth) },
         { title: 'Retention', wide: true, cell: topic => retention(of(topic)) },
         { title: 'Cleanup policy', wide: true, by: topic => of(topic)?.cleanupPolicy ?? '', cell: topic => of(topic)?.cleanupPolicy ?? '–' },

@@ -4,7 +4,7 @@ import { RecentUsers } from '../clients/recent-users';
 import { useDesk } from '../desk';
 import { FindingMark, FindingsOf } from '../findings/findings';
 import { bytes, number } from '../format';
-import { Dialog, Field, Figure, Shown } from '../parts';
+import { Badge, Dialog, Field, Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { go, groupPath, Link, topicPath } from '../router';
 import { Table } from '../table';
@@ -12,6 +12,8 @@ import { Configs } from './configs';
 import { Partitions } from './partitions';
 import { Records } from './records';
 import { Segments } from './segments';
+
+const SchemasTopic = '_schemas';
 
 const tabs = [['records', 'Messages'], ['partitions', 'Partitions'], ['groups', 'Groups'], ['segments', 'Segments'], ['configs', 'Configs']] as const;
 
@@ -21,21 +23,27 @@ export function TopicPage({ name, tab: requested }: { name: string; tab: string 
   const { readOnly } = useDesk();
   const partitions = topic.data?.partitions ?? [];
   return <>
-    <p class="crumb"><Link to="/topics">Topics</Link></p>
-    <div class="heading"><h1>{name}</h1>{!readOnly && topic.data && !topic.data.internal && <Actions topic={topic.data} reload={topic.reload} />}</div>
+    <div class="heading topic-heading">
+      <p class="crumb"><Link to="/topics">Topics</Link> /</p>
+      <h1 title={name}>{name}</h1>
+      {topic.data?.internal && <Badge tone="quiet">internal</Badge>}
+      {!readOnly && topic.data && (!topic.data.internal || name === SchemasTopic) && <Actions topic={topic.data} reload={topic.reload} />}
+    </div>
     <FindingsOf kind="topic" name={name} />
     <Shown from={topic}>{() => <>
       {topic.data?.mirror && <p class="notice">
         This topic is read-only until the mirror {topic.data.mirror} is promoted.
       </p>}
-      <dl class={tab === 'records' ? 'figures above-messages' : 'figures'}>
-        <Figure name="Partitions" value={number(partitions.length)} />
-        <Figure name="Replication factor" value={number(partitions[0]?.replicas.length)} />
-        <Figure name="Messages" value={number(partitions.some(({ start, end }) => start === undefined || end === undefined) ? undefined : partitions.reduce((sum, { start, end }) => sum + end! - start!, 0))} />
-        <Figure name="Size" value={bytes(partitions.every(partition => partition.bytes === undefined) ? undefined : partitions.reduce((sum, partition) => sum + (partition.bytes ?? 0), 0))} />
-        {partitions.length > 1 && <Figure name="Largest partition" value={skew(partitions)} />}
-      </dl>
-      <nav class="tabs" aria-label="Topic tabs">{tabs.map(([id, title]) => <Link key={id} to={topicPath(name, id)} aria-current={tab === id ? 'page' : undefined}>{title}</Link>)}</nav>
+      <div class="topic-tabs">
+        <nav class="tabs" aria-label="Topic tabs">{tabs.map(([id, title]) => <Link key={id} to={topicPath(name, id)} aria-current={tab === id ? 'page' : undefined}>{title}</Link>)}</nav>
+        <dl class={tab === 'records' ? 'figures above-messages' : 'figures'}>
+          <Figure name="Partitions" value={number(partitions.length)} />
+          <Figure name="Replication factor" value={number(partitions[0]?.replicas.length)} />
+          <Figure name="Messages" value={number(partitions.some(({ start, end }) => start === undefined || end === undefined) ? undefined : partitions.reduce((sum, { start, end }) => sum + end! - start!, 0))} />
+          <Figure name="Size" value={bytes(partitions.every(partition => partition.bytes === undefined) ? undefined : partitions.reduce((sum, partition) => sum + (partition.bytes ?? 0), 0))} />
+          {partitions.length > 1 && <Figure name="Largest partition" value={skew(partitions)} />}
+        </dl>
+      </div>
       {tab === 'records' ? <Records topic={name} partitions={partitions.length} /> : tab === 'groups' ? <Readers topic={name} />
         : tab === 'segments' ? <Segments topic={name} /> : tab === 'configs' ? <Configs kind="topic" of={name} /> : <Partitions topic={name} partitions={partitions} reload={topic.reload} />}
     </>}</Shown>
@@ -67,9 +75,9 @@ function Actions({ topic, reload }: { topic: Topic; reload: () => void }) {
   const [open, setOpen] = useState('');
   const close = (done?: string) => { setOpen(''); if (done) { say(done); reload(); } };
   return <div class="buttons">
-    {may('Alter') && <button onClick={() => setOpen('grow')}>Add partitions</button>}
-    {may('DescribeConfigs') && <button onClick={() => setOpen('clone')}>Clone</button>}
-    {may('Delete') && <button onClick={() => setOpen('purge')}>Purge</button>}
+    {!topic.internal && may('Alter') && <button onClick={() => setOpen('grow')}>Add partitions</button>}
+    {!topic.internal && may('DescribeConfigs') && <button onClick={() => setOpen('clone')}>Clone</button>}
+    {!topic.internal && may('Delete') && <button onClick={() => setOpen('purge')}>Purge</button>}
     {may('Delete') && <button class="danger" onClick={() => setOpen('delete')}>Delete</button>}
     {open === 'grow' && <Dialog title="Add partitions" action="Add" onClose={close} onSubmit={form => change('topic/partitions', { name: topic.name, partitions: Number(form.get('partitions')) })}>
       <p>Keys may map to different partitions afterwards. Partitions cannot be removed.</p>
@@ -94,6 +102,10 @@ function Actions({ topic, reload }: { topic: Topic; reload: () => void }) {
         return done;
       }}>
       <p>{open === 'purge' ? 'The topic and its end offsets are kept. This cannot be undone.' : 'The topic and all its messages are deleted. This cannot be undone.'}</p>
+      {topic.name === SchemasTopic && <p class="notice bad">
+        The schema registry stores its data in this topic. Every schema, subject and compatibility setting is lost. Consumers can no longer
+        decode existing messages that have a schema ID, and new schemas may get the same IDs.
+      </p>}
       <RecentUsers topic={topic.name} />
       <Field label={`Type ${topic.name} to confirm`}><input name="name" required autofocus autocomplete="off" spellcheck={false} /></Field>
     </Dialog>}

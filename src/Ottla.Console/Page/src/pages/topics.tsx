@@ -1,6 +1,9 @@
 import { useState } from 'preact/hooks';
 import { type TopicRow, url, useData } from '../api';
+import { useRowSelection } from '../bulk/row-selection';
+import { SelectionBar } from '../bulk/selection-bar';
 import { useDesk } from '../desk';
+import { bytes, count } from '../format';
 import { Shown } from '../parts';
 import { CreateTopic } from './create-topic';
 import { TopicTable } from './topic-table';
@@ -13,6 +16,13 @@ export function TopicsPage() {
   const [isCreating, setCreating] = useState(false);
   const wanted = search.toLowerCase();
   const isListed = (topic: TopicRow) => (withInternal || !topic.internal) && topic.name.toLowerCase().includes(wanted);
+  const deletable = (topics.data ?? []).filter(topic => !topic.internal);
+  const selection = useRowSelection(deletable.map(topic => topic.name));
+  const candidates = deletable.filter(topic => selection.has(topic.name)).map(topic => ({
+    name: topic.name,
+    note: count(topic.partitions, 'partition') + (topic.bytes === undefined ? '' : `, ${bytes(topic.bytes)}`),
+    isHidden: !isListed(topic),
+  }));
   const close = (done?: string) => {
     setCreating(false);
     if (done) say(done);
@@ -28,7 +38,8 @@ export function TopicsPage() {
       </label>
       {!readOnly && <button class="primary" onClick={() => setCreating(true)}>Create topic</button>}
     </div>
-    <Shown from={topics}>{data => <TopicTable topics={data.filter(isListed)} search={search} />}</Shown>
+    <Shown from={topics}>{data => <TopicTable topics={data.filter(isListed)} search={search} selection={readOnly ? undefined : selection} />}</Shown>
+    <SelectionBar kind="topic" selection={selection} candidates={candidates} reload={topics.reload} />
     {isCreating && <CreateTopic onClose={close} />}
   </>;
 }

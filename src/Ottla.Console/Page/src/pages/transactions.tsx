@@ -23,7 +23,7 @@ export function TransactionsPage() {
           { title: 'Transactional ID', by: transaction => transaction.id, cell: transaction => transaction.id },
           { title: 'State', by: transaction => transaction.state, cell: state },
           { title: 'Open for', right: true, by: transaction => transaction.start === undefined ? undefined : now - transaction.start, cell: transaction => transaction.start === undefined ? '–' : <span title={`Times out after ${duration(transaction.timeoutMs)}`}>{duration(now - transaction.start)}</span> },
-          { title: 'Partitions', cell: transaction => transaction.partitions.length === 0 ? 'none yet' : `${transaction.partitions.slice(0, 3).join(', ')}${transaction.partitions.length + transaction.left > 3 ? ` and ${transaction.partitions.length + transaction.left - 3} more` : ''}` },
+          { title: 'Partitions', wide: true, cell: transaction => transaction.partitions.length === 0 ? 'none yet' : `${transaction.partitions.slice(0, 3).join(', ')}${transaction.partitions.length + transaction.left > 3 ? ` and ${transaction.partitions.length + transaction.left - 3} more` : ''}` },
           { title: 'Producer', wide: true, right: true, by: transaction => transaction.producer, cell: transaction => `${transaction.producer}, epoch ${transaction.epoch}` },
           { title: 'Coordinator', wide: true, right: true, by: transaction => transaction.coordinator, cell: transaction => <Link to={`/broker/${transaction.coordinator}`}>{transaction.coordinator}</Link> },
           ...readOnly ? [] : [{ title: 'Action', right: true, cell: (transaction: Transaction) => transaction.state === 'Ongoing' && <button class="danger small" aria-label={`Abort ${transaction.id}`} onClick={() => setEnded(transaction)}>Abort</button> }],

@@ -33,7 +33,7 @@ function Versions({ name, subject, reload }: { name: string; subject: Subject; r
 
   return <>
     <div class="heading">
-      <h1>{name}</h1>
+      <h1 title={name}>{name}</h1>
       {!readOnly && <div class="tools">
         {may('AlterConfigs') && <button onClick={() => setDialog('compatibility')}>Change compatibility</button>}
         {may('Delete') && <button class="danger" onClick={() => setDialog('delete')}>Delete</button>}

@@ -1,0 +1,65 @@
+import type { RecordLine } from '../api';
+import type { Part } from '../formats/formats';
+
+/** A format, a subject of the schema registry, or neither for text. */
+export interface Encoding { format?: string; subject?: string }
+
+/** The contents of the Produce form. */
+export interface ProduceDraft {
+  mode: string;
+  key: string;
+  hasKey: boolean;
+  value: string;
+  separator: string;
+  headers: string;
+  partition: string;
+  valueMessage: string;
+  /** Only what the user has chosen. */
+  encodings: Partial<Record<Part, Encoding>>;
+}
+
+interface NewHeader { key: string; value: string }
+interface NewRecord { key: string | null; value: string | null; headers: NewHeader[] }
+
+export const emptyDraft: ProduceDraft = {
+  mode: 'one',
+  key: '',
+  hasKey: false,
+  value: '',
+  separator: '',
+  headers: '',
+  partition: '',
+  valueMessage: '',
+  encodings: {},
+};
+
+/** A copy is encoded as text, so that it has the same bytes. */
+export function copyOf(record: RecordLine): ProduceDraft {
+  return {
+    ...emptyDraft,
+    mode: record.value ? 'one' : 'tombstone',
+    key: record.key?.text ?? '',
+    hasKey: record.key !== undefined,
+    value: record.value?.text ?? '',
+    headers: (record.headers ?? []).map(header => `${header.key}=${header.value?.text ?? ''}`).join('\n'),
+    encodings: { key: {}, value: {} },
+  };
+}
+
+function parseHeader(line: string): NewHeader {
+  const at = line.indexOf('=');
+  if (at < 1) throw new Error(`Invalid header '${line}'. Use name=value.`);
+  return { key: line.slice(0, at).trim(), value: line.slice(at + 1) };
+}
+
+export function recordsOf(draft: ProduceDraft): NewRecord[] {
+  const { mode, value, separator } = draft;
+  const key = draft.hasKey ? draft.key : null;
+  const headers = draft.headers.split('\n').filter(line => line.trim()).map(parseHeader);
+  if (mode !== 'lines') return [{ key, value: mode === 'tombstone' ? null : value, headers }];
+  return value.split('\n').filter(Boolean).map(line => {
+    const at = separator ? line.indexOf(separator) : -1;
+    if (at < 0) return { key, value: line, headers };
+    return { key: line.slice(0, at), value: line.slice(at + separator.length), headers };
+  });
+}
