@@ -1,6 +1,6 @@
 using Ottla.Client;
 using Ottla.Configuration.Settings;
-using Ottla.Console.Clusters;
+using Ottla.Console.Lags;
 using Ottla.Console.Live;
 using Ottla.Console.Subjects;
 using Ottla.Network;

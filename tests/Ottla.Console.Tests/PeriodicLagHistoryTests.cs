@@ -1,4 +1,4 @@
-using Ottla.Console.Clusters;
+using Ottla.Console.Lags;
 
 namespace Ottla.Console.Tests;
 

@@ -4,6 +4,7 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Http;
+using Ottla.Console.Lags;
 using Ottla.Console.Subjects;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Findings;

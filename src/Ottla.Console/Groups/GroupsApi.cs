@@ -3,6 +3,7 @@ using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
+using Ottla.Console.Lags;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Protocol.Primitives;

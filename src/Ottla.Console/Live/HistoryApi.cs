@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Ottla.Console.Clusters;
+using Ottla.Console.Lags;
 
 namespace Ottla.Console.Live;
 

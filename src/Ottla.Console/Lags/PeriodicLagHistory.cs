@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Ottla.Diagnosis.Snapshots;
 
-namespace Ottla.Console.Clusters;
+namespace Ottla.Console.Lags;
 
 /// <summary>A group and one of the topics in which it has offsets.</summary>
 internal readonly record struct GroupTopic(string Group, string Topic);
