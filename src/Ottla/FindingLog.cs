@@ -12,20 +12,22 @@ internal sealed partial class FindingLog(ILogger log)
     private const int LinesPerRunMax = 100;
 
     private const int TextCharsMax = 1_500;
+    private const string ConnectorRule = "connector-failed";
 
     private readonly FindingTracker _tracker = new();
 
     public void Update(IReadOnlyList<Finding> findings)
     {
-        var (begun, ended) = _tracker.Update(findings, isComplete: !findings.Any(PreventsChecks));
+        var isComplete = !findings.Any(PreventsChecks);
+        var isConnectDown = findings.Any(finding => finding.Rule == "connect-unreachable");
+        var (begun, ended) = _tracker.Update(findings, wasChecked: finding =>
+            isComplete && !(isConnectDown && finding.Rule == ConnectorRule)
+        );
         foreach (var finding in begun.Take(LinesPerRunMax))
         {
             var level = finding.Harm == Harm.Advice ? LogLevel.Information : LogLevel.Warning;
             var harm = finding.Harm.ToString().ToLowerInvariant();
-            var text = Printable.Of(
-                Phrases.Join([$"{finding.Summary}.", finding.Cause, .. finding.Details])!,
-                TextCharsMax
-            );
+            var text = Printable.Of(Describe(finding), TextCharsMax);
             LogBegun(log, level, finding.Rule, harm, text);
         }
 
@@ -38,6 +40,12 @@ internal sealed partial class FindingLog(ILogger log)
         if (begun.Count > LinesPerRunMax || ended.Count > LinesPerRunMax)
             LogTotals(log, begun.Count, ended.Count);
     }
+
+    /// <summary>A connector's exception can quote a record, which does not belong in a broker's log.</summary>
+    private static string Describe(Finding finding) =>
+        finding.Rule == ConnectorRule
+            ? finding.Summary
+            : Phrases.Join([$"{finding.Summary}.", finding.Cause, .. finding.Details])!;
 
     private static bool PreventsChecks(Finding finding) =>
         finding

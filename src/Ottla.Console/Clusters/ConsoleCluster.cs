@@ -4,6 +4,7 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Consuming;
 using Ottla.Client.Producing;
 using Ottla.Console.Http;
+using Ottla.Console.Lags;
 using Ottla.Console.Subjects;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Findings;
@@ -52,6 +53,8 @@ internal sealed class ConsoleCluster(ConsoleOptions options)
     public bool IsReadOnly => options.IsReadOnly;
 
     public ConsoleRegistry? Registry => options.Registry;
+
+    public PeriodicLagHistory PeriodicLags => options.PeriodicLags;
 
     public TimeProvider Time => options.Platform.Time;
 

@@ -12,8 +12,8 @@ internal sealed class FindingTracker
 
     private List<Finding> _previous = [];
 
-    /// <param name="isComplete">If checks have failed, a finding that is missing has not necessarily ended.</param>
-    public FindingChanges Update(IEnumerable<Finding> findings, bool isComplete)
+    /// <param name="wasChecked">Whether a missing finding has ended, as opposed to its check having failed.</param>
+    public FindingChanges Update(IEnumerable<Finding> findings, Predicate<Finding> wasChecked)
     {
         var current = findings
             .Where(finding => finding.Severity != Severity.Ok)
@@ -25,8 +25,8 @@ internal sealed class FindingTracker
             .ExceptBy(current.Select(StateOf), StateOf)
             .Where(finding => !changed.Contains(IdentityOf(finding)))
             .ToList();
-        _previous = isComplete ? current : [.. current, .. ended.Take(UnconfirmedMax)];
-        return new FindingChanges(begun, isComplete ? ended : []);
+        _previous = [.. current, .. ended.Where(finding => !wasChecked(finding)).Take(UnconfirmedMax)];
+        return new FindingChanges(begun, ended.FindAll(wasChecked));
     }
 
     private static Identity IdentityOf(Finding finding) =>

@@ -27,7 +27,7 @@ public sealed class FindingTrackerTests
     public void A_failed_run_ends_nothing()
     {
         Update(Stuck("a", 1));
-        Assert.Empty(_tracker.Update([], isComplete: false).Ended);
+        Assert.Empty(_tracker.Update([], wasChecked: _ => false).Ended);
         Assert.Empty(Update(Stuck("a", 3)));
     }
 
@@ -40,7 +40,7 @@ public sealed class FindingTrackerTests
 
     private List<string> Update(params Finding[] findings)
     {
-        var (begun, ended) = _tracker.Update(FindingList.MergeByCause(findings), isComplete: true);
+        var (begun, ended) = _tracker.Update(FindingList.MergeByCause(findings), wasChecked: _ => true);
         return [.. begun.Select(finding => $"+{finding.Summary}"), .. ended.Select(finding => $"-{finding.Summary}")];
     }
 }

@@ -30,6 +30,7 @@ public sealed class FindingPageTests(ConsoleInBrowser console) : IClassFixture<C
         await kafka.CreateTopicAsync(new string('w', 240));
         using var worker = new RawClient(cluster.Options with { ClientId = "<b>worker</b>" }, kafka.Clock);
         await worker.Produce("orders", count: 520);
+        worker.PollIntervalMs = 120_000;
         await worker.Join();
         await worker.Commit(500);
         for (var minute = 0; minute < 5; minute++)
@@ -92,6 +93,7 @@ public sealed class FindingPageTests(ConsoleInBrowser console) : IClassFixture<C
             await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Events" })).ToContainTextAsync(text);
         await Open(page, "Brokers");
         await Open(page, "3");
+        await page.Locator(".finding", new() { HasText = "are under-replicated: archive-0" }).ClickAsync();
         await Expect(page.GetByText("are under-replicated: archive-0")).ToBeVisibleAsync();
         await Open(page, "Brokers");
         await Open(page, "1");
@@ -118,7 +120,20 @@ public sealed class FindingPageTests(ConsoleInBrowser console) : IClassFixture<C
     /// </summary>
     private static async Task Open(IPage page, string name)
     {
-        var link = page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).First;
+        var links = page.GetByRole(
+            AriaRole.Link,
+            new()
+            {
+                Name = name,
+                Exact = true,
+                IncludeHidden = true,
+            }
+        );
+        await Expect(links.First).ToBeAttachedAsync();
+        var closedFindings = page.Locator(".finding:not([open])", new() { Has = links });
+        if (await closedFindings.CountAsync() > 0)
+            await closedFindings.First.ClickAsync();
+        var link = links.First;
         await Expect(link).ToBeVisibleAsync();
         if (Environment.GetEnvironmentVariable("OTTLA_SCREENSHOTS") is { } folder)
             await page.ScreenshotAsync(

@@ -39,7 +39,7 @@ export function CreateTopic({ onClose }: { onClose: (done?: string) => void }) {
     </Field>
     <div class="pair">
       <Field label="Partitions"><input name="partitions" type="number" min="1" placeholder="default" /></Field>
-      <Field label="Replication factor">
+      <Field label="Replication factor" hint={overview.data?.brokers.length === 1 ? 'For three brokers, run ottla lab 3.' : undefined}>
         <input name="replicas" type="number" min="1" max={overview.data?.brokers.length} placeholder="default" />
       </Field>
     </div>
@@ -60,7 +60,7 @@ export function CreateTopic({ onClose }: { onClose: (done?: string) => void }) {
         <option value="compact,delete">compact and delete</option>
       </select>
     </Field>
-    <Field label="Other configs" hint="One per line, such as max.message.bytes=2097152">
+    <Field label="Other configs" hint="One per line, such as max.message.bytes=2 MiB">
       <textarea name="configs" rows={2} spellcheck={false} />
     </Field>
   </Dialog>;
