@@ -1,6 +1,8 @@
 using Ottla;
 using Ottla.Cli;
 using Ottla.Cli.Formatters;
+using Ottla.EntryPoints;
+using Ottla.NodeStartup;
 using Ottla.Runtime.Platform;
 
 // This must precede the first socket, because the runtime reads the setting only once.

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using Ottla.Broker.AutoCreation;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
 using Ottla.Configuration.Containers;

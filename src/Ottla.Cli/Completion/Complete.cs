@@ -1,5 +1,6 @@
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Client;
 
 namespace Ottla.Cli.Completion;

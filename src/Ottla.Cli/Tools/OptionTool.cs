@@ -1,4 +1,5 @@
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 
 namespace Ottla.Cli.Tools;

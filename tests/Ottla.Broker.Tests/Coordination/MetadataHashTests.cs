@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Consumer;
+using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Wiring;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.MetadataRecords;

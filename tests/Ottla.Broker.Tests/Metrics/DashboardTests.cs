@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Ottla.PeriodicChecks;
 using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Metrics;

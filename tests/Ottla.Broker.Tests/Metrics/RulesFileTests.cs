@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Tests.Nodes;
 using Ottla.MetricRules;
+using Ottla.NodeStartup;
 using Ottla.Runtime.Files;
 
 namespace Ottla.Broker.Tests.Metrics;

@@ -1,6 +1,7 @@
 using System.Text;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools;
+using Ottla.Cli.Tools.Producing;
 using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tests.Tools;

@@ -1,4 +1,5 @@
 using Ottla.Cli.Tools;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.TestSupport.Clients;

@@ -1,4 +1,5 @@
 using Ottla.Cli.Tools;
+using Ottla.Cli.Tools.Filters;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tests.Tools;

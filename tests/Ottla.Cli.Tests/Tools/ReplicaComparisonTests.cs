@@ -1,4 +1,5 @@
 using Ottla.Cli.Tools;
+using Ottla.Cli.Tools.Comparing;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 

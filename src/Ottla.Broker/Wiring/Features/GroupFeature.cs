@@ -1,5 +1,6 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination;
+using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Monitoring;

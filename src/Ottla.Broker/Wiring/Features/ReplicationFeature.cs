@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Configs;
+using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Metrics.Recording;

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Cluster;
+using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Monitoring;
 using Ottla.Broker.Replication;

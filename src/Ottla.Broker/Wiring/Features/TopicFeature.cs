@@ -1,3 +1,4 @@
+using Ottla.Broker.AutoCreation;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;

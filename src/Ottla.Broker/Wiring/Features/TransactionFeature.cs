@@ -1,7 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
+using Ottla.Broker.AutoCreation;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Coordination.Transactions.Markers;
+using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Monitoring;

@@ -1,5 +1,7 @@
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
 

@@ -2,6 +2,7 @@ using Ottla.Backup;
 using Ottla.Backup.Format;
 using Ottla.Backup.Storage;
 using Ottla.Cli.Formatters;
+using Ottla.Cli.Tools.TopicAdmin;
 
 namespace Ottla.Cli.Tools.Backups;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Consuming;

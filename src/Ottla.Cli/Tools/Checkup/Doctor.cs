@@ -1,4 +1,5 @@
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Diagnosis.Findings;

@@ -1,3 +1,4 @@
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Client;
 using Ottla.Client.Admin;
 

@@ -1,4 +1,6 @@
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Cli.Tools.Migration.Facts;
 using Ottla.Cli.Tools.Migration.Reading;
 using Ottla.Cli.Tools.Migration.Rules;

@@ -1,6 +1,8 @@
 using System.Globalization;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Placement;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Producing;
 

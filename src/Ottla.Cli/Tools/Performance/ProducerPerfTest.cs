@@ -1,5 +1,6 @@
 using System.Globalization;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Client.Producing;
 
 namespace Ottla.Cli.Tools.Performance;

@@ -1,3 +1,5 @@
+using Ottla.Cli.Tools.TopicAdmin;
+
 namespace Ottla.Cli.Tools.Rebalancing;
 
 /// <summary>The parsed options of `ottla rebalance`.</summary>

@@ -1,6 +1,9 @@
 using Ottla.Balancing.Planning;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.Filters;
+using Ottla.Cli.Tools.TopicAdmin;
 
 namespace Ottla.Cli.Tools.Rebalancing;
 

@@ -1,5 +1,6 @@
 using Ottla.Balancing.Admin;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.Filters;
 using Ottla.Runtime.Text;
 
 namespace Ottla.Cli.Tools.Rebalancing;

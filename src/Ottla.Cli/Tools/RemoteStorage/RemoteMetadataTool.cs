@@ -1,5 +1,7 @@
 using System.Runtime.ExceptionServices;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.LocalNode;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
 using Ottla.Runtime.Platform;

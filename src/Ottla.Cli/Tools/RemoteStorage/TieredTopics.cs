@@ -1,4 +1,5 @@
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;
 using Ottla.Tiering.Segments;

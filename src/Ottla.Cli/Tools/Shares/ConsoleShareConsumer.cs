@@ -1,4 +1,7 @@
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.Consuming;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Consuming.Shares;
 

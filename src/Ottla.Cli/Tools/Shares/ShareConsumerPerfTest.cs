@@ -1,5 +1,7 @@
 using System.Globalization;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Consuming.Shares;
 using Ottla.Client.Metrics;

@@ -1,3 +1,4 @@
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;

@@ -1,6 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
+using Ottla.Cli.Tools.Consuming;
 using Ottla.Client;
 using Ottla.Client.Consuming;
 using Ottla.Protocol.Primitives;

@@ -2,7 +2,9 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Cli.Tools.Performance;
+using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Producing;
 

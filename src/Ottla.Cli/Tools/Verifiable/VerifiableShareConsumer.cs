@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Ottla.Cli.Options;
+using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Client.Admin;
 using Ottla.Client.Consuming;
 using Ottla.Client.Consuming.Shares;

@@ -3,6 +3,7 @@ using Ottla.Broker.Cluster.Health;
 using Ottla.Broker.Coordination.Offsets;
 using Ottla.Broker.Coordination.Shards;
 using Ottla.Broker.Coordination.Transactions;
+using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;

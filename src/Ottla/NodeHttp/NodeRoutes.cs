@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Logging;
+using Ottla.Broker;
+using Ottla.Console;
+using Ottla.Console.Topics;
+using Ottla.Web;
+
+namespace Ottla.NodeHttp;
+
+/// <summary>
+/// Builds the HTTP routes that need ASP.NET: the web console, and /segments, which lists a topic's log segments on this
+/// node. Health checks and metrics are served without ASP.NET by <see cref="NodePages"/>.
+/// </summary>
+/// <remarks>
+/// The routes are built on the first request, when the node may still be starting. No other class in this project may
+/// use ASP.NET types, because the node would then load ASP.NET even if it never needs it.
+/// </remarks>
+internal static class NodeRoutes
+{
+    /// <param name="console">Null if the node serves no console.</param>
+    public static Routes Create(NodeStatus node, ConsoleOptions? console, AccessToken? token, ILoggerFactory logs)
+    {
+        var routes = new Routes().AddSegments(() => node.Identity, topic => [.. SegmentRows(node, topic)], token);
+        return console is null ? routes : routes.AddConsole(console, logs);
+    }
+
+    /// <summary>For a listener that serves only metrics and health checks.</summary>
+    public static Routes None() => new();
+
+    private static IEnumerable<SegmentRow> SegmentRows(NodeStatus node, string topic) =>
+        node.Segments(topic)
+            .Select(found => new SegmentRow(
+                found.Partition,
+                found.Segment.BaseOffset.Value,
+                found.Segment.EndOffset.Value,
+                found.Segment.Bytes,
+                found.Segment.NewestMs,
+                found.Segment.DueMs
+            ));
+}
