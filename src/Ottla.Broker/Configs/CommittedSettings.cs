@@ -1,5 +1,4 @@
 using Ottla.Broker.Cluster;
-using Ottla.Broker.Configs;
 using Ottla.Metadata.Image;
 using Ottla.Metadata.Service;
 
@@ -10,7 +9,7 @@ namespace Ottla.Broker.Configs;
 /// request handlers.
 /// </summary>
 /// <remarks>
-/// Runs on the metadata loop. On a broker, <see cref="MetadataApplier"/> does this as part of applying an image.
+/// Runs on the metadata loop. On a broker, `MetadataApplier` does this as part of applying an image.
 /// </remarks>
 internal sealed class CommittedSettings(PublishedMetadata cluster, DynamicSettings settings) : IMetadataSubscriber
 {

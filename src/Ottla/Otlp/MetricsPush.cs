@@ -6,7 +6,6 @@ using OpenTelemetry.Resources;
 using Ottla.Broker;
 using Ottla.Broker.Metrics;
 using Ottla.Configuration.Settings;
-using Ottla.EntryPoints;
 using Ottla.Runtime.Capacity;
 using Ottla.Security.Settings;
 

@@ -3,7 +3,6 @@ using Ottla.Broker.Cluster;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Coordination.Consumer;
 using Ottla.Broker.CoordinatorHosting;
-using Ottla.Broker.Wiring;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.MetadataRecords;
 using Ottla.Protocol.Primitives;

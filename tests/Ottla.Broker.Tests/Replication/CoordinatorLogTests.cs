@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Replication;
-using Ottla.Broker.Wiring;
 using Ottla.Log;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.CoordinatorRecords;

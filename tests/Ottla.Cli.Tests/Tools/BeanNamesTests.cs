@@ -1,5 +1,4 @@
 using Ottla.Cli.Options;
-using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.Monitoring;
 
 namespace Ottla.Cli.Tests.Tools;

@@ -1,6 +1,5 @@
 using System.Text;
 using Ottla.Cli.Options;
-using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.Producing;
 using Ottla.Runtime.Text;
 

@@ -1,4 +1,3 @@
-using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Client;
 using Ottla.Client.Admin;

@@ -1,4 +1,3 @@
-using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.Filters;
 using Ottla.Protocol.Primitives;
 

@@ -1,4 +1,3 @@
-using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.Comparing;
 using Ottla.Client.Admin;
 using Ottla.Protocol.Primitives;

@@ -1,5 +1,4 @@
 using Ottla.Cli.Options;
-using Ottla.Cli.Tools;
 using Ottla.Cli.Tools.Filters;
 using Ottla.TestSupport.Clients;
 

@@ -2,7 +2,6 @@ using Ottla.Backup;
 using Ottla.Backup.Format;
 using Ottla.Backup.Storage;
 using Ottla.Cli.Formatters;
-using Ottla.Cli.Tools.TopicAdmin;
 
 namespace Ottla.Cli.Tools.Backups;
 

@@ -1,7 +1,6 @@
 using Ottla.Backup;
 using Ottla.Backup.Restoring;
 using Ottla.Cli.Options;
-using Ottla.Cli.Tools.TopicAdmin;
 
 namespace Ottla.Cli.Tools.Backups;
 

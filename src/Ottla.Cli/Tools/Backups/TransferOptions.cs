@@ -2,7 +2,6 @@ using Ottla.Backup;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Cli.Tools.Filters;
-using Ottla.Cli.Tools.TopicAdmin;
 using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools.Backups;

@@ -1,6 +1,3 @@
-using Ottla.Cli.Tools.ClusterAccess;
-using Ottla.Cli.Tools.Monitoring;
-using Ottla.Cli.Tools.TopicAdmin;
 using Ottla.Client.Admin;
 
 namespace Ottla.Cli.Tools.Configs;

@@ -1,5 +1,4 @@
 using Ottla.Cli.Options;
-using Ottla.Cli.Tools.TopicAdmin;
 using Ottla.Metadata.Control;
 
 namespace Ottla.Cli.Tools.Filters;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Ottla.Cli.Formatters;
-using Ottla.Cli.Tools.TopicAdmin;
 using Ottla.Mirroring.Model;
 using Ottla.Runtime.Text;
 

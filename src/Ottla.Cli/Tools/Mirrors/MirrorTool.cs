@@ -2,7 +2,6 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Cli.Tools.Filters;
-using Ottla.Cli.Tools.TopicAdmin;
 using Ottla.Client.Admin;
 using Ottla.Client.Settings;
 using Ottla.Mirroring;

@@ -2,7 +2,6 @@ using Ottla.Balancing.Admin;
 using Ottla.Balancing.Model;
 using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
-using Ottla.Cli.Tools.TopicAdmin;
 using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;

@@ -1,4 +1,3 @@
-using Ottla.Cli.Tools.TopicAdmin;
 
 namespace Ottla.Cli.Tools.Rebalancing;
 

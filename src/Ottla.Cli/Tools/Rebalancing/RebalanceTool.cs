@@ -3,7 +3,6 @@ using Ottla.Cli.Formatters;
 using Ottla.Cli.Options;
 using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Cli.Tools.Filters;
-using Ottla.Cli.Tools.TopicAdmin;
 
 namespace Ottla.Cli.Tools.Rebalancing;
 

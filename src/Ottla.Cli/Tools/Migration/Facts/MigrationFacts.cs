@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Ottla.Cli.Tools.TopicAdmin;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
