@@ -28,7 +28,7 @@ internal sealed class WindowedKeyFormat(WindowLayout layout, IFieldFormat? inner
 
     public string Expected =>
         $"a JSON object whose \"key\" is {inner?.Expected ?? "text"}, "
-        + (layout == WindowLayout.Session ? "with a \"start\" and an \"end\"" : "with a \"start\"")
+        + (layout == WindowLayout.Session ? "with a \"start\" and an \"end\" that is not earlier," : "with a \"start\"")
         + " such as \"2026-01-31T12:00:00Z\"";
 
     private int WindowBytes =>

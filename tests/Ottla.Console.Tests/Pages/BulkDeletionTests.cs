@@ -26,6 +26,8 @@ public sealed class BulkDeletionTests(ConsoleInBrowser console) : IClassFixture<
         );
         foreach (var topic in (string[])["kept", "old-a", "old-b", "old-c"])
             await kafka.CreateTopicAsync(topic);
+        using var producer = new RawClient(admin.Options, kafka.Clock);
+        await producer.Produce("old-c");
         ConcurrentQueue<string> audited = [];
         await using var ofAdmin = console.Serve(_ => OptionsOf(admin));
         await using var ofAlice = console.Serve(_ =>
@@ -37,6 +39,10 @@ public sealed class BulkDeletionTests(ConsoleInBrowser console) : IClassFixture<
         var (page, _) = await console.Visit("/access", of: ofAdmin);
         await AddAcl(page, "Deny", "Delete", "old-b");
         await AddAcl(page, "Allow", "All", "*");
+        await page.GotoAsync("/topics");
+        await page.GetByLabel("Select all listed").CheckAsync();
+        await Click(page, "Delete 4 topics");
+        await Expect(page.GetByText("old-c has 1 recent user.")).ToBeVisibleAsync();
 
         (page, _) = await console.Visit("/topics", of: ofAlice);
         await page.GetByLabel("Search topics").FillAsync("old");

@@ -224,15 +224,15 @@ public sealed class RecordsPageTests(ConsoleInBrowser console) : IClassFixture<C
         var (page, browserErrors) = await console.Visit("/topic/headed/records");
         await page.GetByRole(AriaRole.Button, new() { Name = "Produce", Exact = true }).ClickAsync();
         await page.GetByLabel("Value", new() { Exact = true }).FillAsync("first");
-        await page.GetByLabel("Headers").FillAsync("trace=1\ntrace=2=3");
+        await page.GetByLabel("Headers").FillAsync("trace=1\ntrace=2=3\nflag");
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         await page.Locator(".message").ClickAsync();
-        await Expect(page.Locator(".message-headers")).ToHaveTextAsync("trace1trace2=3");
+        await Expect(page.Locator(".message-headers")).ToHaveTextAsync("trace1trace2=3flagnull");
         await page.GetByRole(AriaRole.Button, new() { Name = "Produce a copy" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Produce" }).ClickAsync();
         await Expect(page.Locator(".message")).ToHaveCountAsync(2);
         await page.Locator(".message").First.ClickAsync();
-        await Expect(page.Locator(".message-headers")).ToHaveTextAsync("trace1trace2=3");
+        await Expect(page.Locator(".message-headers")).ToHaveTextAsync("trace1trace2=3flagnull");
         Assert.Empty(browserErrors);
     }
 

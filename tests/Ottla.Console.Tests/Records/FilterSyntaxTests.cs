@@ -16,6 +16,7 @@ public sealed class FilterSyntaxTests
         Value = Encoding.UTF8.GetBytes(
             """
             {"city":"New York","state":"OR","note":"it's this or that","first name":"Ann","a.b":1,"days":[-2,15],"call":"f(x)","empty":"",
+             "ratio":"Infinity","uuid":"b00976ea-0000-4000-8000-00000000abcd",
              "id":9007199254740993,"nothing":null,"at":"2026-01-31T12:00:00.250Z","log":"level=error :)"}
             """
         ),
@@ -28,6 +29,8 @@ public sealed class FilterSyntaxTests
     };
 
     [Theory]
+    [InlineData("value.ratio > 1", true)]
+    [InlineData("value.uuid = B00976EA-0000-4000-8000-00000000ABCD", true)]
     [InlineData("key = paris or key = lyon", true)]
     [InlineData("key = paris OR key = rome", false)]
     [InlineData("key==paris||key==lyon", true)]

@@ -36,6 +36,7 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
     private readonly ExactNumber? _operandNumber =
         (isQuoted && op is ("=" or "!=")) ? null : ExactNumber.Parse(operand);
     private readonly DateTimeOffset? _operandTime = ParseTime(operand);
+    private readonly bool _isUnquotedUuid = !isQuoted && Guid.TryParseExact(operand, "D", out _);
 
     /// <summary>Whether the operator is `~` or `!~`.</summary>
     private bool IsSubstringTest => op[^1] == '~';
@@ -131,10 +132,14 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
             var actualNumber = ExactNumber.Parse(actual) ?? ParseAsEpochNumber(actual);
             if (actualNumber is not null)
                 return actualNumber.Value.Compare(number);
+            if (actual is "Infinity" or "-Infinity")
+                return actual == "Infinity" ? 1 : -1;
             if (!isQuoted)
                 return null;
         }
 
+        if (_isUnquotedUuid)
+            return string.Compare(actual, operand, StringComparison.OrdinalIgnoreCase);
         if (_operandTime is { } time && ParseTime(actual) is { } actualTime)
             return actualTime.CompareTo(time);
         return string.CompareOrdinal(actual, operand);

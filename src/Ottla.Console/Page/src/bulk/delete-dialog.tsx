@@ -3,6 +3,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { change, sentence } from '../api';
 import { count, printable } from '../format';
 import { Badge, Dialog, Field } from '../parts';
+import { TopicsInUse } from './topics-in-use';
 
 export type Kind = 'topic' | 'group';
 
@@ -68,6 +69,7 @@ export function DeleteDialog({ kind, candidates, onDeleted, onClose }: {
           </li>
         ))}
       </ul>
+      {kind === 'topic' && <TopicsInUse topics={remaining.map(({ name }) => name)} />}
       <p role="status">{progress}</p>
       {kind === 'topic' && <Field label="Type delete to confirm">
         <input name="confirmation" required autocomplete="off" autocapitalize="off" spellcheck={false} />

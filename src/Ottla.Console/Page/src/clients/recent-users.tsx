@@ -8,13 +8,17 @@ const ShownMax = 5;
 const describe = (row: ClientRow) =>
   printable(`${row.writes ? 'Producer' : 'Consumer'} ${row.clientId} (${row.principal} at ${row.host})`);
 
+/** Opening a topic makes the console one of its readers, so it is left out. */
+export function usersOf(rows: ClientRow[]): string[] {
+  return [...new Set(rows.filter(row => row.writes || row.clientId !== 'ottla-console').map(describe))];
+}
+
 /** Names the clients that deleting a topic would affect. */
 export function RecentUsers({ topic }: { topic: string }) {
   const { data, error } = useData<ClientReport>(url('clients', { topic }));
   if (error) return <p class="notice">Its recent users are unknown. {error}</p>;
   if (!data) return <p>Looking for its recent users…</p>;
-  // Opening the topic has made the console one of its readers.
-  const users = [...new Set(data.rows.filter(row => row.writes || row.clientId !== 'ottla-console').map(describe))];
+  const users = usersOf(data.rows);
   if (users.length + data.gaps.length === 0) return <p>The running brokers know of no recent users.</p>;
   return <div class="notice">
     {users.length > 0 && <>

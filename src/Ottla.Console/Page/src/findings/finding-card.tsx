@@ -23,7 +23,7 @@ function linkOf({ kind, name, partition, offset }: Subject): { to: string; text:
     case 'connector': return { to: connectorPath(name), text: `Connector ${name}` };
     case 'client': return { to: `/clients?${new URLSearchParams({ search: name })}`, text: `Client ${name}` };
     case 'transaction': return { to: '/transactions', text: `Transaction ${name}` };
-    case 'listener': return { to: '/clients', text: `Clients of listener ${name}` };
+    case 'listener': return { to: '/clients', text: 'Errors of all clients' };
     case 'schema': return { to: subjectPath(name), text: `Subject ${name}` };
     case 'mirror': return { to: '/mirrors', text: `Mirror ${name}` };
   }

@@ -66,6 +66,7 @@ export function ProduceDialog({ topic, partitions, formats, initial, onProduced,
 
   return (
     <Dialog title={`Produce to ${topic}`} action="Produce" onClose={onClose} onSubmit={onSubmit}>
+      {topic === '_schemas' && <p class="notice">A message in this topic can change or delete the registry's schemas.</p>}
       <div class="produce-form">
         <Field label="Mode">
           <select {...bind('mode')}>

@@ -18,7 +18,7 @@ export interface ProduceDraft {
   encodings: Partial<Record<Part, Encoding>>;
 }
 
-interface NewHeader { key: string; value: string }
+interface NewHeader { key: string; value: string | null }
 interface NewRecord { key: string | null; value: string | null; headers: NewHeader[] }
 
 export const emptyDraft: ProduceDraft = {
@@ -41,14 +41,16 @@ export function copyOf(record: RecordLine): ProduceDraft {
     key: record.key?.text ?? '',
     hasKey: record.key !== undefined,
     value: record.value?.text ?? '',
-    headers: (record.headers ?? []).map(header => `${header.key}=${header.value?.text ?? ''}`).join('\n'),
+    headers: (record.headers ?? []).map(header => header.value ? `${header.key}=${header.value.text ?? ''}` : header.key).join('\n'),
     encodings: { key: {}, value: {} },
   };
 }
 
 function parseHeader(line: string): NewHeader {
   const at = line.indexOf('=');
-  if (at < 1) throw new Error(`Invalid header '${line}'. Use name=value.`);
+  // A line such as "trace: 4711" is a mistake, and not a name.
+  if (at < 0 && !line.includes(':')) return { key: line.trim(), value: null };
+  if (at < 1) throw new Error(`Invalid header '${line}'. Use name=value, or only the name for a null value.`);
   return { key: line.slice(0, at).trim(), value: line.slice(at + 1) };
 }
 

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { change, url, useData } from '../api';
 import { useDesk } from '../desk';
+import { FindingsOf } from '../findings/findings';
 import { Dialog, Field, Figure, Shown } from '../parts';
 import { useRights } from '../rights';
 import { go, Link, subjectPath } from '../router';
@@ -40,6 +41,7 @@ function Versions({ name, subject, reload }: { name: string; subject: Subject; r
         {may('Write') && <button class="primary" disabled={!schema.data} onClick={() => setDialog('register')}>New version</button>}
       </div>}
     </div>
+    <FindingsOf kind="schema" name={name} />
     <dl class="figures">
       <Figure name="Type" value={schema.data ? typeNames[schema.data.type] ?? schema.data.type : '–'} />
       <Figure name="Schema ID" value={schema.data?.id ?? '–'} />
