@@ -60,6 +60,9 @@ internal sealed class GroupActivityCollector(
                     PollIntervalsMs = PollIntervalsOf(group)
                         .Where(member => member.Ms is > 0 and not GroupActivity.DefaultPollIntervalMs)
                         .ToDictionary(),
+                    DepartedPollIntervalMs = _connectionsByGroup[group.Id]
+                        .Where(use => use is { Departures: > 0, PollIntervalMs: > 0 })
+                        .Max(use => (int?)use.PollIntervalMs),
                     AtMs = nowMs,
                     Runs = RunsOf(group.Id),
                 }

@@ -21,6 +21,9 @@ internal sealed class CoordinatorUse
     /// <summary>How often the connection has left that group.</summary>
     public int Departures { get; private set; }
 
+    /// <summary>The poll interval with which the connection last joined a group; 0 if it is unknown.</summary>
+    public int PollIntervalMs { get; private set; }
+
     public string? TransactionalId { get; private set; }
 
     public void Observe(IMessage? request)
@@ -39,6 +42,9 @@ internal sealed class CoordinatorUse
             case OffsetCommitRequest commit:
                 SetMember(commit.GroupId, commit.MemberId);
                 break;
+            case JoinGroupRequest join:
+                PollIntervalMs = Math.Max(0, join.RebalanceTimeoutMs);
+                break;
             case SyncGroupRequest sync:
                 SetMember(sync.GroupId, sync.MemberId);
                 break;
@@ -49,6 +55,8 @@ internal sealed class CoordinatorUse
                 Departures++;
                 break;
             case ConsumerGroupHeartbeatRequest heartbeat:
+                if (heartbeat.RebalanceTimeoutMs > 0)
+                    PollIntervalMs = heartbeat.RebalanceTimeoutMs;
                 SetMember(heartbeat.GroupId, heartbeat.MemberId, isLeaving: heartbeat.MemberEpoch < 0);
                 break;
             case ShareGroupHeartbeatRequest heartbeat:

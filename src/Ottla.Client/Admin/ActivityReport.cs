@@ -165,6 +165,9 @@ internal sealed record GroupActivity(
     /// <summary>By member ID, the poll intervals that differ from the default. Null from an older broker.</summary>
     public Dictionary<string, int>? PollIntervalsMs { get; init; }
 
+    /// <summary>The poll interval of a client that has left but is still connected, as a hung consumer is.</summary>
+    public int? DepartedPollIntervalMs { get; init; }
+
     /// <summary>Null if the coordinator does not report heartbeats and connections.</summary>
     public SilentMember[]? SilentMembers { get; init; }
 

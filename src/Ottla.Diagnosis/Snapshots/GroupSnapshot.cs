@@ -58,7 +58,10 @@ internal sealed class GroupSnapshot(GroupListing listing, int coordinator)
     {
         const long defaultMs = GroupActivity.DefaultPollIntervalMs;
         if (member is null)
-            return _longestAllowedWaitMs ??= Members.Select(AllowedWaitMs).DefaultIfEmpty(defaultMs).Max();
+            return _longestAllowedWaitMs ??= Members
+                .Select(AllowedWaitMs)
+                .DefaultIfEmpty(Activity?.DepartedPollIntervalMs ?? defaultMs)
+                .Max();
         var pollMs = Activity?.PollIntervalsMs?.TryGetValue(member.Description.Id, out var ms) == true ? ms : defaultMs;
         return Math.Min(pollMs, SilenceOf(member)?.SessionTimeoutMs ?? pollMs);
     }

@@ -60,7 +60,7 @@ internal sealed partial class FindingLog(ILogger log)
     [LoggerMessage(
         EventId = 53,
         Level = LogLevel.Information,
-        Message = "Finding {Rule} has ended, and was last reported as: {Text}"
+        Message = "Finding {Rule} has ended or been silenced: {Text}"
     )]
     private static partial void LogEnded(ILogger logger, string rule, string text);
 

@@ -38,14 +38,22 @@ public sealed class WarningRuleTests : IAsyncLifetime
         await AssertAdviceBecomesWarning("group-stuck", pollMs);
     }
 
-    [Fact]
-    public async Task A_group_without_members_gets_a_warning_after_the_default_poll_interval()
+    [Theory]
+    [InlineData(true, 150_000)]
+    [InlineData(false, 300_000)]
+    public async Task A_member_that_has_left_keeps_its_poll_interval_while_it_is_connected(
+        bool isConnected,
+        int allowedMs
+    )
     {
+        _consumer.PollIntervalMs = 150_000;
         await _consumer.Join(partitions: Partitions);
         await _consumer.Commit(0);
         await _consumer.Leave();
+        if (!isConnected)
+            _consumer.Dispose();
 
-        await AssertAdviceBecomesWarning("group-abandoned", 300_000);
+        await AssertAdviceBecomesWarning("group-abandoned", allowedMs);
     }
 
     [Fact]
