@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Configuration.Sources;
-using Ottla.EntryPoints;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Logging;
 using Ottla.Runtime.Platform;
@@ -69,7 +68,7 @@ internal sealed partial class ServerLog
             return;
 
         using var sink = new LogSink(TimeProvider.System, LogLevel.Error, _file);
-        var log = sink.CreateLogger(nameof(Start));
+        var log = sink.CreateLogger("Start");
         foreach (var line in lines)
             LogError(log, line);
     }

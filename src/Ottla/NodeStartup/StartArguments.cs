@@ -1,7 +1,6 @@
 using Ottla.Configuration.Containers;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;
-using Ottla.EntryPoints;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Platform;
 using Ottla.Security.Settings;
@@ -41,7 +40,7 @@ internal sealed record StartArguments(string? File, bool HasNoPropertiesFile, Lo
     /// <summary>KAFKA_OPTS, to which a container adds a mounted JAAS file.</summary>
     public string? JavaOptions { get; private init; }
 
-    /// <summary>Whether to check a running node instead of starting one (<see cref="HealthCheck"/>).</summary>
+    /// <summary>Whether to check a running node instead of starting one (`HealthCheck`).</summary>
     public bool IsHealthCheck { get; private init; }
 
     /// <summary>The container's environment variables that are not configs. Null outside a container.</summary>

@@ -18,6 +18,7 @@ public sealed class ConnectorIncidentTests : IAsyncLifetime
         _producer = _incident.Connect("shop");
         _task = _incident.Connect("connector-consumer-archive-0");
         await _producer.Produce("orders", count: 10);
+        _task.PollIntervalMs = 300_000;
         await _task.Join();
         await _task.Commit(10);
         _incident.StepTime = TimeSpan.FromSeconds(40);

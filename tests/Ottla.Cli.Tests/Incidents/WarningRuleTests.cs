@@ -120,7 +120,7 @@ public sealed class WarningRuleTests : IAsyncLifetime
     private async Task AssertAdviceBecomesWarning(string rule, int allowedMs, int partition = 0)
     {
         var beforeWriteMs = _incident.NowMs;
-        await _producer.Produce("orders", partition: partition);
+        await _producer.Produce("orders", count: 1_000, partition: partition);
         var afterWriteMs = _incident.NowMs;
 
         var finding = await _incident.Finds(rule);
