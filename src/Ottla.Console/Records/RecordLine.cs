@@ -144,7 +144,7 @@ internal sealed record RecordLine
         new(key, value is null ? null : FieldText.Of(value));
 }
 
-internal sealed record NewHeader(string Key, string Value);
+internal sealed record NewHeader(string Key, string? Value);
 
 /// <param name="Key">Null for no key.</param>
 /// <param name="Value">Null for a tombstone.</param>
