@@ -1,4 +1,3 @@
-
 namespace Ottla.Cli.Tools.Rebalancing;
 
 /// <summary>The parsed options of `ottla rebalance`.</summary>
