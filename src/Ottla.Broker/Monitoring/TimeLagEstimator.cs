@@ -174,7 +174,7 @@ internal sealed class TimeLagEstimator
     }
 
     /// <summary>
-    /// Skips markers and aborted records, and returns the first other record from the offset on. If there is none, the
+    /// Skips markers and aborted records, and returns the first other record from the offset on. Without one, the
     /// result has the end offset. Null if a batch cannot be read.
     /// </summary>
     private async Task<FirstRecord?> FindFirstRecord(TopicPartition partition, long offset, long end)
