@@ -1,4 +1,5 @@
 using Ottla.Broker.Net;
+using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 using Ottla.Log;
 using Ottla.Protocol.Messages;

@@ -5,6 +5,7 @@ using Ottla.Broker.Handlers;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Net;
 using Ottla.Broker.Quotas;
+using Ottla.Broker.Startup;
 using Ottla.Broker.Wiring.Features;
 using Ottla.Protocol.Messages;
 
@@ -39,7 +40,14 @@ internal sealed class BrokerRole
         Storage = Add(new StorageFeature(node));
         Topics = Add(new TopicFeature(node, controllerLink));
         Setup = node.Host.Initial is { } initial
-            ? new InitialSetup(initial, node, controllerLink, Topics.Creation)
+            ? new InitialSetup(
+                initial,
+                node.Host,
+                node.PublishedMetadata,
+                controllerLink,
+                Topics.Creation,
+                node.Stopping
+            )
             : null;
         // Tiering and replication refer to each other, so tiering is created first and gets the partitions afterwards.
         var tiering = node.Settings.Tiering is null ? null : new TieringFeature(node, controllerLink, Storage, Topics);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Ottla.Broker.Cluster.Health;
+using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
 using Ottla.Configuration.Settings;

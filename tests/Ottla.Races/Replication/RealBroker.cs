@@ -4,6 +4,7 @@ using Ottla.Broker.Cluster;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Handlers;
 using Ottla.Broker.Net;
+using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 using Ottla.Configuration.Settings;
 using Ottla.Configuration.Sources;

@@ -40,15 +40,11 @@ internal sealed class GroupFeature : BrokerFeature
             StateLimits = node.Limits,
         };
         _lookups = new(replication.Finder, node.PublishedMetadata, topics.LeaderLinks);
-        _leadership = new(
-            node,
-            replication.Partitions,
+        _leadership = replication.FollowLeadership(
             TopicNames.ConsumerOffsets,
             Coordinator.OnElected,
             Coordinator.OnResigned
         );
-        replication.LeadershipAbandoned += _leadership.UnloadIfNotLeader;
-        replication.ServingChanged += _leadership.Reload;
     }
 
     public GroupCoordinator Coordinator { get; }

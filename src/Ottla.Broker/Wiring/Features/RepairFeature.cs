@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Repairing;
+using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 using Ottla.Log;
 using Ottla.Metadata.Control;

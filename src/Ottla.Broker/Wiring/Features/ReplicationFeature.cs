@@ -7,8 +7,10 @@ using Ottla.Broker.Metrics.Exposition;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Monitoring;
 using Ottla.Broker.Net;
+using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
+using Ottla.Broker.Startup;
 using Ottla.Broker.Storage;
 using Ottla.Configuration.Settings;
 using Ottla.Log;
@@ -33,8 +35,6 @@ namespace Ottla.Broker.Wiring.Features;
 )]
 internal sealed class ReplicationFeature : BrokerFeature
 {
-    private static readonly TimeSpan _deferredRetryInterval = TimeSpan.FromMilliseconds(50);
-
     private readonly NodeParts _node;
     private readonly StorageFeature _storage;
     private readonly MetadataApplier _applier;
@@ -44,13 +44,7 @@ internal sealed class ReplicationFeature : BrokerFeature
     private readonly IsrChecks _isrChecks;
     private readonly ReplicaFetchers _fetchers;
     private readonly LogMaintenanceScheduler _logMaintenance;
-
-    /// <summary>
-    /// The partitions whose metadata change could not take effect yet, because a write hangs or the log must first
-    /// be compared with the other replicas.
-    /// </summary>
-    private readonly HashSet<Partition> _partitionsWithDeferredChange = [];
-    private ITimer? _deferredRetryTimer;
+    private readonly DeferredChanges _deferredChanges;
 
     public ReplicationFeature(
         NodeParts node,
@@ -83,6 +77,14 @@ internal sealed class ReplicationFeature : BrokerFeature
             ),
             settings.Node.InterBrokerListenerName,
             () => dynamicSettings.Current.Replication.NumFetchers
+        );
+        _deferredChanges = new DeferredChanges(
+            _fetchers,
+            node.PublishedMetadata,
+            host.Time,
+            applier.PostIfIdle,
+            partition => ServingChanged?.Invoke(partition),
+            node.Stopping
         );
         Partitions = new Partitions(
             replicaContext,
@@ -173,14 +175,28 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public IsrChangeCounters IsrChangeCounters { get; }
 
-    /// <summary>
-    /// Whether a partition still has to change its role, or waits for a hung write before it can fetch from its leader.
-    /// </summary>
-    private bool HasChangesToRetry => _fetchers.HasStalledPartitions || _partitionsWithDeferredChange.Count > 0;
-
     /// <summary>One of the coordinators' topics, as its coordinator reads and writes it.</summary>
     public CoordinatorLog CoordinatorLogOf(string topic, int loadBytes) =>
         new(number => Partitions.Find(topic)?.Find(number), _node.Host.Time, loadBytes);
+
+    /// <summary>
+    /// Lets a coordinator follow the leadership of its topic when a disk write hangs and later returns. The caller
+    /// passes the metadata's own leader changes to the result.
+    /// </summary>
+    public CoordinatorLeadership FollowLeadership(string topic, Func<int, LeaderEpoch, Task> load, Action<int> unload)
+    {
+        var leadership = new CoordinatorLeadership(
+            _node.Settings.NodeId,
+            Partitions,
+            topic,
+            load,
+            unload,
+            _node.Host.Fault
+        );
+        LeadershipAbandoned += leadership.UnloadIfNotLeader;
+        ServingChanged += leadership.Reload;
+        return leadership;
+    }
 
     /// <summary>The segments of a topic's replicas here, by partition.</summary>
     public IEnumerable<(int Partition, SegmentFacts Segment)> Segments(string topic)
@@ -223,9 +239,17 @@ internal sealed class ReplicationFeature : BrokerFeature
     public override Task Prepare(MetadataImage image)
     {
         OpenLogs(image);
-        return MetadataRollbackDetector.Find(Logs, image) is { } rollback
-            ? new MetadataRollbackRecovery(_node, _controller).Run(rollback)
-            : Task.CompletedTask;
+        if (MetadataRollbackDetector.Find(Logs, image) is not { } rollback)
+            return Task.CompletedTask;
+
+        var recovery = new MetadataRollbackRecovery(
+            _node.Settings.NodeId,
+            _node.Host,
+            _node.Controller,
+            _controller,
+            _node.Stopping
+        );
+        return recovery.Run(rollback);
     }
 
     public override void BeforePublish(MetadataImage image, MetadataDelta delta)
@@ -248,7 +272,7 @@ internal sealed class ReplicationFeature : BrokerFeature
         // A new leader or a larger ISR may allow an unhealthy follower to be removed from the ISR.
         if (!delta.Topics.IsEmpty && _node.ClusterMember.Health.ReplicaHealth.Alerts.Any())
             _isrChecks.ScheduleCheck();
-        ScheduleDeferredRetry();
+        _deferredChanges.ScheduleRetry();
     }
 
     public override async Task StopBackgroundWork()
@@ -260,7 +284,7 @@ internal sealed class ReplicationFeature : BrokerFeature
 
     public override async Task Close()
     {
-        _deferredRetryTimer?.Dispose();
+        _deferredChanges.Dispose();
         await _fetchers.Stop().ConfigureAwait(false);
         _logMaintenance.Dispose();
     }
@@ -279,7 +303,7 @@ internal sealed class ReplicationFeature : BrokerFeature
             IsDirectoryOffline = IsDirectoryOffline,
             FollowerHealth = () => _node.ClusterMember.Health.ReplicaHealth,
             OnLeadershipAbandoned = OnLeadershipAbandoned,
-            OnChangeDeferred = partition => _partitionsWithDeferredChange.Add(partition),
+            OnChangeDeferred = partition => _deferredChanges.Add(partition),
             OnSuspensionChanged = partition => ServingChanged?.Invoke(partition),
             CachePolicy = CachePolicies.Of(settings.Config.Static)!.Value,
             FollowersServeConsumers = settings.Replication.IsRackAware,
@@ -313,48 +337,6 @@ internal sealed class ReplicationFeature : BrokerFeature
         // Coordinators resign first, so that no further request gets stuck.
         LeadershipAbandoned?.Invoke(partition);
         StuckRequestInterrupter.OnLeadershipLost(partition);
-    }
-
-    private void ScheduleDeferredRetry()
-    {
-        if (!HasChangesToRetry || _deferredRetryTimer is not null)
-            return;
-        // A tick is skipped while the applier has other work queued. The timer repeats, so no retry is lost.
-        _deferredRetryTimer = _node.Host.Time.CreateTimer(
-            _ => _applier.PostIfIdle(RetryDeferredChanges),
-            state: null,
-            dueTime: _deferredRetryInterval,
-            period: _deferredRetryInterval
-        );
-    }
-
-    /// <summary>
-    /// Retries the metadata changes that could not be applied to partitions and fetchers earlier. Stops the retry timer
-    /// once none are left. Runs on the metadata applier's loop.
-    /// </summary>
-    private void RetryDeferredChanges()
-    {
-        if (_node.Stopping.IsCancellationRequested)
-            return;
-        var retriablePartitions = _partitionsWithDeferredChange
-            .Where(partition => !partition.WriteMonitor.IsHung)
-            .ToList();
-        foreach (var partition in retriablePartitions)
-        {
-            // If the change is deferred again, OnChangeDeferred puts the partition back into the set.
-            _partitionsWithDeferredChange.Remove(partition);
-            var hasTakenEffect = partition.ApplyDeferred();
-            if (!hasTakenEffect)
-                continue;
-            _fetchers.Update(partition, _node.PublishedMetadata.Image.Cluster);
-            ServingChanged?.Invoke(partition);
-        }
-
-        _fetchers.RetryStalled(_node.PublishedMetadata.Image.Cluster);
-        if (HasChangesToRetry)
-            return;
-        _deferredRetryTimer?.Dispose();
-        _deferredRetryTimer = null;
     }
 
     /// <summary>

@@ -103,17 +103,11 @@ internal sealed class ShareFeature : BrokerFeature
         // A group's lag is computed from its share state and the offsets at the partition leaders.
         _lookups = new PartitionLookups(_finder, metadata, topics.LeaderLinks);
         _progress = new ShareProgress(stateClient, _lookups, metadata, _groupSettingsOf, host.Time);
-        // The coordinator follows the leadership of the state topic's partitions. Usually a metadata image changes it
-        // (see AfterPublish). The two events cover a disk write that hangs and later returns.
-        _leadership = new CoordinatorLeadership(
-            node,
-            replication.Partitions,
+        _leadership = replication.FollowLeadership(
             TopicNames.ShareGroupState,
             _coordinator.OnElected,
             _coordinator.OnResigned
         );
-        replication.LeadershipAbandoned += _leadership.UnloadIfNotLeader;
-        replication.ServingChanged += _leadership.Reload;
     }
 
     public SharePartitions Partitions => _sharePartitions;

@@ -90,15 +90,11 @@ internal sealed class TransactionFeature : BrokerFeature
             host.Time
         );
         Gate = new TransactionGate(_verifier, IsVerificationEnabled);
-        _leadership = new(
-            node,
-            replication.Partitions,
+        _leadership = replication.FollowLeadership(
             TopicNames.TransactionState,
             Coordinator.OnElected,
             Coordinator.OnResigned
         );
-        replication.LeadershipAbandoned += _leadership.UnloadIfNotLeader;
-        replication.ServingChanged += _leadership.Reload;
     }
 
     public TransactionCoordinator Coordinator { get; }

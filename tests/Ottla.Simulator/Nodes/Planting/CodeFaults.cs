@@ -7,6 +7,7 @@ using Ottla.Broker.CoordinatorHosting;
 using Ottla.Broker.Fetching;
 using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;
+using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 using Ottla.Broker.SchemaRegistry;
 using Ottla.Broker.Shares.DeadLettering;

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Repairing;
+using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 
 namespace Ottla.Simulator.Nodes.Planting;

@@ -7,7 +7,7 @@ using Ottla.Metadata.Service;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Wiring;
+namespace Ottla.Broker.Startup;
 
 /// <summary>
 /// Has the controller raise its producer IDs and leader epochs after a <see cref="MetadataRollback"/>. The broker's
@@ -17,7 +17,13 @@ namespace Ottla.Broker.Wiring;
 /// Apache Kafka and earlier Ottla versions ignore the <see cref="MinimumCounters"/>. The broker then uses up producer
 /// IDs block by block, warns about what it cannot raise, and starts anyway.
 /// </remarks>
-internal sealed partial class MetadataRollbackRecovery(NodeParts node, ControllerLink controller)
+internal sealed partial class MetadataRollbackRecovery(
+    BrokerId self,
+    BrokerHost host,
+    ControllerService metadata,
+    ControllerLink controller,
+    CancellationToken stopping
+)
 {
     /// <summary>Each block takes a commit of the metadata log, so this many take some seconds.</summary>
     private const int SkippedBlocksMax = 1_000;
@@ -25,21 +31,21 @@ internal sealed partial class MetadataRollbackRecovery(NodeParts node, Controlle
     private static readonly TimeSpan _retryBackoff = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(10);
 
-    private readonly ILogger _log = node.Logger(nameof(MetadataRollbackRecovery));
+    private readonly ILogger _log = host.Logs.CreateLogger(nameof(MetadataRollbackRecovery));
 
     /// <summary>Completes when this node's committed metadata have the controller's changes.</summary>
     public async Task Run(MetadataRollback rollback)
     {
         var minimum = rollback.Minimum;
-        node.Host.Status.SetNotReady(
+        host.Status.SetNotReady(
             "The cluster metadata are older than this node's logs. The node is waiting for a controller to raise the producer IDs and leader epochs."
         );
         var block = await Allocate(minimum).ConfigureAwait(false);
         var wasRaised = block.ProducerIdStart >= minimum.NextProducerId;
         if (!wasRaised)
             block = await SkipBlocksUpTo(rollback.HighestProducerId, block).ConfigureAwait(false);
-        while (node.Controller.Image.ProducerIds.NextProducerId < EndOf(block))
-            await Task.Delay(_pollInterval, node.Host.Time, node.Stopping).ConfigureAwait(false);
+        while (metadata.Image.ProducerIds.NextProducerId < EndOf(block))
+            await Task.Delay(_pollInterval, host.Time, stopping).ConfigureAwait(false);
 
         if (EndOf(block) > rollback.HighestProducerId)
             LogProducerIdsRaised(_log, EndOf(block));
@@ -50,7 +56,7 @@ internal sealed partial class MetadataRollbackRecovery(NodeParts node, Controlle
 
     private void ReportLeaderEpochs(IReadOnlyList<MinimumLeaderEpoch> epochs)
     {
-        var topics = node.Controller.Image.Topics;
+        var topics = metadata.Image.Topics;
         var lowCount = epochs.Count(minimum =>
             topics.Find(minimum.TopicId)?.Partition(minimum.Partition)?.LeaderEpoch < minimum.Epoch
         );
@@ -70,13 +76,12 @@ internal sealed partial class MetadataRollbackRecovery(NodeParts node, Controlle
 
     private async Task<AllocateProducerIdsResponse> Allocate(MinimumCounters? minimum)
     {
-        var self = node.Settings.NodeId;
         for (var attempt = 0; ; attempt++)
         {
             var request = new AllocateProducerIdsRequest
             {
                 BrokerId = self.Value,
-                BrokerEpoch = (node.Controller.Image.Cluster.Broker(self)?.Epoch ?? BrokerEpoch.None).Value,
+                BrokerEpoch = (metadata.Image.Cluster.Broker(self)?.Epoch ?? BrokerEpoch.None).Value,
                 UnknownTags = minimum?.Write(),
             };
             var block = await controller
@@ -90,7 +95,7 @@ internal sealed partial class MetadataRollbackRecovery(NodeParts node, Controlle
                 return block;
             if (attempt == 0)
                 LogRetrying(_log, block.ErrorCode.ProtocolName());
-            await Task.Delay(_retryBackoff, node.Host.Time, node.Stopping).ConfigureAwait(false);
+            await Task.Delay(_retryBackoff, host.Time, stopping).ConfigureAwait(false);
         }
     }
 

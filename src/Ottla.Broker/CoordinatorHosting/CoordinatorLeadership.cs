@@ -3,7 +3,7 @@ using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 
-namespace Ottla.Broker.Wiring;
+namespace Ottla.Broker.CoordinatorHosting;
 
 /// <summary>
 /// Notifies a group, transaction or share coordinator when this broker starts or stops leading a partition of the
@@ -15,11 +15,12 @@ namespace Ottla.Broker.Wiring;
 /// </param>
 /// <param name="unloadPartition">Makes the coordinator unload a partition.</param>
 internal sealed class CoordinatorLeadership(
-    NodeParts node,
+    BrokerId self,
     Partitions partitions,
     string topic,
     Func<int, LeaderEpoch, Task> loadPartition,
-    Action<int> unloadPartition
+    Action<int> unloadPartition,
+    Action<Exception> onFault
 )
 {
     /// <summary>
@@ -56,7 +57,7 @@ internal sealed class CoordinatorLeadership(
         // A leader is cut off from new records while the broker is isolated from the cluster, or while its log is
         // being compared with the other replicas.
         if (partition is { IsLeader: true, IsCutOffFromNewRecords: false })
-            Unawaited.Watch(loadPartition(partition.Name.Partition, partition.LeaderEpoch), node.Host.Fault);
+            Unawaited.Watch(loadPartition(partition.Name.Partition, partition.LeaderEpoch), onFault);
     }
 
     /// <summary>Applies the leader changes and the deletion of the coordinator's topic from a metadata delta.</summary>
@@ -79,8 +80,8 @@ internal sealed class CoordinatorLeadership(
             {
                 // A load during the comparison of the logs would fail, and would not be repeated in the same epoch.
                 var isComparing = partitions.Find(new TopicPartition(topic, number))?.AwaitsLogComparison == true;
-                if (registration.Leader == node.PublishedMetadata.Self.Value && !isComparing)
-                    Unawaited.Watch(loadPartition(number, registration.LeaderEpoch), node.Host.Fault);
+                if (registration.Leader == self.Value && !isComparing)
+                    Unawaited.Watch(loadPartition(number, registration.LeaderEpoch), onFault);
                 else
                     unloadPartition(number);
             }

@@ -1,4 +1,5 @@
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Repairing;
 using Ottla.Broker.Replication;
 using Ottla.Network.Connections;
 using Ottla.Protocol.Messages;
@@ -6,7 +7,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 
-namespace Ottla.Broker.Repairing;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <param name="End">The log end offset. Valid only without an error.</param>
 /// <param name="Summary">Null after an error, and from Apache Kafka or an earlier version of Ottla.</param>

@@ -1,10 +1,11 @@
 using Ottla.Broker.Fetching;
+using Ottla.Broker.Repairing;
 using Ottla.Broker.Replication;
 using Ottla.Log.Checkpoints;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Repairing;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>
 /// Derives the summary of a log on a broker that sends none, because it runs Apache Kafka or an earlier Ottla. It

@@ -3,7 +3,7 @@ using Ottla.Metadata.Control;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Storage;
+namespace Ottla.Broker.Startup;
 
 /// <summary>The cluster metadata are older than what this broker has used before.</summary>
 /// <param name="HighestProducerId">The highest ID that is known to have been issued, or -1.</param>

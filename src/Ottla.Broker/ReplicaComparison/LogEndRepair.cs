@@ -1,4 +1,5 @@
 using Ottla.Broker.Fetching;
+using Ottla.Broker.Repairing;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Replication.Following;
 using Ottla.Log;
@@ -6,7 +7,7 @@ using Ottla.Log.Directories;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 
-namespace Ottla.Broker.Repairing;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>
 /// Copies a better log to an elected replica, under a controller that cannot hand the partition over. That is a

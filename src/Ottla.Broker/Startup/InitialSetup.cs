@@ -9,7 +9,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
 using Ottla.Security.Sasl;
 
-namespace Ottla.Broker.Wiring;
+namespace Ottla.Broker.Startup;
 
 /// <summary>
 /// Creates the topics and sets the SCRAM passwords that a container's environment variables specify, before clients are
@@ -20,9 +20,11 @@ namespace Ottla.Broker.Wiring;
 /// </remarks>
 internal sealed partial class InitialSetup(
     InitialState initialState,
-    NodeParts node,
+    BrokerHost host,
+    PublishedMetadata metadata,
     ControllerLink controller,
-    TopicCreation creation
+    TopicCreation creation,
+    CancellationToken stopping
 )
 {
     private const int SaltBytes = 32;
@@ -30,7 +32,7 @@ internal sealed partial class InitialSetup(
 
     private static readonly TimeSpan _retryPause = TimeSpan.FromSeconds(1);
 
-    private readonly ILogger _log = node.Logger(nameof(InitialSetup));
+    private readonly ILogger _log = host.Logs.CreateLogger(nameof(InitialSetup));
 
     public async Task Apply()
     {
@@ -49,7 +51,7 @@ internal sealed partial class InitialSetup(
             LogTopicWaits(_log, topic.Name);
 
             // Retry in the background, so that startup continues. An exception goes to the node's fault handler.
-            Unawaited.Watch(RetryCreateTopic(topic), node.Host.Fault);
+            Unawaited.Watch(RetryCreateTopic(topic), host.Fault);
         }
     }
 
@@ -58,7 +60,7 @@ internal sealed partial class InitialSetup(
     /// </summary>
     private void WarnOfUnlistedUsers()
     {
-        var storedUsers = node.PublishedMetadata.Image.Security.Scram.Values.Select(user => user.Name);
+        var storedUsers = metadata.Image.Security.Scram.Values.Select(user => user.Name);
         var unlistedUsers = storedUsers.Except(initialState.Users.Select(user => user.Name));
         var names = string.Join(", ", unlistedUsers.Take(LoggedUsersMax));
         if (names.Length > 0)
@@ -67,7 +69,7 @@ internal sealed partial class InitialSetup(
 
     private async Task SetPassword(ScramHash hash, string user, string password)
     {
-        var stored = node.PublishedMetadata.Image.Security.Scram.GetValueOrDefault(new(hash.Code, user));
+        var stored = metadata.Image.Security.Scram.GetValueOrDefault(new(hash.Code, user));
         if (stored is not null)
         {
             // The password itself is not stored, so derive its key with the stored salt and compare the keys.
@@ -79,7 +81,7 @@ internal sealed partial class InitialSetup(
         }
 
         var salt = new byte[SaltBytes];
-        node.Host.SecureRandom(salt);
+        host.SecureRandom(salt);
         var iterations = stored?.Iterations ?? ScramHash.IterationsMin;
         var salted = hash.SaltPassword(password, salt, iterations);
         var request = new AlterUserScramCredentialsRequest
@@ -116,9 +118,9 @@ internal sealed partial class InitialSetup(
     /// </summary>
     private async Task<bool> TryCreateTopic(InitialTopic topic)
     {
-        if (node.PublishedMetadata.Image.Topics.Find(topic.Name) is not null)
+        if (metadata.Image.Topics.Find(topic.Name) is not null)
             return true;
-        if (topic.Replicas > node.PublishedMetadata.Image.Cluster.Brokers.Count)
+        if (topic.Replicas > metadata.Image.Cluster.Brokers.Count)
             return false;
         var request = new CreateTopicsRequest.CreatableTopic
         {
@@ -145,9 +147,8 @@ internal sealed partial class InitialSetup(
     {
         while (true)
         {
-            await Task.Delay(_retryPause, node.Host.Time, node.Stopping)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (node.Stopping.IsCancellationRequested || await TryCreateTopic(topic).ConfigureAwait(false))
+            await Task.Delay(_retryPause, host.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (stopping.IsCancellationRequested || await TryCreateTopic(topic).ConfigureAwait(false))
                 return;
         }
     }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Repairing;
 using Ottla.Broker.Replication;
 using Ottla.Log.Directories;
 using Ottla.Metadata.Control;
@@ -8,7 +9,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Runtime.Loops;
 
-namespace Ottla.Broker.Repairing;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>
 /// Makes the best log lead. An elected replica that has just started, or comes from outside the ISR, compares its log

@@ -1,9 +1,10 @@
+using Ottla.Broker.Replication;
 using Ottla.Log;
 using Ottla.Log.Checkpoints;
 using Ottla.Log.Directories;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Replication;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>Reads the summaries of this broker's logs, on the threads of their log directories. Any thread.</summary>
 /// <remarks>

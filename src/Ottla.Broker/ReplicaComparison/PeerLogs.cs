@@ -1,9 +1,10 @@
 using Ottla.Broker.Cluster;
+using Ottla.Broker.Repairing;
 using Ottla.Broker.Replication;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Repairing;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>A replica whose log could not be compared.</summary>
 /// <param name="MayRespondSoon">Whether its broker is starting, or is running and has failed to respond.</param>

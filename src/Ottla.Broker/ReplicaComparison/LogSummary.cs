@@ -2,7 +2,7 @@ using Ottla.Log.Checkpoints;
 using Ottla.Log.Directories;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Replication;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>The facts about a replica's log that decide whether it is better than another one.</summary>
 /// <param name="ConfirmedStart">

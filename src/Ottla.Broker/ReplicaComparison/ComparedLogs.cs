@@ -3,7 +3,7 @@ using Ottla.Log.Directories;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 
-namespace Ottla.Broker.Repairing;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>The log of another replica that has responded to a comparison.</summary>
 /// <param name="CommonEnd">

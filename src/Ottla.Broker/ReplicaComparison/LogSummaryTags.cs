@@ -3,7 +3,7 @@ using Ottla.Log.Checkpoints;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 
-namespace Ottla.Broker.Replication;
+namespace Ottla.Broker.ReplicaComparison;
 
 /// <summary>Requests the summary of another replica's log, and tells where the sender's log ends.</summary>
 internal sealed record LogSummaryRequest(Uuid TopicId, LeaderEpoch LastEpoch, Offset End)
