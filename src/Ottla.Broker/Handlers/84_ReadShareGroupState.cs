@@ -10,70 +10,47 @@ namespace Ottla.Broker.Handlers;
 /// KIP-932. Sent by a partition leader. Its leader epoch is stored, and fences the leaders before it.
 /// </remarks>
 internal sealed class ReadShareGroupState(ShareCoordinator coordinator)
-    : IHandler<ReadShareGroupStateRequest, ReadShareGroupStateResponse>
+    : ShareStateHandler<ReadShareGroupStateRequest, ReadShareGroupStateResponse, ReadShareGroupState>(coordinator),
+        IShareStateApi<ReadShareGroupStateRequest, ReadShareGroupStateResponse>
 {
     public static VersionRange Versions => new(0, 0);
 
-    public static ReadShareGroupStateResponse Refuse(
-        ReadShareGroupStateRequest request,
-        short version,
-        ErrorCode error
-    ) => Respond(request, () => ShareStateResult.Failure(error));
+    public static IEnumerable<ShareStateTopic<ShareStateOperation>> OperationsOf(ReadShareGroupStateRequest request) =>
+        request.Topics.Select(topic => new ShareStateTopic<ShareStateOperation>(
+            topic.TopicId,
+            topic.Partitions.ConvertAll(partition => ToOperation(request, topic.TopicId, partition))
+        ));
 
-    public async ValueTask<ReadShareGroupStateResponse?> Handle(
-        ReadShareGroupStateRequest request,
-        RequestContext context
-    )
-    {
-        var operations = request.Topics.SelectMany(
-            static topic => topic.Partitions,
-            (topic, partition) =>
-                new ShareStateOperation(ShareStateAction.Read, new(request.GroupId, topic.TopicId, partition.Partition))
-                {
-                    LeaderEpoch = partition.LeaderEpoch,
-                }
-        );
-        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
-        return Respond(request, nextResult);
-    }
+    public static void AddTo(ReadShareGroupStateResponse response, ShareStateTopic<ShareStateOutcome> topic) =>
+        response.Results.Add(new() { TopicId = topic.Id, Partitions = topic.Partitions.ConvertAll(ToResult) });
 
-    /// <summary>
-    /// Builds the response. Each call of <paramref name="next"/> returns the result for the request's next partition.
-    /// </summary>
-    private static ReadShareGroupStateResponse Respond(ReadShareGroupStateRequest request, Func<ShareStateResult> next)
-    {
-        var response = new ReadShareGroupStateResponse();
-        foreach (var topic in request.Topics)
+    private static ShareStateOperation ToOperation(
+        ReadShareGroupStateRequest request,
+        Uuid topicId,
+        ReadShareGroupStateRequest.PartitionData partition
+    ) =>
+        new(ShareStateAction.Read, new(request.GroupId, topicId, partition.Partition))
         {
-            response.Results.Add(new() { TopicId = topic.TopicId });
-            foreach (var partition in topic.Partitions)
-            {
-                var result = next();
-                response
-                    .Results[^1]
-                    .Partitions.Add(
-                        new()
-                        {
-                            Partition = partition.Partition,
-                            ErrorCode = result.Error,
-                            ErrorMessage = result.Message,
-                            StateEpoch = result.StateEpoch,
-                            StartOffset = result.StartOffset,
-                            StateBatches =
-                            [
-                                .. result.Ranges.Select(static range => new ReadShareGroupStateResponse.StateBatch
-                                {
-                                    FirstOffset = range.First,
-                                    LastOffset = range.Last,
-                                    DeliveryState = (sbyte)range.State,
-                                    DeliveryCount = range.DeliveryCount,
-                                }),
-                            ],
-                        }
-                    );
-            }
-        }
+            LeaderEpoch = partition.LeaderEpoch,
+        };
 
-        return response;
-    }
+    private static ReadShareGroupStateResponse.PartitionResult ToResult(ShareStateOutcome outcome) =>
+        new()
+        {
+            Partition = outcome.Partition,
+            ErrorCode = outcome.Result.Error,
+            ErrorMessage = outcome.Result.Message,
+            StateEpoch = outcome.Result.StateEpoch,
+            StartOffset = outcome.Result.StartOffset,
+            StateBatches =
+            [
+                .. outcome.Result.Ranges.Select(static range => new ReadShareGroupStateResponse.StateBatch
+                {
+                    FirstOffset = range.First,
+                    LastOffset = range.Last,
+                    DeliveryState = (sbyte)range.State,
+                    DeliveryCount = range.DeliveryCount,
+                }),
+            ],
+        };
 }

@@ -8,78 +8,49 @@ namespace Ottla.Broker.Handlers;
 /// <summary>WriteShareGroupState, key 85, versions 0 to 1: stores changes of share partitions.</summary>
 /// <remarks>KIP-932. v1: the count of complete records, for the lag (KIP-1226). Sent by a partition leader.</remarks>
 internal sealed class WriteShareGroupState(ShareCoordinator coordinator)
-    : IHandler<WriteShareGroupStateRequest, WriteShareGroupStateResponse>
+    : ShareStateHandler<WriteShareGroupStateRequest, WriteShareGroupStateResponse, WriteShareGroupState>(coordinator),
+        IShareStateApi<WriteShareGroupStateRequest, WriteShareGroupStateResponse>
 {
     public static VersionRange Versions => new(0, 1);
 
-    public static WriteShareGroupStateResponse Refuse(
-        WriteShareGroupStateRequest request,
-        short version,
-        ErrorCode error
-    ) => Respond(request, () => ShareStateResult.Failure(error));
+    public static IEnumerable<ShareStateTopic<ShareStateOperation>> OperationsOf(WriteShareGroupStateRequest request) =>
+        request.Topics.Select(topic => new ShareStateTopic<ShareStateOperation>(
+            topic.TopicId,
+            topic.Partitions.ConvertAll(partition => ToOperation(request, topic.TopicId, partition))
+        ));
 
-    public async ValueTask<WriteShareGroupStateResponse?> Handle(
-        WriteShareGroupStateRequest request,
-        RequestContext context
-    )
-    {
-        var operations = request.Topics.SelectMany(
-            static topic => topic.Partitions,
-            (topic, partition) =>
-                new ShareStateOperation(
-                    ShareStateAction.Write,
-                    new(request.GroupId, topic.TopicId, partition.Partition)
-                )
-                {
-                    StateEpoch = partition.StateEpoch,
-                    LeaderEpoch = partition.LeaderEpoch,
-                    StartOffset = partition.StartOffset,
-                    DeliveryCompleteCount = partition.DeliveryCompleteCount,
-                    Ranges =
-                    [
-                        .. partition.StateBatches.Select(static batch => new StateRange(
-                            batch.FirstOffset,
-                            batch.LastOffset,
-                            (DeliveryState)batch.DeliveryState,
-                            batch.DeliveryCount
-                        )),
-                    ],
-                    // The write of a single partition may run on this thread if the coordinator's event loop is idle.
-                    MayRunInline = request.Topics is [{ Partitions.Count: 1 }],
-                }
-        );
-        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
-        return Respond(request, nextResult);
-    }
+    public static void AddTo(WriteShareGroupStateResponse response, ShareStateTopic<ShareStateOutcome> topic) =>
+        response.Results.Add(new() { TopicId = topic.Id, Partitions = topic.Partitions.ConvertAll(ToResult) });
 
-    /// <summary>
-    /// Builds the response. Each call of <paramref name="next"/> returns the result for the request's next partition.
-    /// </summary>
-    private static WriteShareGroupStateResponse Respond(
+    private static ShareStateOperation ToOperation(
         WriteShareGroupStateRequest request,
-        Func<ShareStateResult> next
-    )
-    {
-        var response = new WriteShareGroupStateResponse();
-        foreach (var topic in request.Topics)
+        Uuid topicId,
+        WriteShareGroupStateRequest.PartitionData partition
+    ) =>
+        new(ShareStateAction.Write, new(request.GroupId, topicId, partition.Partition))
         {
-            response.Results.Add(new() { TopicId = topic.TopicId });
-            foreach (var partition in topic.Partitions)
-            {
-                var result = next();
-                response
-                    .Results[^1]
-                    .Partitions.Add(
-                        new()
-                        {
-                            Partition = partition.Partition,
-                            ErrorCode = result.Error,
-                            ErrorMessage = result.Message,
-                        }
-                    );
-            }
-        }
+            StateEpoch = partition.StateEpoch,
+            LeaderEpoch = partition.LeaderEpoch,
+            StartOffset = partition.StartOffset,
+            DeliveryCompleteCount = partition.DeliveryCompleteCount,
+            Ranges =
+            [
+                .. partition.StateBatches.Select(static batch => new StateRange(
+                    batch.FirstOffset,
+                    batch.LastOffset,
+                    (DeliveryState)batch.DeliveryState,
+                    batch.DeliveryCount
+                )),
+            ],
+            // The write of a single partition may run on this thread if the coordinator's event loop is idle.
+            MayRunInline = request.Topics is [{ Partitions.Count: 1 }],
+        };
 
-        return response;
-    }
+    private static WriteShareGroupStateResponse.PartitionResult ToResult(ShareStateOutcome outcome) =>
+        new()
+        {
+            Partition = outcome.Partition,
+            ErrorCode = outcome.Result.Error,
+            ErrorMessage = outcome.Result.Message,
+        };
 }

@@ -8,61 +8,35 @@ namespace Ottla.Broker.Handlers;
 /// <summary>DeleteShareGroupState, key 86, version 0: deletes the state of share partitions.</summary>
 /// <remarks>KIP-932. Sent by a group coordinator. Deleting what does not exist succeeds.</remarks>
 internal sealed class DeleteShareGroupState(ShareCoordinator coordinator)
-    : IHandler<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse>
+    : ShareStateHandler<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, DeleteShareGroupState>(
+        coordinator
+    ),
+        IShareStateApi<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse>
 {
     public static VersionRange Versions => new(0, 0);
 
-    public static DeleteShareGroupStateResponse Refuse(
-        DeleteShareGroupStateRequest request,
-        short version,
-        ErrorCode error
-    ) => Respond(request, () => ShareStateResult.Failure(error));
+    public static IEnumerable<ShareStateTopic<ShareStateOperation>> OperationsOf(
+        DeleteShareGroupStateRequest request
+    ) =>
+        request.Topics.Select(topic => new ShareStateTopic<ShareStateOperation>(
+            topic.TopicId,
+            topic.Partitions.ConvertAll(partition => ToOperation(request, topic.TopicId, partition))
+        ));
 
-    public async ValueTask<DeleteShareGroupStateResponse?> Handle(
-        DeleteShareGroupStateRequest request,
-        RequestContext context
-    )
-    {
-        var operations = request.Topics.SelectMany(
-            static topic => topic.Partitions,
-            (topic, partition) =>
-                new ShareStateOperation(
-                    ShareStateAction.Delete,
-                    new(request.GroupId, topic.TopicId, partition.Partition)
-                )
-        );
-        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
-        return Respond(request, nextResult);
-    }
+    public static void AddTo(DeleteShareGroupStateResponse response, ShareStateTopic<ShareStateOutcome> topic) =>
+        response.Results.Add(new() { TopicId = topic.Id, Partitions = topic.Partitions.ConvertAll(ToResult) });
 
-    /// <summary>
-    /// Builds the response. Each call of <paramref name="next"/> returns the result for the request's next partition.
-    /// </summary>
-    private static DeleteShareGroupStateResponse Respond(
+    private static ShareStateOperation ToOperation(
         DeleteShareGroupStateRequest request,
-        Func<ShareStateResult> next
-    )
-    {
-        var response = new DeleteShareGroupStateResponse();
-        foreach (var topic in request.Topics)
+        Uuid topicId,
+        DeleteShareGroupStateRequest.PartitionData partition
+    ) => new(ShareStateAction.Delete, new(request.GroupId, topicId, partition.Partition));
+
+    private static DeleteShareGroupStateResponse.PartitionResult ToResult(ShareStateOutcome outcome) =>
+        new()
         {
-            response.Results.Add(new() { TopicId = topic.TopicId });
-            foreach (var partition in topic.Partitions)
-            {
-                var result = next();
-                response
-                    .Results[^1]
-                    .Partitions.Add(
-                        new()
-                        {
-                            Partition = partition.Partition,
-                            ErrorCode = result.Error,
-                            ErrorMessage = result.Message,
-                        }
-                    );
-            }
-        }
-
-        return response;
-    }
+            Partition = outcome.Partition,
+            ErrorCode = outcome.Result.Error,
+            ErrorMessage = outcome.Result.Message,
+        };
 }

@@ -13,65 +13,41 @@ namespace Ottla.Broker.Handlers;
 /// has start offset -1.
 /// </remarks>
 internal sealed class ReadShareGroupStateSummary(ShareCoordinator coordinator)
-    : IHandler<ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse>
+    : ShareStateHandler<
+        ReadShareGroupStateSummaryRequest,
+        ReadShareGroupStateSummaryResponse,
+        ReadShareGroupStateSummary
+    >(coordinator),
+        IShareStateApi<ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse>
 {
     public static VersionRange Versions => new(0, 1);
 
-    public static ReadShareGroupStateSummaryResponse Refuse(
-        ReadShareGroupStateSummaryRequest request,
-        short version,
-        ErrorCode error
-    ) => Respond(request, () => ShareStateResult.Failure(error));
+    public static IEnumerable<ShareStateTopic<ShareStateOperation>> OperationsOf(
+        ReadShareGroupStateSummaryRequest request
+    ) =>
+        request.Topics.Select(topic => new ShareStateTopic<ShareStateOperation>(
+            topic.TopicId,
+            topic.Partitions.ConvertAll(partition => ToOperation(request, topic.TopicId, partition))
+        ));
 
-    public async ValueTask<ReadShareGroupStateSummaryResponse?> Handle(
-        ReadShareGroupStateSummaryRequest request,
-        RequestContext context
-    )
-    {
-        var operations = request.Topics.SelectMany(
-            static topic => topic.Partitions,
-            (topic, partition) =>
-                new ShareStateOperation(
-                    ShareStateAction.ReadSummary,
-                    new(request.GroupId, topic.TopicId, partition.Partition)
-                )
-        );
-        var nextResult = await coordinator.ExecuteAll(operations, context).ConfigureAwait(false);
-        return Respond(request, nextResult);
-    }
+    public static void AddTo(ReadShareGroupStateSummaryResponse response, ShareStateTopic<ShareStateOutcome> topic) =>
+        response.Results.Add(new() { TopicId = topic.Id, Partitions = topic.Partitions.ConvertAll(ToResult) });
 
-    /// <summary>
-    /// Builds the response. Each call of <paramref name="next"/> returns the result for the request's next partition.
-    /// </summary>
-    private static ReadShareGroupStateSummaryResponse Respond(
+    private static ShareStateOperation ToOperation(
         ReadShareGroupStateSummaryRequest request,
-        Func<ShareStateResult> next
-    )
-    {
-        var response = new ReadShareGroupStateSummaryResponse();
-        foreach (var topic in request.Topics)
+        Uuid topicId,
+        ReadShareGroupStateSummaryRequest.PartitionData partition
+    ) => new(ShareStateAction.ReadSummary, new(request.GroupId, topicId, partition.Partition));
+
+    private static ReadShareGroupStateSummaryResponse.PartitionResult ToResult(ShareStateOutcome outcome) =>
+        new()
         {
-            response.Results.Add(new() { TopicId = topic.TopicId });
-            foreach (var partition in topic.Partitions)
-            {
-                var result = next();
-                response
-                    .Results[^1]
-                    .Partitions.Add(
-                        new()
-                        {
-                            Partition = partition.Partition,
-                            ErrorCode = result.Error,
-                            ErrorMessage = result.Message,
-                            StateEpoch = result.StateEpoch,
-                            LeaderEpoch = result.LeaderEpoch,
-                            StartOffset = result.StartOffset,
-                            DeliveryCompleteCount = result.DeliveryCompleteCount,
-                        }
-                    );
-            }
-        }
-
-        return response;
-    }
+            Partition = outcome.Partition,
+            ErrorCode = outcome.Result.Error,
+            ErrorMessage = outcome.Result.Message,
+            StateEpoch = outcome.Result.StateEpoch,
+            LeaderEpoch = outcome.Result.LeaderEpoch,
+            StartOffset = outcome.Result.StartOffset,
+            DeliveryCompleteCount = outcome.Result.DeliveryCompleteCount,
+        };
 }
