@@ -20,14 +20,14 @@ internal static partial class RulesStart
 
         var log = host.Logs.CreateLogger(nameof(RulesExporter));
         foreach (var warning in file.Warnings)
-            LogWithoutEffect(log, warning);
+            LogIgnored(log, warning);
         if (settings.Node.HttpListener is null)
             LogWithoutListener(log);
         return new RulesExporter(file.Rules, host.Time, log);
     }
 
     [LoggerMessage(EventId = 23, Level = LogLevel.Warning, Message = "{Warning}")]
-    private static partial void LogWithoutEffect(ILogger logger, string warning);
+    private static partial void LogIgnored(ILogger logger, string warning);
 
     [LoggerMessage(EventId = 24, Level = LogLevel.Warning, Message = NoListenerWarning)]
     private static partial void LogWithoutListener(ILogger logger);

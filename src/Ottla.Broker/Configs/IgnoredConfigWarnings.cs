@@ -15,24 +15,24 @@ internal sealed partial class IgnoredConfigWarnings(BrokerSettings settings, ILo
     /// <summary>Every topic could have another invalid value, and so its own line.</summary>
     private const int LinesPerChangeMax = 100;
 
-    /// <summary>Called for each new metadata image. Logs the unapplied configs that were added or changed.</summary>
+    /// <summary>Called for each new metadata image. Logs the ignored configs that were added or changed.</summary>
     public void Publish(MetadataImage old, MetadataImage image, MetadataDelta delta)
     {
         if (delta.ChangedConfigs.Count == 0)
             return;
-        var unapplied = new UnappliedConfigFinder(settings, image.Configs).Find(delta.ChangedConfigs, old.Configs);
-        foreach (var config in unapplied.Take(LinesPerChangeMax))
+        var ignored = new IgnoredConfigFinder(settings, image.Configs).Find(delta.ChangedConfigs, old.Configs);
+        foreach (var config in ignored.Take(LinesPerChangeMax))
         {
             var resources = config.DescribeResources();
-            LogUnapplied(log, config.Name, resources, config.Explanation);
+            LogIgnored(log, config.Name, resources, config.Explanation);
         }
 
-        if (unapplied.Count > LinesPerChangeMax)
-            LogOmitted(log, unapplied.Count - LinesPerChangeMax);
+        if (ignored.Count > LinesPerChangeMax)
+            LogOmitted(log, ignored.Count - LinesPerChangeMax);
     }
 
     [LoggerMessage(EventId = 1004, Level = LogLevel.Warning, Message = "{Name} on {Resource} {Reason}")]
-    private static partial void LogUnapplied(ILogger logger, string name, string resource, string reason);
+    private static partial void LogIgnored(ILogger logger, string name, string resource, string reason);
 
     [LoggerMessage(
         EventId = 1005,

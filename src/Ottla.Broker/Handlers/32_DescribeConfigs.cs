@@ -30,7 +30,7 @@ internal sealed class DescribeConfigs(
     NodeHealth health
 ) : IHandler<DescribeConfigsRequest, DescribeConfigsResponse>
 {
-    private readonly UnappliedConfigStatus _unappliedConfigs = new();
+    private readonly IgnoredConfigStatus _ignoredConfigs = new();
 
     public static VersionRange Versions => new(1, 4);
 
@@ -128,7 +128,7 @@ internal sealed class DescribeConfigs(
             .. effectiveConfig.DescribeBroker(configNames),
             .. LimitWarnings.Describe(limits, configNames),
             .. blockedTombstoneRemovals,
-            .. _unappliedConfigs.Describe(settings.Current, image.Configs, configNames),
+            .. _ignoredConfigs.Describe(settings.Current, image.Configs, configNames),
             .. healthAlerts,
             .. StatusEntry.Describe(HealthSettings.PauseName, health.RecentPause, configNames),
             .. damagedSegments,

@@ -355,7 +355,7 @@ internal sealed partial class NodeSecurity : IDisposable
         foreach (var name in oauthConfigNames)
         {
             if (node.IsBroker && _jwtValidators.Count == 0 && !string.IsNullOrWhiteSpace(_config.Static[name]))
-                LogNoEffect(_log.Authentication, name, "OAUTHBEARER");
+                LogIgnored(_log.Authentication, name, "OAUTHBEARER");
         }
     }
 
@@ -466,7 +466,7 @@ internal sealed partial class NodeSecurity : IDisposable
         var unused = kafkaSettings
             .Select(name => properties.NameOf($"sasl.oauthbearer.{name}"))
             .Where(name => _config.Static[name] is not null)
-            .Concat(StrimziOptionCheck.FindWithoutEffect(options));
+            .Concat(StrimziOptionCheck.FindIgnored(options));
         foreach (var name in unused)
             LogUnusedByStrimzi(_log.Authentication, name, properties.PrefixedName("*"));
 
@@ -531,7 +531,7 @@ internal sealed partial class NodeSecurity : IDisposable
         Level = LogLevel.Warning,
         Message = "{Name} has no effect: no listener of this node uses {Feature}"
     )]
-    private static partial void LogNoEffect(ILogger logger, string name, string feature);
+    private static partial void LogIgnored(ILogger logger, string name, string feature);
 
     [LoggerMessage(
         EventId = 1609,

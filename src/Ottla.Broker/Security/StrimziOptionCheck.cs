@@ -90,6 +90,6 @@ internal static class StrimziOptionCheck
             options.Reject("enable.metrics", "Ottla counts logins, but lacks the plug-in's metrics. Remove the option");
     }
 
-    public static IEnumerable<string> FindWithoutEffect(StrimziOptions options) =>
+    public static IEnumerable<string> FindIgnored(StrimziOptions options) =>
         _withoutEffect.Where(options.Has).Select(option => StrimziOptions.Prefix + option);
 }

@@ -71,7 +71,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
             _context = _context with { Options = clientOptions with { BeforeConnecting = check.Verify } };
         }
 
-        Warn(options.Warnings.Concat(IneffectiveSettings.FindForClient(options, clientOptions)));
+        Warn(options.Warnings.Concat(IgnoredSettings.FindForClient(options, clientOptions)));
         _admin = CreateAdminClient();
         Admin = new KafkaAdmin(_admin);
         _tokenRenewal = (clientOptions.Security?.Sasl as IRenewableCredentials)?.RenewInBackground();
@@ -170,7 +170,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         var properties = _properties
             .Where(property => !options.IgnoredProperties.Contains(property.Key))
             .ToDictionary();
-        Warn(IneffectiveSettings.FindOverridden(options.ToProperties(), _producerDefaults.ToProperties(), properties));
+        Warn(IgnoredSettings.FindOverridden(options.ToProperties(), _producerDefaults.ToProperties(), properties));
         return CreateAndRegister(
             () => new KafkaProducer<TKey, TValue>(_context, options, options.ToProducerOptions(properties)),
             isProducer: true
@@ -195,9 +195,9 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     )
     {
         var effective = options.ToConsumerOptions(groupId, _properties);
-        Warn(IneffectiveSettings.FindForConsumer(options, effective));
+        Warn(IgnoredSettings.FindForConsumer(options, effective));
         Warn(
-            IneffectiveSettings.FindOverridden(
+            IgnoredSettings.FindOverridden(
                 options.ToProperties(_properties),
                 _consumerDefaults.ToProperties(_properties),
                 _properties
@@ -215,7 +215,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(groupId);
-        Warn(IneffectiveSettings.FindForShareConsumer(groupId, options, _consumerDefaults, _properties));
+        Warn(IgnoredSettings.FindForShareConsumer(groupId, options, _consumerDefaults, _properties));
         return CreateAndRegister(
             () =>
                 new KafkaShareConsumer<TKey, TValue>(
@@ -232,7 +232,7 @@ public sealed class KafkaClient : IKafkaClient, IDisposable
         if (!_context.Log.IsEnabled(LogLevel.Warning))
             return;
         foreach (var problem in problems)
-            ClientLog.IneffectiveSetting(_context.Log, problem);
+            ClientLog.IgnoredSetting(_context.Log, problem);
     }
 
     private T CreateAndRegister<T>(Func<T> create, bool isProducer)

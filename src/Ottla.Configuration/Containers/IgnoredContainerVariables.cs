@@ -68,11 +68,11 @@ internal static class IgnoredContainerVariables
                 )
                 .ToList();
             if (setNames.Count > 0)
-                yield return FormatNoEffectWarning(setNames, variableGroup.Advice);
+                yield return FormatWarning(setNames, variableGroup.Advice);
         }
     }
 
-    public static string FormatNoEffectWarning(IReadOnlyCollection<string> variables, string reason) =>
+    public static string FormatWarning(IReadOnlyCollection<string> variables, string reason) =>
         $"{string.Join(", ", variables.Order(StringComparer.Ordinal))} {(variables.Count == 1 ? "has" : "have")} no effect. {reason}";
 
     private sealed record VariableGroup(string Advice, params string[] Names)

@@ -74,6 +74,6 @@ internal sealed class UnusedSecurityVariableCheck(
     private void Warn(List<string> names, string reason)
     {
         if (names.Count > 0)
-            warnings.Add(IgnoredContainerVariables.FormatNoEffectWarning(names, reason));
+            warnings.Add(IgnoredContainerVariables.FormatWarning(names, reason));
     }
 }

@@ -18,7 +18,7 @@ internal sealed class ConfigDiagnostics(StaticConfig config)
 
     public List<string> Warnings { get; } = [.. config.Warnings];
 
-    public List<string> NoEffectNotices { get; } = [];
+    public List<string> IgnoredNotices { get; } = [];
 
     /// <summary>Whether the node's ID, roles, listeners, quorum or directories are invalid or unknown.</summary>
     public bool HasLayoutError => _invalidNames.Any(IsLayoutConfig);

@@ -10,7 +10,7 @@ public static partial class ConfigurationLog
     public static void Report(ILogger logger, LoadedSettings loaded)
     {
         foreach (var line in loaded.WithoutEffect)
-            WithoutEffect(logger, line);
+            Ignored(logger, line);
         foreach (var line in loaded.Warnings)
             Odd(logger, line);
         foreach (var line in loaded.Errors)
@@ -18,7 +18,7 @@ public static partial class ConfigurationLog
     }
 
     [LoggerMessage(2001, LogLevel.Warning, "{Finding}")]
-    private static partial void WithoutEffect(ILogger logger, string finding);
+    private static partial void Ignored(ILogger logger, string finding);
 
     [LoggerMessage(2002, LogLevel.Warning, "{Finding}")]
     private static partial void Odd(ILogger logger, string finding);

@@ -30,6 +30,10 @@ public static class IgnoredConfigs
         return isIgnored ? $"{WithoutEffect.Reason(name) ?? "Ottla does not know it"}." : null;
     }
 
+    /// <summary>Why one of Kafka's broker configs is ignored, whether it is static or dynamic.</summary>
+    internal static string KafkaConfigReason(string name) =>
+        $"{WithoutEffect.Reason(ListenerConfigs.BaseNameOf(name)) ?? WithoutEffect.NotPerListener}.";
+
     private static string? BrokerReason(string name)
     {
         var baseName = ListenerConfigs.BaseNameOf(name);
@@ -50,7 +54,7 @@ public static class IgnoredConfigs
         if (OwnConfig.IsKnown(name))
             return "it is read at startup; set it in the properties file and restart the node.";
         if (BrokerConfigs.Catalog.Knows(baseName))
-            return $"{WithoutEffect.Reason(baseName) ?? WithoutEffect.NotPerListener}.";
+            return KafkaConfigReason(name);
         return "it is not a known broker config."
             + (BrokerConfigs.FindSimilarName(name) is { } near ? $" Did you mean {near}?" : "");
     }

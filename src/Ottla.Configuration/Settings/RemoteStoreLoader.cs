@@ -102,7 +102,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
     private void ReportProblems(RemoteStoreSettings settings, string topicPrefix)
     {
         if (settings.MetadataRetentionMs >= 0)
-            diagnostics.NoEffectNotices.Add(
+            diagnostics.IgnoredNotices.Add(
                 $"{topicPrefix}retention.ms has no effect: remote segments cannot be found once their metadata expire."
             );
         var escapesRoot = settings.KeyPrefix.StartsWith('/') || settings.KeyPrefix.Split('/', '\\').Contains("..");
@@ -114,7 +114,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
         foreach (var (name, value) in config.Static.Values)
         {
             if (IsPluginConfig(name, config.Static) && !_usedNames.Contains(name))
-                diagnostics.NoEffectNotices.Add(
+                diagnostics.IgnoredNotices.Add(
                     $"{name} has no effect: the built-in tiered storage does not use it. ({value.Origin})"
                 );
         }
@@ -336,7 +336,7 @@ internal sealed class RemoteStoreLoader(EffectiveConfig config, ConfigDiagnostic
             or AwsCredentialsPackage + "ProfileCredentialsProvider":
             case AwsCredentialsPackage + "ContainerCredentialsProvider"
             or AwsCredentialsPackage + "InstanceProfileCredentialsProvider":
-                diagnostics.NoEffectNotices.Add(
+                diagnostics.IgnoredNotices.Add(
                     $"{name} has no effect: Ottla uses the default credential chain, which includes this source."
                 );
                 break;

@@ -29,7 +29,7 @@ internal static class SettingsLoader
         // In a file for ZooKeeper mode, all errors about roles, voters and listeners would follow from that one.
         var draft = isForZooKeeper ? null : LoadDraft(config, diagnostics);
         var settings = diagnostics.Errors.Count == 0 ? draft : null;
-        return new LoadedSettings(settings, diagnostics.Errors, diagnostics.Warnings, diagnostics.NoEffectNotices)
+        return new LoadedSettings(settings, diagnostics.Errors, diagnostics.Warnings, diagnostics.IgnoredNotices)
         {
             Config = config,
             Draft = draft,
@@ -80,7 +80,7 @@ internal static class SettingsLoader
                 diagnostics.AddError(error);
             var isSetByUser = value.Origin.Kind is not (OriginKind.BuiltIn or OriginKind.Derived);
             if (isSetByUser)
-                ReportIfNotApplied(name, baseName, value, diagnostics);
+                ReportIfIgnored(name, baseName, value, diagnostics);
         }
         else
         {
@@ -103,11 +103,11 @@ internal static class SettingsLoader
             return;
 
         if (name.StartsWith("zookeeper.", StringComparison.Ordinal))
-            diagnostics.NoEffectNotices.Add(NoEffectMessage(name, value));
+            diagnostics.IgnoredNotices.Add(IgnoredMessage(name, value));
         else if (RemoteStoreLoader.IsPluginConfig(name, config))
         {
             if (!bool.TryParse(config[TieringSettings.EnableName], out var isEnabled) || !isEnabled)
-                diagnostics.NoEffectNotices.Add(
+                diagnostics.IgnoredNotices.Add(
                     $"{name} has no effect: {TieringSettings.EnableName} is not true. ({value.Origin})"
                 );
         }
@@ -118,12 +118,7 @@ internal static class SettingsLoader
     }
 
     /// <summary>Reports a Kafka config that names a Java class which Ottla cannot run, or that Ottla ignores.</summary>
-    private static void ReportIfNotApplied(
-        string name,
-        string baseName,
-        StaticValue value,
-        ConfigDiagnostics diagnostics
-    )
+    private static void ReportIfIgnored(string name, string baseName, StaticValue value, ConfigDiagnostics diagnostics)
     {
         if (JavaClasses.WhyRefused(baseName, value.Text) is { } reason)
             diagnostics.AddError(name, reason);
@@ -132,11 +127,11 @@ internal static class SettingsLoader
             diagnostics.Warn($"{name}={value.Text}: {advice}. ({value.Origin})");
         // Obeyed lists the Kafka configs that Ottla applies.
         else if (!Obeyed.ByBrokerOrListener(name))
-            diagnostics.NoEffectNotices.Add(NoEffectMessage(name, value));
+            diagnostics.IgnoredNotices.Add(IgnoredMessage(name, value));
     }
 
-    private static string NoEffectMessage(string name, StaticValue value) =>
-        $"{name} has no effect: {WithoutEffect.Reason(ListenerConfigs.BaseNameOf(name)) ?? WithoutEffect.NotPerListener}. ({value.Origin})";
+    private static string IgnoredMessage(string name, StaticValue value) =>
+        $"{name} has no effect: {IgnoredConfigs.KafkaConfigReason(name)} ({value.Origin})";
 
     private static string UnknownConfigMessage(string name, StaticValue value, string product)
     {

@@ -39,7 +39,7 @@ internal sealed class BrokerReader(ReadScope scope, BrokerSnapshot broker)
         LimitSettings.NearName,
         LimitSettings.CappedName,
         CleanerStatus.WaitingName,
-        UnappliedConfig.StatusName,
+        IgnoredConfig.StatusName,
         OwnConfig.HttpListenerName,
         OttlaOnlyConfigName,
         DoctorSettings.SilenceName,

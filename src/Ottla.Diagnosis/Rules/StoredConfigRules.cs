@@ -13,9 +13,9 @@ internal static class StoredConfigRules
 {
     public static IEnumerable<Finding> Find(ClusterSnapshot cluster) =>
         cluster
-            .Brokers.Values.SelectMany(broker => broker.Configs.Lines(UnappliedConfig.StatusName))
-            .Select(UnappliedConfig.FromLine)
-            .OfType<UnappliedConfig>()
+            .Brokers.Values.SelectMany(broker => broker.Configs.Lines(IgnoredConfig.StatusName))
+            .Select(IgnoredConfig.FromLine)
+            .OfType<IgnoredConfig>()
             .Where(config => config.Resources.Count > 0)
             .GroupBy(config => (config.Type, config.Name))
             .Select(reports =>
@@ -23,7 +23,7 @@ internal static class StoredConfigRules
             );
 
     /// <summary>Every broker reports the cluster's topics and groups, but only its own broker configs.</summary>
-    private static UnappliedConfig Merge(IEnumerable<UnappliedConfig> reports)
+    private static IgnoredConfig Merge(IEnumerable<IgnoredConfig> reports)
     {
         var resources = reports.SelectMany(config => config.Resources).Distinct().ToList();
         var count = Math.Max(resources.Count, reports.Max(config => config.ResourceCount));
@@ -31,7 +31,7 @@ internal static class StoredConfigRules
     }
 
     /// <param name="variants">The same config with different explanations, such as different invalid values.</param>
-    public static Finding Describe(Commands commands, List<UnappliedConfig> variants)
+    public static Finding Describe(Commands commands, List<IgnoredConfig> variants)
     {
         var all = Merge(variants);
         var isOutOfRange = all.NearestValue.Length > 0;

@@ -36,7 +36,7 @@ internal sealed partial class PeriodicDiagnosis(ConsoleOptions console, TimeSpan
         var log = host.Logs.CreateLogger(nameof(PeriodicDiagnosis));
         if (console is not { HasOwnIdentity: true })
         {
-            LogWithoutEffect(log);
+            LogIgnored(log);
             return null;
         }
 
@@ -92,7 +92,7 @@ internal sealed partial class PeriodicDiagnosis(ConsoleOptions console, TimeSpan
             + "with a PLAINTEXT listener or "
             + ConsoleSettings.ClientConfigName
     )]
-    private static partial void LogWithoutEffect(ILogger logger);
+    private static partial void LogIgnored(ILogger logger);
 
     [LoggerMessage(
         EventId = 51,

@@ -83,9 +83,9 @@ public sealed class StoredConfigTests
     [Fact]
     public void A_status_line_keeps_names_with_separators()
     {
-        var line = new UnappliedConfig(Group, "a", "has no effect.", "", ["g\t1", "g\n%41", ""], 3).ToLine();
+        var line = new IgnoredConfig(Group, "a", "has no effect.", "", ["g\t1", "g\n%41", ""], 3).ToLine();
         Assert.DoesNotContain('\n', line);
-        Assert.Equal(["g\t1", "g\n%41", ""], UnappliedConfig.FromLine(line)?.Resources);
+        Assert.Equal(["g\t1", "g\n%41", ""], IgnoredConfig.FromLine(line)?.Resources);
     }
 
     private static Dictionary<string, string> Map(string name, string value) => new() { [name] = value };

@@ -69,7 +69,7 @@ internal static class ConfigsPage
                     "" => "empty",
                     var text => $"`{text}`",
                 };
-            var meaning = Documentation.Of(config.Name) + (isObeyed(config.Name) ? "" : WhyNotApplied(config.Name));
+            var meaning = Documentation.Of(config.Name) + (isObeyed(config.Name) ? "" : WhyIgnored(config.Name));
             page.Append(
                 $"| `{config.Name}` | {Cell(usual)} | {Cell(ValidValues(config))} | {whileRunning(config)} | {Cell(meaning)} |\n"
             );
@@ -108,7 +108,7 @@ internal static class ConfigsPage
         return $"`{type}`{bounds}{alternative}";
     }
 
-    private static string WhyNotApplied(string name) =>
+    private static string WhyIgnored(string name) =>
         JavaClasses.WhyRefused(name, "com.example.AnyClass") is null
             ? $" *No effect*: {WithoutEffect.Reason(name)}."
             : " *Stops the start*: Ottla cannot load Java classes, and ignoring this one would be unsafe.";

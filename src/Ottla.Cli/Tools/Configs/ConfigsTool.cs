@@ -96,7 +96,7 @@ internal sealed class ConfigsTool : OptionTool
             // connection to the brokers.
             var isClusterDefault = broker.Name is null;
             var checksOverrides = isClusterDefault && !options.Has(_options.BootstrapController);
-            await new FollowUpWarnings(admin, context).WarnOfBrokerConfigsWithoutEffect(
+            await new FollowUpWarnings(admin, context).WarnOfIgnoredBrokerConfigs(
                 [.. changes.Added.Keys],
                 checksOverrides
             );

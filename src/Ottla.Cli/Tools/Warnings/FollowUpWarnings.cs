@@ -56,7 +56,7 @@ internal sealed class FollowUpWarnings(AdminClient admin, CliContext context)
     /// Whether to look for per-broker overrides. True if the configs are cluster-wide defaults and the brokers can be
     /// reached.
     /// </param>
-    public async Task WarnOfBrokerConfigsWithoutEffect(IReadOnlyCollection<string> names, bool checksOverrides)
+    public async Task WarnOfIgnoredBrokerConfigs(IReadOnlyCollection<string> names, bool checksOverrides)
     {
         List<string> applied = [];
         foreach (var name in names)

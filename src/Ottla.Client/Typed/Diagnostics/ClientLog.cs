@@ -50,7 +50,7 @@ internal static partial class ClientLog
     public static partial void RenewalFailed(ILogger logger, string group, KafkaPartition partition, string reason);
 
     [LoggerMessage(EventId = 7, Level = LogLevel.Warning, Message = "{Problem}")]
-    public static partial void IneffectiveSetting(ILogger logger, string problem);
+    public static partial void IgnoredSetting(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 8,

@@ -120,7 +120,7 @@ internal sealed partial class ChangeRules(MigrationFacts facts, MigrationReport 
             var variants = sameConfig
                 .OrderBy(entry => entry.Resource, StringComparer.Ordinal)
                 .GroupBy(entry => entry.Problem, entry => entry.Resource)
-                .Select(same => new UnappliedConfig(
+                .Select(same => new IgnoredConfig(
                     type,
                     name,
                     same.Key.Explanation,

@@ -10,7 +10,7 @@ namespace Ottla.Broker.Configs;
 /// cannot find them otherwise, because the description of a topic or group omits unknown names.
 /// </summary>
 /// <remarks>Any thread. The lines are cached until a config changes, because the console requests them often.</remarks>
-internal sealed class UnappliedConfigStatus
+internal sealed class IgnoredConfigStatus
 {
     /// <summary>The entry's value must fit into a string of the protocol.</summary>
     private const int BytesMax = short.MaxValue;
@@ -23,7 +23,7 @@ internal sealed class UnappliedConfigStatus
         BrokerSettings settings,
         ConfigsImage configs,
         IReadOnlyCollection<string>? names
-    ) => StatusEntry.Describe(UnappliedConfig.StatusName, Lines(settings, configs), names);
+    ) => StatusEntry.Describe(IgnoredConfig.StatusName, Lines(settings, configs), names);
 
     /// <summary>An iterator, so that a request for other configs does not start the search.</summary>
     private IEnumerable<string> Lines(BrokerSettings settings, ConfigsImage configs)
@@ -31,11 +31,8 @@ internal sealed class UnappliedConfigStatus
         var cached = _cached;
         if (cached is null || !ReferenceEquals(cached.Configs, configs))
         {
-            var unapplied = new UnappliedConfigFinder(settings, configs).Find(
-                configs.ByResource.Keys,
-                ConfigsImage.Empty
-            );
-            _cached = cached = new Cached(configs, Format([.. unapplied.Take(LinesMax)]));
+            var ignored = new IgnoredConfigFinder(settings, configs).Find(configs.ByResource.Keys, ConfigsImage.Empty);
+            _cached = cached = new Cached(configs, Format([.. ignored.Take(LinesMax)]));
         }
 
         foreach (var line in cached.Lines)
@@ -43,11 +40,11 @@ internal sealed class UnappliedConfigStatus
     }
 
     /// <summary>Halves the number of resources that a line may name until all lines fit.</summary>
-    private static List<string> Format(List<UnappliedConfig> unapplied)
+    private static List<string> Format(List<IgnoredConfig> ignored)
     {
         for (var resourcesMax = BytesMax / 2; ; resourcesMax /= 2)
         {
-            var lines = unapplied.ConvertAll(config =>
+            var lines = ignored.ConvertAll(config =>
                 (config with { Resources = [.. config.Resources.Take(resourcesMax)] }).ToLine()
             );
             var bytes = 0L;

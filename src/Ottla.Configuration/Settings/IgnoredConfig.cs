@@ -11,7 +11,7 @@ namespace Ottla.Configuration.Settings;
 /// </param>
 /// <param name="Resources">The names of the first resources, in order. The brokers' default has the empty name.</param>
 /// <param name="ResourceCount">How many resources there are in all.</param>
-internal sealed record UnappliedConfig(
+internal sealed record IgnoredConfig(
     ConfigResourceType Type,
     string Name,
     string Explanation,
@@ -53,7 +53,7 @@ internal sealed record UnappliedConfig(
     }
 
     /// <summary>Returns null if the line is malformed.</summary>
-    public static UnappliedConfig? FromLine(string line)
+    public static IgnoredConfig? FromLine(string line)
     {
         var fields = Array.ConvertAll(line.Split(Separator), Uri.UnescapeDataString);
         if (fields is not [var typeText, var countText, var name, var explanation, var nearest, .. var resources])

@@ -6,7 +6,7 @@ using Ottla.TestSupport.Nodes;
 
 namespace Ottla.Broker.Tests.Configs;
 
-public sealed class UnappliedConfigStatusTests
+public sealed class IgnoredConfigStatusTests
 {
     [Fact]
     public void The_status_of_many_topics_fits_into_one_string_and_names_every_config()
@@ -22,15 +22,11 @@ public sealed class UnappliedConfigStatusTests
             configs = configs.SetItem(ConfigResource.Topic($"topic-{number}"), stored);
         }
 
-        var entries = new UnappliedConfigStatus().Describe(
-            TestNode.Settings(),
-            new(configs),
-            [UnappliedConfig.StatusName]
-        );
+        var entries = new IgnoredConfigStatus().Describe(TestNode.Settings(), new(configs), [IgnoredConfig.StatusName]);
         var text = Assert.Single(entries).Value!;
         Assert.InRange(Encoding.UTF8.GetByteCount(text), 1, short.MaxValue);
         Assert.DoesNotContain("secret", text);
-        var reported = text.Split('\n').Select(line => UnappliedConfig.FromLine(line)!).ToList();
+        var reported = text.Split('\n').Select(line => IgnoredConfig.FromLine(line)!).ToList();
         Assert.Equal("1048576", reported[0].NearestValue);
         Assert.Equal(5_000, Assert.Single(reported, config => config.Name == "vendor.config").ResourceCount);
     }
@@ -44,7 +40,7 @@ public sealed class UnappliedConfigStatusTests
         var settings = TestNode.Settings();
         var resource = isClusterWide ? ConfigResource.DefaultBroker : ConfigResource.Broker(settings.NodeId);
         var stored = new Dictionary<string, string> { ["ottla.limits.groups.max"] = value };
-        var finder = new UnappliedConfigFinder(settings, new(ConfigsImage.Empty.ByResource.SetItem(resource, stored)));
+        var finder = new IgnoredConfigFinder(settings, new(ConfigsImage.Empty.ByResource.SetItem(resource, stored)));
         Assert.Equal(reports, finder.Find([resource], ConfigsImage.Empty).Count);
     }
 }

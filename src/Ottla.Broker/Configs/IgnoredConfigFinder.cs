@@ -9,7 +9,7 @@ using Ottla.Runtime.Capacity;
 namespace Ottla.Broker.Configs;
 
 /// <summary>Finds the dynamic configs of a metadata image that this node does not apply as they are stored.</summary>
-internal sealed class UnappliedConfigFinder(BrokerSettings settings, ConfigsImage configs)
+internal sealed class IgnoredConfigFinder(BrokerSettings settings, ConfigsImage configs)
 {
     private readonly EffectiveConfig _config = settings.Config.With(
         configs.Of(ConfigResource.DefaultBroker),
@@ -21,7 +21,7 @@ internal sealed class UnappliedConfigFinder(BrokerSettings settings, ConfigsImag
     /// any, so that a config with many different invalid values does not push the others out of a shortened list.
     /// </summary>
     /// <param name="known">The configs that have the same value in this earlier image are left out.</param>
-    public List<UnappliedConfig> Find(IEnumerable<ConfigResource> resources, ConfigsImage known)
+    public List<IgnoredConfig> Find(IEnumerable<ConfigResource> resources, ConfigsImage known)
     {
         var found =
             from resource in resources
@@ -32,7 +32,7 @@ internal sealed class UnappliedConfigFinder(BrokerSettings settings, ConfigsImag
                 ?? Review(resource.Type, config.Key, config.Value)
             where problem is not null
             group resource.Name by (resource.Type, Name: config.Key, Problem: problem) into same
-            select new UnappliedConfig(
+            select new IgnoredConfig(
                 same.Key.Type,
                 Quote.Of(same.Key.Name)!,
                 same.Key.Problem.Explanation,

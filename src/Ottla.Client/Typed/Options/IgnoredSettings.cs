@@ -10,7 +10,7 @@ namespace Ottla.Client;
 /// An option is a typed setting, such as <c>SessionTimeout</c>. A property is a setting by its Kafka name, such as
 /// <c>session.timeout.ms</c>, and overrides the option.
 /// </remarks>
-internal static class IneffectiveSettings
+internal static class IgnoredSettings
 {
     private static readonly KafkaConsumerOptions Defaults = new();
 
