@@ -1,9 +1,9 @@
 using Ottla.Broker.Metrics;
 using Ottla.Broker.Metrics.Exposition;
-using Ottla.Client.Admin;
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Settings;
 using Ottla.Log;
+using Ottla.Network.Services;
 using Ottla.Security;
 using Ottla.Security.Sasl;
 using Ottla.Security.Settings;

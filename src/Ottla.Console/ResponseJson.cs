@@ -10,6 +10,7 @@ using Ottla.Console.Records;
 using Ottla.Console.Subjects;
 using Ottla.Console.Topics;
 using Ottla.Console.Transactions;
+using Ottla.Network.Services;
 
 namespace Ottla.Console;
 

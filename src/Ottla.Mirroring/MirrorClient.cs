@@ -5,6 +5,7 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Mirroring.Model;
 using Ottla.Network.Connections;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using StateConfigs = Ottla.Configuration.Effective.StateConfigs;
 
@@ -86,7 +87,7 @@ internal sealed class MirrorClient(AdminClient admin)
                 BrokerException.ThrowIf((ErrorCode)response.Error, response.Message);
                 return response;
             }
-            catch (BrokerException failure) when (ServiceEnvelope.WasClosed(failure))
+            catch (BrokerException failure) when (ServiceCalls.WasClosed(failure))
             {
                 if (++closedConnections < ClosedConnectionsMax)
                     throw;

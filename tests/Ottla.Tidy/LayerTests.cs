@@ -133,6 +133,15 @@ public sealed class LayerTests
     }
 
     [Fact]
+    public void The_broker_uses_the_client_only_to_host_mirrors() =>
+        AssertNoDependency(
+            from path in Repository.Sources
+            where path.StartsWith("src/Ottla.Broker/") && !path.EndsWith("/ImportFeature.cs")
+            where Repository.Read(path).Contains("Ottla.Client")
+            select $"{path} uses Ottla.Client"
+        );
+
+    [Fact]
     public void Coordinators_use_no_connections() =>
         AssertNoDependency(
             from path in Repository.Sources

@@ -1,7 +1,6 @@
 using Ottla.Broker.Repairing;
-using Ottla.Client.Admin;
-using Ottla.Client.Connections;
 using Ottla.Mirroring;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Security.Authorization;
@@ -39,7 +38,7 @@ internal static class ImportAccess
         if (isCommand)
             return Operation.Alter;
 
-        var isQuery = MirrorClient.QueryEnvelope.Matches(request) || ClientQuery.Envelope.Matches(request);
+        var isQuery = MirrorClient.QueryEnvelope.Matches(request) || ClientReport.Envelope.Matches(request);
         return isQuery ? Operation.Describe : Operation.ClusterAction;
     }
 }

@@ -1,6 +1,6 @@
 using Ottla.Broker.Coordination.Transactions;
 using Ottla.Broker.Net;
-using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 

@@ -4,10 +4,9 @@ using Ottla.Broker.Cluster.Restarts;
 using Ottla.Broker.Importing;
 using Ottla.Broker.Net;
 using Ottla.Broker.Repairing;
-using Ottla.Client.Admin;
-using Ottla.Client.Connections;
 using Ottla.Metadata.Control;
 using Ottla.Mirroring;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
@@ -46,7 +45,7 @@ internal sealed class BrokerEnvelope(
             return new() { ResponseData = await scrub.Serve(request.RequestData, context).ConfigureAwait(false) };
         if (ActivityRequest.Envelope.Matches(request))
             return new() { ResponseData = await activity.Serve(request.RequestData, context).ConfigureAwait(false) };
-        if (ClientQuery.Envelope.Matches(request))
+        if (ClientReport.Envelope.Matches(request))
             return new() { ResponseData = await ListClients(request.RequestData, context).ConfigureAwait(false) };
         if (StopTicket.Envelope.Matches(request))
             return new() { ResponseData = await stops.Serve(request.RequestData).ConfigureAwait(false) };

@@ -6,9 +6,9 @@ using Ottla.Broker.Incidents;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Net;
 using Ottla.Broker.Shares.Leading;
-using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
 using Ottla.Log.Compaction;
+using Ottla.Network.Services;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime;
 

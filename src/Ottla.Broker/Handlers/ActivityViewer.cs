@@ -1,5 +1,5 @@
 using Ottla.Broker.Net;
-using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Schemas.Remote;
 using Ottla.Security.Authorization;
 using Principal = Ottla.Security.Principal;
@@ -35,7 +35,7 @@ internal sealed class ActivityViewer(RequestContext context)
         // The resource type Any marks an incident that concerns no particular resource.
         var cause = incident.Cause;
         var seesResource =
-            cause.ResourceType == AclResourceType.Any
+            cause.ResourceType == ResourceType.Any
             || context.Allows(Operation.Describe, (ResourceType)cause.ResourceType, cause.Resource);
         return seesResource && SeesClient(incident.Principal, incident.Host);
     }

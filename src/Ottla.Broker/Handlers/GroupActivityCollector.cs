@@ -5,7 +5,7 @@ using Ottla.Broker.Coordination.Groups;
 using Ottla.Broker.Coordination.Streams;
 using Ottla.Broker.Incidents;
 using Ottla.Broker.Net;
-using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Runtime;
 using Ottla.Security.Authorization;
 

@@ -1,6 +1,7 @@
-using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Incidents;
 
@@ -32,7 +33,7 @@ internal static class FailedRequests
     /// <summary>A topic can also be denied when the client gave only its ID, or a group that reads it.</summary>
     private static bool NamesResource(IMessage? request, IncidentCause denial)
     {
-        if (denial.ResourceType != AclResourceType.Topic)
+        if (denial.ResourceType != ResourceType.Topic)
             return true;
 
         IEnumerable<string?>? names = request switch

@@ -1,4 +1,4 @@
-using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 

@@ -1,12 +1,12 @@
-using Ottla.Client.Admin;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Broker.Incidents;
 
 /// <summary>An error in a response, with the topic, group or transactional ID that it concerns.</summary>
-internal readonly record struct ResponseError(ErrorCode Error, AclResourceType Type, string Resource, string? Message);
+internal readonly record struct ResponseError(ErrorCode Error, ResourceType Type, string Resource, string? Message);
 
 /// <summary>Finds the errors in a response that an operator may want to know of.</summary>
 /// <param name="topicNameOf">Returns the name for a topic ID, or null if there is no such topic.</param>
@@ -58,7 +58,7 @@ internal sealed class ResponseErrorFinder(Func<Uuid, string?> topicNameOf)
 
         var isFenced = firstError is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch;
         if (isFenced && TransactionalIdOf(request) is { } fencedId)
-            return [new ResponseError(firstError, AclResourceType.TransactionalId, fencedId, Message: null)];
+            return [new ResponseError(firstError, ResourceType.TransactionalId, fencedId, Message: null)];
 
         var errors = ListTopicErrors(response)
             .Where(error => IsNoteworthy(error.Error))
@@ -68,16 +68,16 @@ internal sealed class ResponseErrorFinder(Func<Uuid, string?> topicNameOf)
         if (errors.Count > 0)
             return errors;
         if (GroupOf(request) is { } group)
-            return [new ResponseError(firstError, AclResourceType.Group, group, MessageOf(response))];
+            return [new ResponseError(firstError, ResourceType.Group, group, MessageOf(response))];
         if (TransactionalIdOf(request) is { } transactionalId)
-            return [new ResponseError(firstError, AclResourceType.TransactionalId, transactionalId, Message: null)];
+            return [new ResponseError(firstError, ResourceType.TransactionalId, transactionalId, Message: null)];
 
         // Metadata also has an error for each offline partition, whether or not the client uses that partition.
         if (response is MetadataResponse)
             return [];
 
         // The resource type Any means that the error concerns no particular resource.
-        return [new ResponseError(firstError, AclResourceType.Any, "", Message: null)];
+        return [new ResponseError(firstError, ResourceType.Any, "", Message: null)];
     }
 
     private static string? GroupOf(IMessage request) =>
@@ -153,6 +153,6 @@ internal sealed class ResponseErrorFinder(Func<Uuid, string?> topicNameOf)
     {
         if (string.IsNullOrEmpty(name) && !id.IsZero)
             name = topicNameOf(id) ?? id.ToString();
-        return new ResponseError(error, AclResourceType.Topic, name ?? "", message);
+        return new ResponseError(error, ResourceType.Topic, name ?? "", message);
     }
 }

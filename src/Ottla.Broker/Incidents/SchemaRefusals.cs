@@ -1,5 +1,5 @@
-using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
+using Ottla.Network.Services;
 using Ottla.Registry.Serving;
 
 namespace Ottla.Broker.Incidents;

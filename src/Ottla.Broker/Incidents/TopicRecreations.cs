@@ -1,5 +1,5 @@
-using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
+using Ottla.Network.Services;
 using Ottla.Runtime;
 
 namespace Ottla.Broker.Incidents;

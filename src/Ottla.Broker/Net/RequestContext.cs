@@ -3,9 +3,9 @@ using Ottla.Broker.Incidents;
 using Ottla.Broker.Metrics.Recording;
 using Ottla.Broker.Quotas;
 using Ottla.Broker.Security;
-using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
 using Ottla.Metadata.Quotas;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime.Capacity;
@@ -184,13 +184,7 @@ internal sealed class RequestContext : IDisposable
 
     public void RecordDenial(Operation operation, ResourceType type, string name)
     {
-        var cause = new IncidentCause(
-            IncidentKind.Denial,
-            operation.ToString(),
-            ErrorCode.None,
-            (AclResourceType)type,
-            name
-        );
+        var cause = new IncidentCause(IncidentKind.Denial, operation.ToString(), ErrorCode.None, type, name);
         var traits = FailedRequests.TraitsOfDenied(Request, cause, Software.Name);
         if (CoordinatorUse.LookedUpGroup is { } group && Allows(Operation.Read, ResourceType.Group, group))
             traits |= RequestTraits.UsesGroup;

@@ -1,11 +1,11 @@
 using Ottla.Broker.Audit;
 using Ottla.Broker.Configs;
 using Ottla.Broker.Net;
-using Ottla.Client.Connections;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Settings;
 using Ottla.Log;
 using Ottla.Log.Scrubbing;
+using Ottla.Network.Services;
 using Ottla.Protocol.Wire;
 using Ottla.Security;
 

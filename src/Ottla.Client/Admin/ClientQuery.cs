@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Admin;
@@ -13,11 +14,6 @@ namespace Ottla.Client.Admin;
 internal static class ClientQuery
 {
     private const int TimeoutMs = 10_000;
-
-    /// <summary>
-    /// The request is a topic's name, or empty for all clients. The response is a <see cref="ClientReport"/> in JSON.
-    /// </summary>
-    public static readonly ServiceEnvelope Envelope = new("ottla.clients.v0", "Describe");
 
     /// <exception cref="BrokerException">The request was denied, or the topic does not exist.</exception>
     public static async Task<ClientReport> Run(AdminClient admin, string? topic, CancellationToken cancellation)
@@ -73,12 +69,14 @@ internal static class ClientQuery
             var connection = await admin
                 .Calls.Cluster.ConnectToNode(broker, ConnectionPurpose.Data, cancellation)
                 .ConfigureAwait(false);
-            var response = await Envelope.Send(connection, request, cancellation, TimeoutMs).ConfigureAwait(false);
+            var response = await ClientReport
+                .Envelope.Send(connection, request, cancellation, TimeoutMs)
+                .ConfigureAwait(false);
             return JsonSerializer.Deserialize(response.Span, ClientReportJson.Default.ClientReport)!;
         }
         catch (BrokerException failure) when (!failure.Code.IsDenial())
         {
-            var reason = ServiceEnvelope.WasClosed(failure)
+            var reason = ServiceCalls.WasClosed(failure)
                 ? "It closed the connection, as Apache Kafka does. Only Ottla lists its clients."
                 : failure.Message;
             return new([], [$"Broker {broker} did not list its clients. {reason}"]);

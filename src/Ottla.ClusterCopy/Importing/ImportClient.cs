@@ -4,6 +4,7 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Configuration.Settings;
 using Ottla.Network.Connections;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.ClusterCopy.Importing;
@@ -55,7 +56,7 @@ internal sealed class ImportClient(AdminClient admin, string owner)
                     // An append without chunks is the probe.
                     await Send(broker, ImportStep.Append, [], token).ConfigureAwait(false);
                 }
-                catch (BrokerException failure) when (ServiceEnvelope.WasClosed(failure))
+                catch (BrokerException failure) when (ServiceCalls.WasClosed(failure))
                 {
                     closedProbesByBroker[id] = closedProbesByBroker.GetValueOrDefault(id) + 1;
                     if (closedProbesByBroker[id] < ClosedProbesMax)

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Rules.Clients;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Console.Clusters;

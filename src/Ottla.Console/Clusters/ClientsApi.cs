@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Ottla.Client.Admin;
 using Ottla.Console.Http;
+using Ottla.Network.Services;
 
 namespace Ottla.Console.Clusters;
 

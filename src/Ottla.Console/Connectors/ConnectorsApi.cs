@@ -5,6 +5,7 @@ using Ottla.Configuration.Definitions;
 using Ottla.Console.Clusters;
 using Ottla.Console.Http;
 using Ottla.Diagnosis.Connectors;
+using Ottla.Network.Services;
 
 namespace Ottla.Console.Connectors;
 

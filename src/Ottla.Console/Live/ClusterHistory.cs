@@ -3,6 +3,7 @@ using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
 using Ottla.Console.Groups;
 using Ottla.Console.Http;
+using Ottla.Network.Services;
 
 namespace Ottla.Console.Live;
 

@@ -1,4 +1,5 @@
 using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Runtime;
 
 namespace Ottla.Diagnosis.Connectors;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Ottla.Client.Admin;
 using Ottla.Network;
+using Ottla.Network.Services;
 using Ottla.Security.Http;
 
 namespace Ottla.Diagnosis.Connectors;

@@ -1,5 +1,6 @@
 using Ottla.Client.Admin;
 using Ottla.Network;
+using Ottla.Network.Services;
 using Ottla.Runtime;
 
 namespace Ottla.Diagnosis.Connectors;

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
+using Ottla.Network.Services;
 
 namespace Ottla.Diagnosis.Connectors;
 

@@ -1,5 +1,6 @@
 using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
+using Ottla.Network.Services;
 
 namespace Ottla.Diagnosis.Connectors;
 

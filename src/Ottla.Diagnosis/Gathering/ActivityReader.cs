@@ -5,6 +5,7 @@ using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Configuration.Definitions;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Diagnosis.Gathering;
@@ -58,7 +59,7 @@ internal sealed class ActivityReader(ReadScope scope, BrokerSnapshot broker, Rec
                 includesReaders: scope.Cluster.Groups.Values.Any(scope.Cluster.Offsets.HasNoCommits)
             );
         }
-        catch (BrokerException failed) when (ServiceEnvelope.WasClosed(failed) || failed.Code.IsDenial())
+        catch (BrokerException failed) when (ServiceCalls.WasClosed(failed) || failed.Code.IsDenial())
         {
             // A broker that is known to be Ottla may only have stopped.
             refusingBrokers.Record($"{broker.Id}", isDenied: failed.Code.IsDenial() || broker.Configs.IsEmpty);

@@ -1,4 +1,5 @@
 using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;

@@ -1,6 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 
 namespace Ottla.Diagnosis.Gathering;
 

@@ -1,6 +1,8 @@
 using Ottla.Client.Admin;
 using Ottla.Client.Connections;
+using Ottla.Network.Services;
 using Ottla.Protocol.Messages;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Diagnosis.Gathering;
 
@@ -28,8 +30,7 @@ internal sealed class DeniedUserReader(ReadScope scope)
 
             var users = scope
                 .Cluster.Incidents.Where(incident =>
-                    incident.Traits.HasFlag(RequestTraits.IsLookup)
-                    && incident.Cause.ResourceType != AclResourceType.Topic
+                    incident.Traits.HasFlag(RequestTraits.IsLookup) && incident.Cause.ResourceType != ResourceType.Topic
                 )
                 .OrderBy(incident => incident.LastAgoMs)
                 .Select(incident => incident.Principal);
@@ -41,7 +42,7 @@ internal sealed class DeniedUserReader(ReadScope scope)
     {
         var request = new DescribeAclsRequest
         {
-            ResourceTypeFilter = (sbyte)AclResourceType.Topic,
+            ResourceTypeFilter = (sbyte)ResourceType.Topic,
             ResourceNameFilter = null,
             PatternTypeFilter = Any,
             PrincipalFilter = user,

@@ -1,6 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using static Ottla.Diagnosis.Findings.Phrases;
 using static Ottla.Runtime.Text.Amounts;
 

@@ -3,6 +3,7 @@ using Ottla.Client.Clusters;
 using Ottla.Configuration.Settings;
 using Ottla.Network;
 using Ottla.Network.Links;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
 

@@ -7,6 +7,7 @@ using Ottla.Client.Clusters;
 using Ottla.Configuration.Changes;
 using Ottla.Diagnosis.Findings;
 using Ottla.Mirroring.Model;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Protocol.Wire;
 using Ottla.Runtime;

@@ -198,7 +198,7 @@ internal sealed class Destination(MirrorHost host) : IDisposable
         var failures = calls.Select(call => call.Exception?.InnerException).OfType<BrokerException>();
         return new LeaderReports(requestedMs, partitions)
         {
-            WasConnectionClosed = failures.Any(ServiceEnvelope.WasClosed),
+            WasConnectionClosed = failures.Any(ServiceCalls.WasClosed),
         };
     }
 

@@ -1,5 +1,6 @@
 using Ottla.Broker.Incidents;
 using Ottla.Client.Admin;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Tests.Incidents;

@@ -4,6 +4,7 @@ using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Rules.Clients;
 using Ottla.Diagnosis.Silencing;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tests.Incidents;

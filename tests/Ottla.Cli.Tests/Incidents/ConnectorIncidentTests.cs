@@ -1,5 +1,6 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
+using Ottla.Network.Services;
 using Ottla.TestSupport.Clients;
 
 namespace Ottla.Cli.Tests.Incidents;

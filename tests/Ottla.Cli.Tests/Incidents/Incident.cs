@@ -4,6 +4,7 @@ using Ottla.Client.Settings;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using Ottla.Testing;
 using Ottla.TestSupport.Clients;
 using Ottla.TestSupport.Tools;

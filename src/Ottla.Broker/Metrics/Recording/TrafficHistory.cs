@@ -1,4 +1,4 @@
-using Ottla.Client.Admin;
+using Ottla.Network.Services;
 
 namespace Ottla.Broker.Metrics.Recording;
 

@@ -4,6 +4,7 @@ using Ottla.Cli.Tools.ClusterAccess;
 using Ottla.Cli.Tools.Warnings;
 using Ottla.Client;
 using Ottla.Client.Admin;
+using Ottla.Network.Services;
 
 namespace Ottla.Cli.Tools.Monitoring;
 

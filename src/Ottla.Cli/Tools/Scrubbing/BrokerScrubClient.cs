@@ -4,6 +4,7 @@ using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Log.Scrubbing;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Scrubbing;
@@ -73,7 +74,7 @@ internal sealed class BrokerScrubClient(AdminClient admin, int broker, IReadOnly
         catch (BrokerException failure) when (!failure.Code.IsDenial())
         {
             // A broker without the scrub service closes the connection instead of responding.
-            var lacksService = Status is null && ServiceEnvelope.WasClosed(failure);
+            var lacksService = Status is null && ServiceCalls.WasClosed(failure);
             _consecutiveFailures++;
             if (_consecutiveFailures == FailuresMax)
                 IncompleteReason = lacksService ? "it runs Apache Kafka or an older Ottla" : Failures.Message(failure);

@@ -2,6 +2,8 @@ using System.Text.Json;
 using Ottla.Client;
 using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
+using Ottla.Client.Connections;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Cli.Tools.Stopping;

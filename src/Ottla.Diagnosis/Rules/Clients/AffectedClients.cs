@@ -1,7 +1,9 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
+using Ottla.Security.Authorization;
 using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Clients;
@@ -60,9 +62,9 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
     public string? Resource =>
         Cause.ResourceType switch
         {
-            AclResourceType.Any => null,
-            AclResourceType.Cluster => "the cluster",
-            AclResourceType.TransactionalId => $"transactional ID {Cause.Resource}",
+            ResourceType.Any => null,
+            ResourceType.Cluster => "the cluster",
+            ResourceType.TransactionalId => $"transactional ID {Cause.Resource}",
             var type => $"{type.ToString().ToLowerInvariant()} {Cause.Resource}",
         };
 
@@ -96,9 +98,9 @@ internal sealed class AffectedClients(ClientIncident[] incidents)
     public static Subject? SubjectOf(IncidentCause cause) =>
         cause.ResourceType switch
         {
-            AclResourceType.Topic => Subject.Topic(cause.Resource),
-            AclResourceType.Group => Subject.Group(cause.Resource),
-            AclResourceType.TransactionalId => new Subject(SubjectKind.Transaction, cause.Resource),
+            ResourceType.Topic => Subject.Topic(cause.Resource),
+            ResourceType.Group => Subject.Group(cause.Resource),
+            ResourceType.TransactionalId => new Subject(SubjectKind.Transaction, cause.Resource),
             _ => null,
         };
 

@@ -2,7 +2,9 @@ using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Silencing;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Diagnosis.Rules.Clients;
 
@@ -94,7 +96,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         // Write on any topic includes IdempotentWrite.
         Remove(
             consequence: cause => cause is { Kind: IncidentKind.Denial, Action: nameof(AclOperation.IdempotentWrite) },
-            origin: cause => cause is { Kind: IncidentKind.Denial, ResourceType: AclResourceType.Topic }
+            origin: cause => cause is { Kind: IncidentKind.Denial, ResourceType: ResourceType.Topic }
         );
 
         // A client that is refused reconnects or restarts.
@@ -186,8 +188,8 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         var concernsGroup = cause switch
         {
             { Kind: IncidentKind.Throttling } => cause.Action == "consumer_byte_rate",
-            { ResourceType: AclResourceType.Group } => cause.Resource == group.Id,
-            { Action: nameof(AclOperation.Read) or nameof(AclOperation.Describe), ResourceType: AclResourceType.Topic }
+            { ResourceType: ResourceType.Group } => cause.Resource == group.Id,
+            { Action: nameof(AclOperation.Read) or nameof(AclOperation.Describe), ResourceType: ResourceType.Topic }
                 when cluster.Offsets.HasNoCommits(group) => true,
             { Action: nameof(ApiKey.Fetch) or nameof(AclOperation.Read) } => finding.Concerns(
                 Subject.Topic(cause.Resource)
@@ -238,7 +240,7 @@ internal sealed class ClientRules(ClusterSnapshot cluster)
         if (cause.Error == ErrorCode.CoordinatorNotAvailable)
         {
             var coordinatorTopic =
-                cause.ResourceType == AclResourceType.Group ? "__consumer_offsets" : "__transaction_state";
+                cause.ResourceType == ResourceType.Group ? "__consumer_offsets" : "__transaction_state";
             return finding.Concerns(Subject.Topic(coordinatorTopic));
         }
         // A full disk refuses the writes of all its topics, and its finding names only the largest.

@@ -1,5 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Diagnosis.Rules.Clients;
 
@@ -59,11 +61,11 @@ internal sealed class DenialAdvice(ClusterSnapshot cluster, ClientIncident denia
 
     private Advice AdviceForLookup()
     {
-        var consumes = Cause.ResourceType == AclResourceType.TransactionalId ? null : EvidenceOfConsuming();
-        var produces = Cause.ResourceType == AclResourceType.Group ? null : EvidenceOfProducing();
+        var consumes = Cause.ResourceType == ResourceType.TransactionalId ? null : EvidenceOfConsuming();
+        var produces = Cause.ResourceType == ResourceType.Group ? null : EvidenceOfProducing();
 
         // An application may give its producer the same client ID, so this counts only without other evidence.
-        if (produces is null && Cause.ResourceType == AclResourceType.Topic && UsesGroup)
+        if (produces is null && Cause.ResourceType == ResourceType.Topic && UsesGroup)
             consumes ??= "The client uses a group";
         if (consumes is not null && produces is null)
             return Grant(nameof(AclOperation.Read), $"{consumes}, and a consumer needs Read, which includes Describe.");
@@ -84,13 +86,13 @@ internal sealed class DenialAdvice(ClusterSnapshot cluster, ClientIncident denia
     {
         if (HasInClientId("consumer"))
             return "The client's ID is that of a consumer";
-        if (Cause.ResourceType == AclResourceType.Group && HasTopicRight(AclOperation.Read))
+        if (Cause.ResourceType == ResourceType.Group && HasTopicRight(AclOperation.Read))
             return "The user may read topics";
-        if (Cause.ResourceType == AclResourceType.Topic && cluster.Groups.Values.Any(Subscribes))
+        if (Cause.ResourceType == ResourceType.Topic && cluster.Groups.Values.Any(Subscribes))
             return "The client subscribes to the topic";
 
-        var usesGroup = Related.Exists(cause => cause.ResourceType == AclResourceType.Group);
-        var usesTopic = Related.Exists(cause => cause.ResourceType == AclResourceType.Topic);
+        var usesGroup = Related.Exists(cause => cause.ResourceType == ResourceType.Group);
+        var usesTopic = Related.Exists(cause => cause.ResourceType == ResourceType.Topic);
         return usesGroup && usesTopic ? "The client looks up both a group and a topic" : null;
     }
 
@@ -104,7 +106,7 @@ internal sealed class DenialAdvice(ClusterSnapshot cluster, ClientIncident denia
             )
         )
             return "The client has requested a producer ID";
-        if (Cause.ResourceType == AclResourceType.TransactionalId && HasTopicRight(AclOperation.Write))
+        if (Cause.ResourceType == ResourceType.TransactionalId && HasTopicRight(AclOperation.Write))
             return "The user may write to topics";
 
         return denial.Traits.HasFlag(RequestTraits.IsFromProducer)
@@ -134,10 +136,10 @@ internal sealed class DenialAdvice(ClusterSnapshot cluster, ClientIncident denia
     {
         string[]? resource = Cause.ResourceType switch
         {
-            AclResourceType.Topic => ["--topic", Cause.Resource],
-            AclResourceType.Group => ["--group", Cause.Resource],
-            AclResourceType.TransactionalId => ["--transactional-id", Cause.Resource],
-            AclResourceType.Cluster => ["--cluster"],
+            ResourceType.Topic => ["--topic", Cause.Resource],
+            ResourceType.Group => ["--group", Cause.Resource],
+            ResourceType.TransactionalId => ["--transactional-id", Cause.Resource],
+            ResourceType.Cluster => ["--cluster"],
             _ => null,
         };
 

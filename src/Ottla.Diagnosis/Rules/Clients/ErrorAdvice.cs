@@ -1,7 +1,9 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
+using Ottla.Security.Authorization;
 using static Ottla.Diagnosis.Findings.Phrases;
 
 namespace Ottla.Diagnosis.Rules.Clients;
@@ -36,7 +38,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
     private Advice? AdviceForTopicError() =>
         incident.Error switch
         {
-            ErrorCode.UnknownTopicOrPartition when incident.ResourceType == AclResourceType.Topic =>
+            ErrorCode.UnknownTopicOrPartition when incident.ResourceType == ResourceType.Topic =>
                 AdviceForUnknownTopic(),
             ErrorCode.UnknownTopicId => new Advice(
                 "No topic has this ID. It may have been deleted, or belong to another cluster.",
@@ -165,7 +167,7 @@ internal sealed class ErrorAdvice(ClusterSnapshot cluster, IncidentCause inciden
         };
 
     private bool HasNoTimeouts() =>
-        incident.ResourceType == AclResourceType.TransactionalId
+        incident.ResourceType == ResourceType.TransactionalId
         && cluster
             .FromAllBrokers(report => report.TimedOutTransactions)
             ?.All(timeout => timeout.Id != incident.Resource) == true;

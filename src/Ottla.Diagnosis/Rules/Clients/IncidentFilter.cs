@@ -1,6 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Rules.Groups;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Diagnosis.Rules.Clients;

@@ -1,6 +1,7 @@
 using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
+using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Text;
 using static Ottla.Diagnosis.Findings.Phrases;

@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization;
-using Ottla.Client.Connections;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
-namespace Ottla.Client.Admin;
+namespace Ottla.Network.Services;
 
 /// <summary>
 /// The kinds of incident. An incident is a client's problem that a broker has observed and counted. The diagnosis
@@ -33,7 +33,7 @@ internal readonly record struct IncidentCause(
     IncidentKind Kind,
     string Action,
     ErrorCode Error = ErrorCode.None,
-    AclResourceType ResourceType = AclResourceType.Any,
+    ResourceType ResourceType = ResourceType.Any,
     string Resource = ""
 );
 

@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using System.Text.Json.Serialization;
-using Ottla.Client.Connections;
 using Ottla.Protocol.Wire;
 
-namespace Ottla.Client.Admin;
+namespace Ottla.Network.Services;
 
 /// <summary>
 /// A node's place in the queue of nodes that want to stop, in which they take turns. The lowest number goes first,

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Ottla.Client.Admin;
+namespace Ottla.Network.Services;
 
 /// <summary>
 /// One row in a broker's list of clients: a connection and one topic that it writes or reads. A connection that uses no
@@ -22,7 +22,13 @@ internal sealed record ClientRow(int Broker, string Principal, string Host, int 
 
 /// <summary>The client connections of one or all brokers, as listed by <c>ottla clients</c>.</summary>
 /// <param name="Gaps">A sentence for each reason why rows can be missing.</param>
-internal sealed record ClientReport(ClientRow[] Rows, string[] Gaps);
+internal sealed record ClientReport(ClientRow[] Rows, string[] Gaps)
+{
+    /// <summary>
+    /// The request is a topic's name, or empty for all clients. The response is a <see cref="ClientReport"/> in JSON.
+    /// </summary>
+    public static readonly ServiceEnvelope Envelope = new("ottla.clients.v0", "Describe");
+}
 
 [JsonSerializable(typeof(ClientReport))]
 internal sealed partial class ClientReportJson : JsonSerializerContext;

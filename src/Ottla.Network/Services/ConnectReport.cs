@@ -1,4 +1,4 @@
-namespace Ottla.Client.Admin;
+namespace Ottla.Network.Services;
 
 /// <summary>The states of Kafka Connect's connectors and tasks that Ottla acts on.</summary>
 internal static class ConnectState
