@@ -1,4 +1,8 @@
+using System.Reflection;
+using Ottla.Broker;
+using Ottla.Log;
 using Ottla.Races.Rewriting;
+using Ottla.Races.Scheduling;
 using Ottla.TestSupport.Processes;
 
 namespace Ottla.Simulator.Tests;
@@ -9,6 +13,19 @@ public sealed class RaceTests
     public RaceTests() => Assert.SkipUnless(OperatingSystem.IsLinux(), "The scenarios use epoll.");
 
     public static TheoryData<string> Plants => [.. PlantedRace.All.Keys];
+
+    [Fact]
+    public void The_lock_order_names_only_locks_that_exist()
+    {
+        Type[] types = [.. typeof(BrokerServer).Assembly.GetTypes(), .. typeof(PartitionLog).Assembly.GetTypes()];
+        var members =
+            from type in types
+            from member in type.GetMembers(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            select $"{type.Name}.{member.Name}";
+
+        Assert.Contains("HostedLog.Writer", LockOrder.Names);
+        Assert.Empty(LockOrder.Names.Except(members).Except(types.Select(type => type.Name)));
+    }
 
     [Theory, Long]
     [InlineData("partition", 1_000)]

@@ -33,8 +33,18 @@ internal static partial class Replacements
     public static void Enter(Lock gate) => TryEnter(gate, Timeout.InfiniteTimeSpan);
 
     [Replaces(nameof(Lock))]
-    public static bool TryEnter(Lock gate, TimeSpan timeout) =>
-        gate.TryEnter() || (Scheduler.WaitUntil(() => IsFree(gate), timeout) && gate.TryEnter());
+    public static bool TryEnter(Lock gate, TimeSpan timeout)
+    {
+        LockOrder.BeforeWait(gate);
+        return gate.TryEnter() || (Scheduler.WaitUntil(() => IsFree(gate), timeout) && gate.TryEnter());
+    }
+
+    [Replaces(nameof(Lock))]
+    public static bool TryEnter(Lock gate)
+    {
+        LockOrder.BeforeAttempt(gate);
+        return gate.TryEnter();
+    }
 
     [Replaces(nameof(Lock))]
     public static Lock.Scope EnterScope(Lock gate)
@@ -47,6 +57,7 @@ internal static partial class Replacements
     [Replaces(nameof(Monitor))]
     public static void Enter(object gate, ref bool isTaken)
     {
+        LockOrder.BeforeMonitorWait(gate);
         while (!Monitor.TryEnter(gate))
             Scheduler.WaitUntil(() => IsMonitorFree(gate));
         isTaken = true;

@@ -64,6 +64,7 @@ internal sealed class SwitchPointInserter(ModuleDefinition module, ModuleDefinit
                 else
                     AddSwitchPoints(method, isCloselyTested && !method.IsConstructor);
                 RedirectCalls(method);
+                LockNamer.Rewrite(method, self);
             }
         }
     }

@@ -24,6 +24,9 @@ internal sealed class ScheduledThread(int id, string name, Action work)
     /// <summary>Whether the thread's pause may end when another thread has used the same subject.</summary>
     public bool AwaitsConflict { get; set; }
 
+    /// <summary>The locks that the thread holds, and some that it has released since it last took one.</summary>
+    public List<TakenLock> TakenLocks { get; } = [];
+
     public bool HasEnded { get; set; }
 
     public override string ToString() => $"{name} #{id}";

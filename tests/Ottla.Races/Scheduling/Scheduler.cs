@@ -135,6 +135,8 @@ internal static class Scheduler
         return result;
     }
 
+    public static bool IsAtomic => _atomicDepth > 0;
+
     public static void BeginAtomicSection() => _atomicDepth++;
 
     public static void EndAtomicSection() => _atomicDepth--;
