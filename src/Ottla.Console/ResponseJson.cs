@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Ottla.Client.Admin;
 using Ottla.Console.Access;
 using Ottla.Console.Clusters;
 using Ottla.Console.Groups;

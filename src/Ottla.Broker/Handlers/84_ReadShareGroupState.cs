@@ -1,5 +1,4 @@
 using Ottla.Broker.Coordination.ShareState;
-using Ottla.Broker.Net;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Handlers;
-using Ottla.Broker.Storage;
 using Ottla.Metadata.Control;
 using Ottla.Metadata.Service;
 using Ottla.Protocol.Messages;

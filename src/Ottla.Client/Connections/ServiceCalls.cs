@@ -1,7 +1,6 @@
 using Ottla.Network.Connections;
 using Ottla.Network.Links;
 using Ottla.Network.Services;
-using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
 namespace Ottla.Client.Connections;

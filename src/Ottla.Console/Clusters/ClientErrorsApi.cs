@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Ottla.Client.Admin;
 using Ottla.Diagnosis.Rules.Clients;
 using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;

@@ -1,5 +1,4 @@
 using Ottla.Client;
-using Ottla.Client.Admin;
 using Ottla.Console.Clusters;
 using Ottla.Console.Groups;
 using Ottla.Console.Http;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json;
-using Ottla.Client.Admin;
 using Ottla.Network;
 using Ottla.Network.Services;
 using Ottla.Security.Http;

@@ -1,4 +1,3 @@
-using Ottla.Client.Admin;
 using Ottla.Network;
 using Ottla.Network.Services;
 using Ottla.Runtime;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
 using Ottla.Network.Services;
 

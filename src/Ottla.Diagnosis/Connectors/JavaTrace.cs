@@ -1,4 +1,3 @@
-using Ottla.Client.Admin;
 using Ottla.Configuration.Definitions;
 using Ottla.Network.Services;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Ottla.Client;
-using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Client.Connections;
 using Ottla.Configuration.Definitions;

@@ -1,4 +1,3 @@
-using Ottla.Client.Admin;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Network.Services;

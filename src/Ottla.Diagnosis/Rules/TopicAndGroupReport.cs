@@ -1,4 +1,3 @@
-using Ottla.Client.Admin;
 using Ottla.Client.Clusters;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Rules.Clients;

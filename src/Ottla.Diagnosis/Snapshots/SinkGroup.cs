@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Ottla.Client.Admin;
 using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 

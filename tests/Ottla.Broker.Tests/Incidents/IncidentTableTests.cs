@@ -1,5 +1,4 @@
 using Ottla.Broker.Incidents;
-using Ottla.Client.Admin;
 using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
 

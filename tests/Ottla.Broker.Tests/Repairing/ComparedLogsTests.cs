@@ -1,6 +1,4 @@
-using Ottla.Broker.Repairing;
 using Ottla.Broker.ReplicaComparison;
-using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Replication;
 using Ottla.Protocol.Primitives;
 

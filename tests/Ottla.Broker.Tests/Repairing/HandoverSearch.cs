@@ -1,4 +1,3 @@
-using Ottla.Broker.Repairing;
 using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 using Ottla.Broker.Tests.Replication;

@@ -1,5 +1,4 @@
 using Ottla.Broker.ReplicaComparison;
-using Ottla.Broker.Replication;
 using Ottla.Log.Checkpoints;
 using Ottla.Protocol.Primitives;
 

@@ -6,6 +6,7 @@ using Ottla.Diagnosis.Silencing;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Network.Services;
 using Ottla.Protocol.Primitives;
+using Ottla.Security.Authorization;
 
 namespace Ottla.Cli.Tests.Incidents;
 
@@ -88,7 +89,7 @@ public sealed class ClientRulesTests
     {
         var denial = Steady(IncidentKind.Denial, clientId) with
         {
-            Cause = new IncidentCause(IncidentKind.Denial, "Describe", ErrorCode.None, AclResourceType.Topic, "orders"),
+            Cause = new IncidentCause(IncidentKind.Denial, "Describe", ErrorCode.None, ResourceType.Topic, "orders"),
             Traits = RequestTraits.IsLookup,
         };
         Assert.EndsWith(
@@ -151,7 +152,7 @@ public sealed class ClientRulesTests
     private static ClientIncident Failing(string api, ErrorCode error, string topic) =>
         Steady(IncidentKind.ErrorResponse, "shop") with
         {
-            Cause = new IncidentCause(IncidentKind.ErrorResponse, api, error, AclResourceType.Topic, topic),
+            Cause = new IncidentCause(IncidentKind.ErrorResponse, api, error, ResourceType.Topic, topic),
         };
 
     /// <summary>An incident that has occurred ten times a second for a minute.</summary>

@@ -1,5 +1,4 @@
 using Ottla.Client;
-using Ottla.Client.Admin;
 using Ottla.Client.Settings;
 using Ottla.Diagnosis;
 using Ottla.Diagnosis.Findings;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Time.Testing;
-using Ottla.Client.Admin;
 using Ottla.Diagnosis.Connectors;
 using Ottla.Network.Services;
 using Ottla.Security.KeyStores;

@@ -1,4 +1,3 @@
-using Ottla.Client.Admin;
 using Ottla.Diagnosis.Findings;
 using Ottla.Diagnosis.Snapshots;
 using Ottla.Network.Services;

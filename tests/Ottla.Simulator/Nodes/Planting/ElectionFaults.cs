@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Ottla.Broker.Repairing;
 using Ottla.Broker.ReplicaComparison;
 using Ottla.Broker.Replication;
 
