@@ -48,7 +48,15 @@ public sealed class ConsoleInBrowser : IAsyncLifetime
 
     public static bool HasBrowser => File.Exists(Chromium);
 
-    public SharedNode Node => _node;
+    /// <summary>Skips the test if there is no browser, because the node is not started then.</summary>
+    public SharedNode Node
+    {
+        get
+        {
+            Assert.SkipUnless(HasBrowser, WithoutBrowser);
+            return _node;
+        }
+    }
 
     /// <summary>Creates the topic "read" if needed and commits an offset for the group.</summary>
     public async Task CreateGroupWithOffset(string group = "readers")
@@ -67,7 +75,7 @@ public sealed class ConsoleInBrowser : IAsyncLifetime
     /// <summary>Starts another console for the same node.</summary>
     public WebServer Serve(Func<ConsoleOptions, ConsoleOptions> configure)
     {
-        var options = configure(new ConsoleOptions(() => BootstrapServers.Parse(_node.Address), _node.Platform));
+        var options = configure(new ConsoleOptions(() => BootstrapServers.Parse(Node.Address), Node.Platform));
         return Listen(() => new Routes().AddConsole(options, NullLoggerFactory.Instance));
     }
 
