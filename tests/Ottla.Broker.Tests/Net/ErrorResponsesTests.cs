@@ -99,7 +99,10 @@ public sealed class ErrorResponsesTests
                         && responseArgument == responseType
                     )
             );
-        return (IMessage?)api?.GetMethod("Refuse", BindingFlags.Public | BindingFlags.Static)?.Invoke(null, arguments);
+        return (IMessage?)
+            api
+                ?.GetMethod("Refuse", BindingFlags.Public | BindingFlags.Static | BindingFlags.FlattenHierarchy)
+                ?.Invoke(null, arguments);
     }
 
     /// <summary>An object with one element in each list.</summary>
