@@ -77,7 +77,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     private int _receivedBytes;
 
     /// <summary>
-    /// The largest frame that this client has sent completely. See <see cref="NextLargeBufferSize"/>.
+    /// The largest frame that this client has sent completely. See <see cref="IsTrusted"/>.
     /// </summary>
     private int _largestFrameBytes;
 
@@ -278,7 +278,7 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
             var filled = UnreadBytes - LengthBytes;
 
             await GrowLargeBuffer(
-                    Math.Min(length, InitialLargeBufferBytes),
+                    FirstLargeBufferSize(length),
                     _smallBuffer.AsMemory(_unreadStart + LengthBytes, filled)
                 )
                 .ConfigureAwait(false);
@@ -311,15 +311,21 @@ internal sealed class FrameReader(IByteStream stream, RequestMemory memory, int 
     }
 
     /// <summary>
-    /// Returns the next buffer size for a large frame. Normally the buffer grows in steps, because the declared length
-    /// cannot be trusted. If this client has already sent a frame of at least half this length, the buffer gets its
-    /// full size at once, which saves copying.
+    /// A trusted frame that would need one growth step skips it. For a few batches of 16 KiB, that step would cost a
+    /// receive and a copy of half the frame.
     /// </summary>
-    private int NextLargeBufferSize(int length, int filled)
+    private int FirstLargeBufferSize(int length)
     {
-        var isLengthTrusted = length <= Math.Min(2L * _largestFrameBytes, memory.PerRequestShareBytes);
-        return isLengthTrusted ? length : (int)Math.Min(length, filled * (long)GrowthFactor);
+        var skipsGrowth = length <= InitialLargeBufferBytes * GrowthFactor && IsTrusted(length);
+        return skipsGrowth ? length : Math.Min(length, InitialLargeBufferBytes);
     }
+
+    /// <summary>The buffer grows in steps, unless the declared length is trusted.</summary>
+    private int NextLargeBufferSize(int length, int filled) =>
+        IsTrusted(length) ? length : (int)Math.Min(length, filled * (long)GrowthFactor);
+
+    /// <summary>Whether this client has already sent a frame of at least half this length.</summary>
+    private bool IsTrusted(int length) => length <= Math.Min(2L * _largestFrameBytes, memory.PerRequestShareBytes);
 
     /// <summary>
     /// Reads a large frame before authentication. Its whole length is charged to the login budget at once, but the

@@ -115,6 +115,25 @@ public sealed class FrameReaderTests
         Assert.InRange(stream.LargestBuffer, 1, 64 << 10);
     }
 
+    [Theory]
+    [InlineData(60_000, 64_000, 64 << 10)]
+    [InlineData(30_000, 64_000, 32 << 10)]
+    [InlineData(900_000, 900_000, 32 << 10)]
+    public void Only_a_medium_frame_like_an_earlier_one_gets_its_whole_buffer_at_once(
+        int earlier,
+        int announced,
+        int usedBytes
+    )
+    {
+        var memory = Memory.Of(64 << 20);
+        var stream = new ScriptedStream(Framed(new byte[earlier]), Length(announced));
+        using var reader = new FrameReader(stream, memory, FrameBytesMax);
+        Assert.NotNull(Next(reader));
+
+        Assert.Null(Borrow(reader));
+        Assert.Equal(usedBytes, memory.UsedBytes);
+    }
+
     [Fact]
     public async Task The_memory_of_a_large_frame_is_given_back_when_it_is_released()
     {
