@@ -49,7 +49,7 @@ internal static partial class ClientLog
     )]
     public static partial void RenewalFailed(ILogger logger, string group, KafkaPartition partition, string reason);
 
-    [LoggerMessage(EventId = 7, Level = LogLevel.Warning, Message = "{Problem}")]
+    [LoggerMessage(EventId = 7, Level = LogLevel.Warning, Message = "{Problem}", EventName = "IneffectiveSetting")]
     public static partial void IgnoredSetting(ILogger logger, string problem);
 
     [LoggerMessage(
