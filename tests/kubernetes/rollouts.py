@@ -62,7 +62,8 @@ def roll_back_and_upgrade(release):
     for tag in "previous", "current":
         with Writes(release, f"rolled-back-{tag}"):
             before = release.pods()
-            release.apply(f"--reuse-values --set image.tag={tag}")
+            # The config replaces the pod even if both charts have the same pod template.
+            release.apply(f"--reuse-values --set image.tag={tag} {change(2)}")
             release.wait_for_replacement("ottla-2", before)
             release.kubectl("wait pod/ottla-2 --for condition=Ready --timeout 120s")
             assert len(set(release.kubectl("get endpoints ottla-nodes -o jsonpath={..hostname}").split())) == 3
