@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -44,7 +45,13 @@ public sealed class SchemaRegistryClient(SchemaRegistryOptions options) : IDispo
         string subject,
         int version,
         CancellationToken cancellationToken = default
-    ) => _connection.Send($"{PathOf(subject)}/versions/{version}?deleted=true", null, ReadVersion, cancellationToken);
+    ) =>
+        _connection.Send(
+            string.Create(CultureInfo.InvariantCulture, $"{PathOf(subject)}/versions/{version}?deleted=true"),
+            null,
+            ReadVersion,
+            cancellationToken
+        );
 
     /// <summary>Returns the schema with an ID.</summary>
     public Task<RegistrySchema> GetSchemaAsync(int id, CancellationToken cancellationToken = default) =>

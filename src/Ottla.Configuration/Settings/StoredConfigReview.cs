@@ -1,3 +1,4 @@
+using System.Globalization;
 using Ottla.Configuration.Catalogs;
 using Ottla.Configuration.Definitions;
 using Ottla.Configuration.Effective;
@@ -97,7 +98,7 @@ internal static class StoredConfigReview
 
         var (minName, maxName) = GroupConfigs.BoundsOf(name);
         var bound = applied > stored.AsInt() ? $"below {minName}" : $"above {maxName}";
-        return new(Adjusted, $"{stored} is {bound}.") { AppliedValue = $"{applied}" };
+        return new(Adjusted, $"{stored} is {bound}.") { AppliedValue = applied.ToString(CultureInfo.InvariantCulture) };
     }
 
     private static StoredConfigProblem? ReviewValue(

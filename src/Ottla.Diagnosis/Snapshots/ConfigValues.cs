@@ -1,3 +1,4 @@
+using System.Globalization;
 using Ottla.Client.Admin;
 using ConfigEntry = Ottla.Client.Admin.ConfigEntry;
 
@@ -14,7 +15,8 @@ internal sealed class ConfigValues(IReadOnlyList<ConfigEntry> entries)
 
     public string? Text(string name) => Entry(name)?.Value;
 
-    public long? Number(string name) => long.TryParse(Text(name), out var number) ? number : null;
+    public long? Number(string name) =>
+        long.TryParse(Text(name), CultureInfo.InvariantCulture, out var number) ? number : null;
 
     public string[] Lines(string name) => Text(name)?.Split('\n', StringSplitOptions.RemoveEmptyEntries) ?? [];
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Ottla.Protocol.Primitives;
@@ -20,7 +21,9 @@ public static class CleanShutdownFile
     public const int FileBytesMax = 4 << 10;
 
     public static byte[] Format(BrokerEpoch epoch) =>
-        Encoding.ASCII.GetBytes($"{{\"version\":0,\"brokerEpoch\":{epoch.Value}}}");
+        Encoding.ASCII.GetBytes(
+            string.Create(CultureInfo.InvariantCulture, $"{{\"version\":0,\"brokerEpoch\":{epoch.Value}}}")
+        );
 
     /// <summary>The broker's epoch; <see cref="BrokerEpoch.None"/> where the file has none.</summary>
     public static BrokerEpoch Parse(ReadOnlySpan<byte> file)

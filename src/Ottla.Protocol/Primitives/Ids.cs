@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Ottla.Protocol.Primitives;
 
 /// <summary>The `node.id` of a broker or controller; -1 means no node.</summary>
@@ -5,7 +7,7 @@ public readonly record struct BrokerId(int Value)
 {
     public static readonly BrokerId None = new(-1);
 
-    public override string ToString() => Value.ToString();
+    public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
 /// <summary>
@@ -15,7 +17,7 @@ public readonly record struct BrokerEpoch(long Value)
 {
     public static readonly BrokerEpoch None = new(-1);
 
-    public override string ToString() => Value.ToString();
+    public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
 /// <summary>
@@ -35,7 +37,7 @@ public readonly record struct LeaderEpoch(int Value) : IComparable<LeaderEpoch>
 
     public static bool operator >=(LeaderEpoch left, LeaderEpoch right) => left.Value >= right.Value;
 
-    public override string ToString() => Value.ToString();
+    public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
 /// <summary>Identity of an idempotent or transactional producer (KIP-98); -1 is none.</summary>
@@ -43,5 +45,5 @@ public readonly record struct ProducerId(long Value)
 {
     public static readonly ProducerId None = new(-1);
 
-    public override string ToString() => Value.ToString();
+    public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }

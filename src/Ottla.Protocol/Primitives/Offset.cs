@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Ottla.Protocol.Primitives;
 
 /// <summary>Position of a record in its partition's log, counted from 0.</summary>
@@ -28,5 +30,5 @@ public readonly record struct Offset(long Value) : IComparable<Offset>
 
     public static Offset Max(Offset left, Offset right) => left > right ? left : right;
 
-    public override string ToString() => Value.ToString();
+    public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }

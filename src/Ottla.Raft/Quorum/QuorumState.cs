@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Ottla.Protocol.Primitives;
@@ -156,14 +157,14 @@ public sealed record QuorumState(
                 .Append(ClusterId.Length == 0 ? "" : JsonEncodedText.Encode(ClusterId).ToString())
                 .Append("\",");
         json.Append("\"leaderId\":")
-            .Append(Leader.Value)
+            .Append(Leader.ToString())
             .Append(",\"leaderEpoch\":")
-            .Append(Epoch.Value)
+            .Append(Epoch.ToString())
             .Append(",\"votedId\":")
-            .Append(Voted.Value);
+            .Append(Voted.ToString());
         if (DataVersion == 0)
         {
-            json.Append(",\"appliedOffset\":").Append(AppliedOffset);
+            json.Append(",\"appliedOffset\":").Append(AppliedOffset.ToString(CultureInfo.InvariantCulture));
             AddVoters(json);
         }
         else

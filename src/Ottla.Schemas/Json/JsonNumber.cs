@@ -81,7 +81,7 @@ internal sealed record JsonNumber(int Sign, string Digits, long Exponent)
     {
         var sign = Sign < 0 ? "-" : "";
         if (Math.Abs(Exponent) > 20)
-            return $"{sign}{Digits}e{Exponent}";
+            return string.Create(CultureInfo.InvariantCulture, $"{sign}{Digits}e{Exponent}");
         if (IsInteger)
             return Sign == 0 ? "0" : sign + Digits + new string('0', (int)Exponent);
         var decimalPlaces = -(int)Exponent;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -110,7 +111,9 @@ internal sealed class WindowedKeyFormat(WindowLayout layout, IFieldFormat? inner
         if (text is null)
             return null;
 
-        var milliseconds = IsoTime.Parse(text, MillisecondDigits) is { } parsed ? $"{parsed}" : text;
+        var milliseconds = IsoTime.Parse(text, MillisecondDigits) is { } parsed
+            ? parsed.ToString(CultureInfo.InvariantCulture)
+            : text;
         var bytes = NumberFormat.Long.Encode(milliseconds);
         return bytes is null || DecodeTime(bytes) is null ? null : bytes;
     }

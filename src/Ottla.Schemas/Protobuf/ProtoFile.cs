@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Ottla.Schemas.Protobuf;
@@ -254,7 +255,8 @@ internal sealed class ProtoEnum : ProtoElement
     public ProtoReserved Reserved { get; } = new();
 
     /// <summary>An unknown number is returned as text.</summary>
-    public string NameOf(int number) => Values.Find(value => value.Number == number)?.Name ?? $"{number}";
+    public string NameOf(int number) =>
+        Values.Find(value => value.Number == number)?.Name ?? number.ToString(CultureInfo.InvariantCulture);
 }
 
 internal sealed class ProtoMethod : ProtoElement

@@ -151,7 +151,12 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
             {
                 WriteReserved(type.Reserved, int.MaxValue);
                 foreach (var value in type.Values)
-                    WriteLine($"{value.Name} = {value.Number}{FormatOptionList(value)};");
+                    WriteLine(
+                        string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"{value.Name} = {value.Number}{FormatOptionList(value)};"
+                        )
+                    );
             });
         }
 
@@ -194,10 +199,11 @@ internal sealed class ProtoPrinter(ProtoFile file, bool normalize)
 
         string RangeText((int From, int To) range)
         {
+            var start = range.From.ToString(CultureInfo.InvariantCulture);
             if (range.From == range.To)
-                return $"{range.From}";
+                return start;
             var end = range.To == max ? "max" : range.To.ToString(CultureInfo.InvariantCulture);
-            return $"{range.From} to {end}";
+            return $"{start} to {end}";
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Ottla.Protocol.Batches;
 using Ottla.Schemas.Text;
@@ -154,8 +155,10 @@ public sealed class RegistrySchemas(RegistryClient client)
             if (fetched.ContainsKey((next.Subject, next.Version)))
                 continue;
             // `deleted=true` also finds a referenced version that has been soft-deleted.
-            var path =
-                $"{RegistryClient.PathOf(next.Subject)}/versions/{next.Version}?deleted=true&{QualifiedReferencesQuery}";
+            var path = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{RegistryClient.PathOf(next.Subject)}/versions/{next.Version}?deleted=true&{QualifiedReferencesQuery}"
+            );
             var found = await client.Get(path, SourceOf, cancellation).ConfigureAwait(false);
             fetched[(next.Subject, next.Version)] = found;
             characters += found.Text.Length;

@@ -160,7 +160,9 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
         const int DateLength = 10; // yyyy-MM-dd
         if (text.Length != DateLength || ParseTime(text) is not { } date)
             return null;
-        return ExactNumber.Parse($"{date.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay}");
+        return ExactNumber.Parse(
+            string.Create(CultureInfo.InvariantCulture, $"{date.ToUnixTimeSeconds() / TimeSpan.SecondsPerDay}")
+        );
     }
 
     private static ExactNumber? ParseTimestampAsUnits(string text, int decimalPointAt)
@@ -176,7 +178,7 @@ internal sealed class FieldComparison(string field, string[] path, string op, st
             return null;
         var unitsPerSecond = (long)Math.Pow(10, fraction.Length);
         var unitsSinceEpoch = ((Int128)time.ToUnixTimeSeconds() * unitsPerSecond) + units;
-        return ExactNumber.Parse($"{unitsSinceEpoch}");
+        return ExactNumber.Parse(unitsSinceEpoch.ToString(CultureInfo.InvariantCulture));
     }
 
     private static string? DecodeUtf8(ReadOnlyMemory<byte>? bytes) =>
