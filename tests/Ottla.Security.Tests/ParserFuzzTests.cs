@@ -1,4 +1,5 @@
 using System.Text;
+using Ottla.Configuration.Patterns;
 using Ottla.Security.Jaas;
 using Ottla.Security.KeyStores;
 using Ottla.Security.Principals;
@@ -32,16 +33,17 @@ public sealed class ParserFuzzTests
     [Fact]
     public void Ssl_principal_rules() =>
         Fuzz<FormatException>(
-            text => new SslPrincipalRules(text, pattern => pattern).Map("CN=a,OU=Services"),
+            text => new SslPrincipalRules(text, JavaPattern.Translate).Map("CN=a,OU=Services"),
             3_000,
             PrincipalRulesTests.SslRules,
+            "RULE:(?<6>.*)/$1/",
             "RULE:(?<n>.*)/${n}$12\\$/,DEFAULT"
         );
 
     [Fact]
     public void Kerberos_name_rules() =>
         Fuzz<FormatException>(
-            text => new KerberosNameRules([text], "R", pattern => pattern).Map("a/b@R"),
+            text => new KerberosNameRules([text], "R", JavaPattern.Translate).Map("a/b@R"),
             5_000,
             "RULE:[2:$1/$2@$0](.*@R)s/(.)@.*/$1/g/L"
         );
