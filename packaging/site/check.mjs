@@ -65,7 +65,7 @@ await page.locator('.VPLocalSearchBox input').fill('NOT_ENOUGH_REPLICAS')
 const results = page.locator('.VPLocalSearchBox .result')
 await results.first().waitFor({ timeout: 10_000 }).catch(() => undefined)
 const found = await results.evaluateAll((all) => all.map((result) => result.getAttribute('href')))
-if (!found.some((href) => href.startsWith('/docs/errors.html'))) faults.add(`A search for NOT_ENOUGH_REPLICAS does not find its row, but ${found.join(', ') || 'nothing'}`)
+if (!found.some((href) => href.startsWith('/docs/reference/errors.html'))) faults.add(`A search for NOT_ENOUGH_REPLICAS does not find its row, but ${found.join(', ') || 'nothing'}`)
 
 await browser.close()
 server.close()

@@ -12,6 +12,12 @@ function linksIn(text, pattern, folder) {
   }))
 }
 
+// Links must also work in the repository, so a heading gets the anchor that GitHub gives it.
+function anchorOf(heading) {
+  const withoutPunctuation = heading.replace(/[^\p{L}\p{N}_ -]/gu, '')
+  return withoutPunctuation.toLowerCase().replaceAll(' ', '-')
+}
+
 // The sidebar has the groups of the documentation's index, and the internals that the architecture page lists.
 const guides = read('docs/README.md').split('\n## ').slice(1).map((section) => ({
   text: section.split('\n')[0],
@@ -27,6 +33,7 @@ export default defineConfig({
   cleanUrls: false,
   rewrites: { 'README.md': 'index.md', 'docs/README.md': 'docs/index.md' },
   markdown: {
+    anchor: { slugify: anchorOf },
     languageAlias: { console: 'shellsession' },
     // a folder's page is README.md in a repository and index on a site
     config: (markdown) => {
