@@ -1,5 +1,6 @@
 """The scenarios that install the chart with different values and tools."""
 import json
+import socket
 import urllib.error
 import urllib.request
 from pathlib import Path
@@ -115,6 +116,8 @@ def secured():
     api(f"{release.path}/persistentvolumeclaims", {
         "metadata": {"name": "backups"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
     release.install()
+    # The DNS cache can still hold a failed lookup from before a pod had its address.
+    until("the brokers' names resolve", lambda: all(socket.gethostbyname(host) for host in hosts))
     release.server = "ottla.secured.svc.cluster.local:9092"
     endpoints = output(f"ottla cluster list-endpoints --bootstrap-server {hosts[0]}:9094 --command-config secure/admin.properties".split())
     assert f"1 {hosts[1]} 9094 west" in " ".join(endpoints.split())
