@@ -264,6 +264,7 @@ public sealed class DiskTests
         Assert.Equal(2, affected.Count);
 
         Volatile.Write(ref broken, "/two");
+        await BrokenDisk.FailFirstWrite(client, topic, affected.First());
         foreach (var partition in affected)
             Assert.Equal(
                 ErrorCode.KafkaStorageError,

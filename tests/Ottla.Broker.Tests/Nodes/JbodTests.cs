@@ -33,6 +33,7 @@ public sealed class JbodTests
             Assert.Equal(2, affected.Count);
             Assert.Empty(await Leaderless(client));
             Volatile.Write(ref _isBroken, true);
+            await BrokenDisk.FailFirstWrite(client, topic, affected[0]);
             foreach (var i in affected)
                 Assert.Equal(
                     ErrorCode.KafkaStorageError,
