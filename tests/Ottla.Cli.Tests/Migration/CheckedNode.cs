@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using Ottla.Runtime.Files;
 using Ottla.TestSupport.Nodes;
@@ -36,6 +37,9 @@ internal sealed class CheckedNode
 
     public MemoryFileSystem Files { get; } = new();
 
+    /// <summary>The file system calls of the checks, without those of the node.</summary>
+    public ConcurrentQueue<FileCall> Calls { get; } = [];
+
     public Dictionary<string, string> Variables { get; } = [];
 
     public static async Task<CheckedNode> Stopped()
@@ -48,7 +52,7 @@ internal sealed class CheckedNode
     public Task<TestNode> Start(params (string Name, string Value)[] configs) => TestNode.Start(Files, configs);
 
     public Task<ToolRun> Run(string moreProperties, params string[] options) =>
-        new ToolRunner { Files = Files, Variables = Variables }
+        new ToolRunner { Files = new FaultyFileSystem(Files, Calls.Enqueue), Variables = Variables }
             .WithFile("/server.properties", Plain + moreProperties)
             .Run("migration-check", ["/server.properties", .. options]);
 

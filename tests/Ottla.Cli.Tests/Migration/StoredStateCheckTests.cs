@@ -14,14 +14,15 @@ public sealed class StoredStateCheckTests
     public async Task The_check_of_a_running_node_changes_no_file()
     {
         var files = new CheckedNode();
-        await using var node = await files.Start(("metadata.max.idle.interval.ms", "0"));
-        await files.Check();
-        var before = Listing(files.Files, "/");
+        await using var node = await files.Start();
+        FileOperation[] reads = [FileOperation.Open, FileOperation.List, FileOperation.Length, FileOperation.Read];
 
         var result = await files.Check("", "--bootstrap-server", $"127.0.0.1:{node.Port}");
 
         Assert.Equal(0, result.Status);
-        Assert.Equal(before, Listing(files.Files, "/"));
+        var calls = files.Calls.Where(call => call.Path != "/server.properties").ToList();
+        Assert.NotEmpty(calls);
+        Assert.All(calls, call => Assert.Contains(call.Operation, reads));
     }
 
     [Fact]
@@ -257,16 +258,4 @@ public sealed class StoredStateCheckTests
             Name = name,
             Value = value,
         };
-
-    private static List<string> Listing(MemoryFileSystem files, string directory) =>
-        [
-            .. files
-                .List(directory)
-                .OrderBy(entry => entry.Name)
-                .SelectMany(entry =>
-                    entry.IsDirectory
-                        ? Listing(files, $"{directory}{entry.Name}/")
-                        : [$"{directory}{entry.Name} {entry.Length}"]
-                ),
-        ];
 }
