@@ -108,9 +108,8 @@ public sealed class AuthorizerTests
         );
         var requester = authorizer.RequesterOf(Principal.User("u7"), "10.0.0.1");
         Assert.True(Check());
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        var isRight = Check();
-        Assert.Equal((0, true), (GC.GetAllocatedBytesForCurrentThread() - before, isRight));
+        Assert.Equal(0, Allocations.OfRepeated(() => Check()));
+        Assert.True(Check());
 
         bool Check() =>
             authorizer.Authorize(requester, Operation.Write, ResourceType.Topic, "t7-orders").IsAllowed

@@ -18,10 +18,7 @@ public sealed class ClientRegistryTests
     public void Known_topics_allocate_nothing()
     {
         var topics = new ConnectionTopics(new(2), () => 0);
-        Use();
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        Use();
-        Assert.Equal(before, GC.GetAllocatedBytesForCurrentThread());
+        Assert.Equal(0, Allocations.OfRepeated(Use));
 
         void Use()
         {

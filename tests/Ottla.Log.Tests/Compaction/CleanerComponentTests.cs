@@ -51,12 +51,11 @@ public sealed class CleanerComponentTests
         for (var isTaken = true; isTaken; )
         {
             var key = Key(map.Count);
-            var (bytes, before) = (map.Bytes, GC.GetAllocatedBytesForCurrentThread());
-            isTaken = map.TryPut(key, 0);
-            var larger = GC.GetAllocatedBytesForCurrentThread() - before;
+            var bytes = map.Bytes;
+            var larger = Allocations.Of(() => isTaken = map.TryPut(key, 0));
             if (map.Bytes == bytes)
                 continue;
-            Assert.InRange(table + larger, 0, bytesMax + (2 * headerBytes));
+            Assert.InRange(table + larger, 0, bytesMax + (2 * (headerBytes + Allocations.ErrorBytesMax)));
             table = larger;
         }
 

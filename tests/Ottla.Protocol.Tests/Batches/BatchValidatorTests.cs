@@ -240,16 +240,13 @@ public sealed class BatchValidatorTests
             Assert.True(BatchValidator.Validate(batch, s_rules, Now).IsValid);
 
         // Concurrent tests can briefly drain the pools, so use the best of several rounds.
-        var allocated = Enumerable
-            .Range(0, 20)
-            .Min(_ =>
-            {
-                var before = GC.GetAllocatedBytesForCurrentThread();
-                for (var i = 0; i < 100; i++)
-                    BatchValidator.Validate(batch, s_rules, Now);
-                return GC.GetAllocatedBytesForCurrentThread() - before;
-            });
-        Assert.InRange(allocated, 0, 100 * codecBytes);
+        Assert.InRange(Allocations.OfRepeated(ValidateMany, runs: 20), 0, 100 * codecBytes);
+
+        void ValidateMany()
+        {
+            for (var i = 0; i < 100; i++)
+                BatchValidator.Validate(batch, s_rules, Now);
+        }
     }
 
     [Fact]

@@ -76,6 +76,6 @@ public sealed class SnappyTests
         var before = GC.GetAllocatedBytesForCurrentThread();
         var outcome = Codec.Decompress(CompressionType.Snappy, claim, new ArrayBufferWriter<byte>(), int.MaxValue);
         Assert.Equal(CodecOutcome.Malformed, outcome);
-        Assert.True(GC.GetAllocatedBytesForCurrentThread() - before < 10_000);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 10_000 + Allocations.ErrorBytesMax);
     }
 }

@@ -31,12 +31,12 @@ public sealed class RequestArenaTests
         var type = MessageType.Named(nameof(ProduceRequest));
         var request = new ProduceRequest { TopicData = [new() { Name = "orders", PartitionData = [new(), new()] }] };
         var bytes = MessageType.Write(request, 9);
-        type.Read(bytes, 9, _arena);
-        _arena.Reset();
 
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        type.Read(bytes, 9, _arena);
-        var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
+        var allocated = Allocations.OfRepeated(() =>
+        {
+            type.Read(bytes, 9, _arena);
+            _arena.Reset();
+        });
         Assert.Equal(0, allocated);
     }
 

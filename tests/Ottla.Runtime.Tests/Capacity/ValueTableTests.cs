@@ -38,15 +38,13 @@ public sealed class ValueTableTests
     {
         const int count = 10_000;
         var table = new ValueTable<long, (Guid, Guid, Guid, Guid)>();
-        Assert.InRange(AllocatedByWriting(), 64 * count, 100 * count);
-        Assert.Equal(0, AllocatedByWriting());
+        Assert.InRange(Allocations.Of(WriteAllKeys), 64 * count, 100 * count);
+        Assert.Equal(0, Allocations.OfRepeated(WriteAllKeys));
 
-        long AllocatedByWriting()
+        void WriteAllKeys()
         {
-            var before = GC.GetAllocatedBytesForCurrentThread();
             for (long key = 0; key < count; key++)
                 table.GetOrAdd(key, out _) = default;
-            return GC.GetAllocatedBytesForCurrentThread() - before;
         }
     }
 }
