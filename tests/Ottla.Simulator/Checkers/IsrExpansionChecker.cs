@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Broker.Replication;
 using Ottla.Protocol.Primitives;
 using Ottla.Simulator.Nodes;
@@ -12,17 +13,16 @@ namespace Ottla.Simulator.Checkers;
 /// </remarks>
 internal sealed class IsrExpansionChecker(IReadOnlyList<ClusterNode> nodes)
 {
-    private readonly Dictionary<InSyncReplicas, IsrProposal> _checked = new(ReferenceEqualityComparer.Instance);
+    private readonly ConditionalWeakTable<InSyncReplicas, IsrProposal> _checked = [];
 
     /// <summary>Returns a violation in the leader's pending AlterPartition request, or null.</summary>
     public string? Check(ClusterNode node, Partition partition)
     {
-        if (
-            partition.Leader.IsrState is not { PendingProposal: { } proposal } leader
-            || _checked.GetValueOrDefault(leader) == proposal
-        )
+        if (partition.Leader.IsrState is not { PendingProposal: { } proposal } leader)
             return null;
-        _checked[leader] = proposal;
+        if (_checked.TryGetValue(leader, out var checkedProposal) && checkedProposal == proposal)
+            return null;
+        _checked.AddOrUpdate(leader, proposal);
         foreach (var member in proposal.Isr)
         {
             if (

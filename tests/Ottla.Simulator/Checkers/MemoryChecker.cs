@@ -6,9 +6,12 @@ namespace Ottla.Simulator.Checkers;
 /// Checks the memory of this process, which hosts all nodes and clients, to find queues, pools and caches without a
 /// bound.
 /// </summary>
+/// <remarks>
+/// A checker must hold a node's objects weakly. Otherwise it keeps every dead process, which then counts here too.
+/// </remarks>
 internal sealed class MemoryChecker(IReadOnlyList<ClusterNode> nodes)
 {
-    /// <summary>Three idle nodes and their clients use about a third of this.</summary>
+    /// <summary>Three idle nodes and their clients use about a tenth of this.</summary>
     private const long IdleBytesMax = 32L << 20;
 
     /// <summary>

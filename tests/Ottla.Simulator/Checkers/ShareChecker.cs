@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.InteropServices;
+using System.Runtime.CompilerServices;
 using HarmonyLib;
 using Ottla.Broker.Shares.InFlight;
 using Ottla.Broker.Shares.Leading;
@@ -24,7 +24,7 @@ internal sealed class ShareChecker
     private static ShareChecker? _current;
 
     private readonly ITestEnvironment _environment;
-    private readonly Dictionary<InFlightRecords, Dictionary<long, (string Member, long UntilMs)>> _locks = [];
+    private readonly ConditionalWeakTable<InFlightRecords, Dictionary<long, (string Member, long UntilMs)>> _locks = [];
     private readonly Dictionary<(int Partition, long Offset), LeaderEpoch> _deliveredIn = [];
     private readonly Dictionary<(int Partition, long Offset), LeaderEpoch> _confirmedIn = [];
 
@@ -60,7 +60,7 @@ internal sealed class ShareChecker
         );
 
     private static Dictionary<long, (string Member, long UntilMs)> LocksOf(InFlightRecords records) =>
-        CollectionsMarshal.GetValueRefOrAddDefault(_current!._locks, records, out _) ??= [];
+        _current!._locks.GetOrCreateValue(records);
 
     private static void Locked(
         InFlightRecords __instance,

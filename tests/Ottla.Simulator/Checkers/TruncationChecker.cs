@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Ottla.Broker.Replication;
 using Ottla.Log;
 using Ottla.Log.Checkpoints;
@@ -12,19 +13,17 @@ namespace Ottla.Simulator.Checkers;
 /// </summary>
 internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
 {
-    private readonly Dictionary<PartitionLog, (long End, IReadOnlyList<EpochStart> Epochs)> _known = new(
-        ReferenceEqualityComparer.Instance
-    );
+    private readonly ConditionalWeakTable<PartitionLog, KnownLog> _known = [];
 
     /// <summary>Returns a violation since the last check of this replica, or null.</summary>
     public string? Check(ClusterNode node, Partition partition, PartitionRegistration registration, PartitionLog log)
     {
         var end = log.LogEndOffset.Value;
         _known.TryGetValue(log, out var before);
-        if (before.Epochs is not null && before.End == end && ReferenceEquals(before.Epochs, log.EpochStarts))
+        if (before is not null && before.End == end && ReferenceEquals(before.Epochs, log.EpochStarts))
             return null;
-        _known[log] = (end, log.EpochStarts);
-        if (before.End <= end || partition.IsLeader || !registration.HasLeader)
+        _known.AddOrUpdate(log, new KnownLog(end, log.EpochStarts));
+        if (before is null || before.End <= end || partition.IsLeader || !registration.HasLeader)
             return null;
         var leader = nodes[registration.Leader - 1].Server?.Partitions.Find(partition.Name);
         if (leader is not { IsLeader: true, Log: { } leaderLog } || leader.LeaderEpoch != registration.LeaderEpoch)
@@ -37,7 +36,7 @@ internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
         )
             return null;
         var common = CommonEndOffset(
-            before.Epochs!,
+            before.Epochs,
             leaderLog.EpochStarts,
             Math.Min(before.End, leaderLog.LogEndOffset.Value)
         );
@@ -66,4 +65,6 @@ internal sealed class TruncationChecker(IReadOnlyList<ClusterNode> nodes)
 
     private static LeaderEpoch EpochAt(IReadOnlyList<EpochStart> epochs, long offset) =>
         epochs.Last(start => start.StartOffset.Value <= offset).Epoch;
+
+    private sealed record KnownLog(long End, IReadOnlyList<EpochStart> Epochs);
 }

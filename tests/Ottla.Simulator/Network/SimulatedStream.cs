@@ -136,6 +136,7 @@ internal sealed class SimulatedStream : IByteStream
         if (_isClosed)
             return;
         _isClosed = true;
+        DropContinuations();
         if (notifyPeer)
             SendClose(isReset: _network.Simulation.Random.Next(2) == 0);
         else
@@ -295,6 +296,15 @@ internal sealed class SimulatedStream : IByteStream
         sending?.SetResult();
         _peerGone.Cancel();
         _peerClosed.Cancel();
+    }
+
+    /// <summary>The peer still refers to this end, and would otherwise keep the dead process's objects alive.</summary>
+    private void DropContinuations()
+    {
+        (_receiving, _sending) = (null, null);
+        _into = default;
+        _peerGone.TryReset();
+        _peerClosed.TryReset();
     }
 
     private static ConnectionLostException Closed() => new("the connection was closed here");

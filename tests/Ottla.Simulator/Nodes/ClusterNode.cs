@@ -270,7 +270,7 @@ internal sealed class ClusterNode(
         if (Process is not { IsDead: false } process)
             return;
         simulation.Trace.Add(simulation.Now, isPowerLoss ? "loses power" : "is killed", process.Name);
-        process.Die();
+        simulation.End(process);
         Server = null;
         network.CloseSocketsOf(process, isPowerLoss);
         if (isPowerLoss)
@@ -297,7 +297,7 @@ internal sealed class ClusterNode(
         await (await stopped.Task.ConfigureAwait(false)).ConfigureAwait(false);
         if (process.IsDead)
             return;
-        process.Die();
+        simulation.End(process);
         network.CloseSocketsOf(process, isPowerLoss: false);
         Disk.ReleaseLocks();
     }

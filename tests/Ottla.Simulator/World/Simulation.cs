@@ -77,10 +77,22 @@ internal sealed class Simulation : IThreadPoolWorkItem
     /// <summary>
     /// Schedules an action. It is dropped if its process is dead by then, and delayed while that is frozen.
     /// </summary>
-    public void At(long at, Process? owner, Action act) =>
-        _events.Enqueue(new(owner, act), (Math.Max(at, Now), _number++));
+    public void At(long at, Process? owner, Action act)
+    {
+        if (owner is not { IsDead: true })
+            _events.Enqueue(new(owner, act), (Math.Max(at, Now), _number++));
+    }
 
     public void After(long ticks, Process? owner, Action act) => At(Now + ticks, owner, act);
+
+    /// <summary>Ends a process and drops its events, whose timers would keep its objects alive for minutes.</summary>
+    public void End(Process process)
+    {
+        process.Die();
+        var others = _events.UnorderedItems.Where(item => item.Element.Owner != process).ToList();
+        _events.Clear();
+        _events.EnqueueRange(others);
+    }
 
     /// <summary>Completes after this much simulated time.</summary>
     public Task Delay(long ms)
