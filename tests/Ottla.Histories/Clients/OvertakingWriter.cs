@@ -15,8 +15,8 @@ namespace Ottla.Histories.Clients;
 /// </summary>
 /// <remarks>
 /// It refreshes its metadata while it waits, and sends new batches to a new leader although the former one has not
-/// responded. Those overtake the retries, which go in order and one at a time. It never gives up a batch. Each batch
-/// has one record.
+/// responded. Those overtake the retries, which go in order and one at a time. Once a batch has failed, no later one is
+/// sent before its retry. It never gives up a batch. Each batch has one record.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "Run disposes of the cluster.")]
 internal sealed class OvertakingWriter(ITestEnvironment environment, History history, TopicPartition partition)
@@ -111,6 +111,9 @@ internal sealed class OvertakingWriter(ITestEnvironment environment, History his
             return;
         while (_unacknowledged.Find(batch => batch.SentTo is null) is { } next)
         {
+            if (next.IsBackingOff)
+                return;
+
             // A partition accepts any sequence from a producer that it does not know yet.
             var mustBeOldest = next.IsRetry || _highestAcknowledged < 0;
             if (mustBeOldest && next != _unacknowledged[0])
@@ -141,8 +144,10 @@ internal sealed class OvertakingWriter(ITestEnvironment environment, History his
                 );
             environment.AddToTrace("will retry", Name, $"{batch.Value}: {failed.Message}");
             batch.IsRetry = true;
-            await environment.Delay(RetryBackoffMs).ConfigureAwait(false);
             batch.SentTo = null;
+            batch.IsBackingOff = true;
+            await environment.Delay(RetryBackoffMs).ConfigureAwait(false);
+            batch.IsBackingOff = false;
         }
 
         SendWhatMayGo();
@@ -187,5 +192,7 @@ internal sealed class OvertakingWriter(ITestEnvironment environment, History his
         public int? SentTo { get; set; }
 
         public bool IsRetry { get; set; }
+
+        public bool IsBackingOff { get; set; }
     }
 }
