@@ -105,6 +105,14 @@ public sealed class SeedTests
     }
 
     [Fact, Long]
+    public async Task Dead_letters_are_written_between_brokers_whose_clocks_differ()
+    {
+        var run = await SimulatorProgram.Run("--seeds", "42234368", "--share-group");
+        Assert.True(run.ExitCode == 0, run.Output);
+        Assert.Single(run.Runs);
+    }
+
+    [Fact, Long]
     public async Task The_balancer_loses_no_record_and_completes_its_work_despite_faults()
     {
         var run = await SimulatorProgram.Run(

@@ -9,6 +9,7 @@ using Ottla.Histories.Clients;
 using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
 using Ottla.Simulator.Checkers;
+using Ottla.Simulator.Runs.Faults;
 using AcknowledgeType = Ottla.Client.Consuming.Shares.AcknowledgeType;
 
 namespace Ottla.Simulator.Runs;
@@ -64,6 +65,8 @@ internal sealed class QueueWorkload
             ("group.share.session.timeout.ms", "10000"),
             ("group.share.min.heartbeat.interval.ms", "1000"),
             ("group.share.heartbeat.interval.ms", "1000"),
+            // A dead letter has its writer's time, and two brokers' clocks can be wrong in opposite directions.
+            ("log.message.timestamp.after.max.ms", $"{2 * MachineFaults.ClockStepMinutesMax * 60_000}"),
         ];
 
     public static IEnumerable<TopicPartition> All =>

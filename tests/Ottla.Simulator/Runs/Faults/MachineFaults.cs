@@ -10,7 +10,7 @@ internal sealed class MachineFaults(Simulation simulation, Cluster cluster)
     /// <summary>
     /// A broker refuses records that come from more than an hour ahead of it (`message.timestamp.after.max.ms`).
     /// </summary>
-    private const int ClockStepMinutesMax = 55;
+    public const int ClockStepMinutesMax = 55;
 
     private const int LossesMax = 3;
     private const int BlackoutMsMax = 2_000;
