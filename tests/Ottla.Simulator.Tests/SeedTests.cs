@@ -207,9 +207,9 @@ public sealed class SeedTests
     [Fact, Long]
     public async Task A_faulty_object_store_loses_no_record_and_serves_no_wrong_one()
     {
-        var run = await SimulatorProgram.Run("--seeds", "16", "--also", "3,82,302", "--tiered");
+        var run = await SimulatorProgram.Run("--seeds", "16", "--also", "3,82,302,42234339", "--tiered");
         Assert.True(run.ExitCode == 0, run.Output);
-        Assert.Equal(4, run.Runs.Count());
+        Assert.Equal(5, run.Runs.Count());
     }
 
     [Fact, Long]

@@ -8,6 +8,8 @@ using Ottla.Metadata.Log;
 using Ottla.Metadata.Service;
 using Ottla.Protocol.Primitives;
 using Ottla.Raft.Quorum;
+using Ottla.Tiering;
+using Ottla.Tiering.Segments;
 
 namespace Ottla.Simulator.Nodes;
 
@@ -49,6 +51,15 @@ internal static class NodeInternals
         /// <summary>How far the log is on the disk, as far as this node knows.</summary>
         public Offset Flushed => CoreOf(quorum).Log.FlushedOffset;
     }
+
+    extension(TieredPartition partition)
+    {
+        /// <summary>The remote segments that this broker has read from the metadata topic.</summary>
+        public RemoteSegmentList ListedSegments => SegmentsOf(partition);
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Segments")]
+    private static extern RemoteSegmentList SegmentsOf(TieredPartition partition);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_clusterMember")]
     private static extern ref ClusterMember MemberOf(BrokerServer server);

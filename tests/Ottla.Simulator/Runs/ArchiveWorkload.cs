@@ -7,6 +7,7 @@ using Ottla.Protocol.Primitives;
 using Ottla.Simulator.Nodes;
 using Ottla.Simulator.Runs.Changes;
 using Ottla.Simulator.World;
+using Ottla.Tiering.Segments;
 
 namespace Ottla.Simulator.Runs;
 
@@ -63,7 +64,10 @@ internal sealed class ArchiveWorkload(Simulation simulation, Cluster cluster)
 
     public bool ShouldStop { get; set; }
 
-    public int ObjectCount => cluster.Bucket.Keys.Count(key => key.StartsWith(Topic, StringComparison.Ordinal));
+    public int ObjectCount => ObjectKeys.Count();
+
+    private IEnumerable<string> ObjectKeys =>
+        cluster.Bucket.Keys.Where(key => key.StartsWith(Topic, StringComparison.Ordinal));
 
     /// <summary>Records below this offset may be gone, by DeleteRecords or because tiering was disabled.</summary>
     private long DeletedBelow => Math.Max(_deletedBelow, _changes.Sample());
@@ -111,15 +115,29 @@ internal sealed class ArchiveWorkload(Simulation simulation, Cluster cluster)
                 return $"{node.Host} still has {log.SegmentCount} local segments of {Topic}";
             if (replica.Remote!.Usage() is { LacksMetadata: true })
                 return $"{node.Host} reports missing metadata of {Topic}";
-            if (
-                replica.Remote.Usage() is { } usage
-                && (usage.DeleteLagSegments > 0 || ObjectCount != 3 * usage.Segments)
-            )
+            if (replica.Remote.Usage() is not { } usage)
+                continue;
+            if (usage.DeleteLagSegments > 0 || !BucketMatches(replica.Remote.ListedSegments))
                 return $"the bucket has {ObjectCount} objects for {usage.Segments} segments, of which {usage.DeleteLagSegments} wait for deletion";
         }
 
         return null;
     }
+
+    /// <summary>Each segment has three objects. An unfinished copy that must stay can have fewer.</summary>
+    private bool BucketMatches(RemoteSegmentList segments)
+    {
+        var keptIds = segments.Unfinished.Where(copy => MustStay(copy, segments)).Select(copy => $"{copy.Id}").ToList();
+        var otherObjects = ObjectKeys.Count(key => !keptIds.Exists(id => key.Contains(id, StringComparison.Ordinal)));
+        return otherObjects == 3 * (segments.Count - keptIds.Count);
+    }
+
+    /// <summary>A copy from before a fence does not replace an unfinished one that began after it.</summary>
+    private static bool MustStay(RemoteSegment unfinished, RemoteSegmentList segments) =>
+        unfinished is { State: SegmentState.CopyStarted, IsFenced: false }
+        && segments.Finished.Any(other =>
+            other.IsFenced && other.FirstOffset < unfinished.NextOffset && unfinished.FirstOffset < other.NextOffset
+        );
 
     /// <summary>
     /// While the bucket hangs and a consumer waits for old records, new ones are written and read without delay.
