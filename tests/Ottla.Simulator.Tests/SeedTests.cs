@@ -105,7 +105,7 @@ public sealed class SeedTests
     }
 
     [Fact, Long]
-    public async Task Dead_letters_are_written_between_brokers_whose_clocks_differ()
+    public async Task The_simulated_clock_errors_do_not_make_dead_letters_invalid()
     {
         var run = await SimulatorProgram.Run("--seeds", "42234368", "--share-group");
         Assert.True(run.ExitCode == 0, run.Output);

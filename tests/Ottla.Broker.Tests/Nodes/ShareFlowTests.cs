@@ -206,6 +206,23 @@ public sealed class ShareFlowTests
         );
     }
 
+    /// <summary>A compacted topic rejects these dead letters, because they have no key.</summary>
+    [Fact]
+    public async Task Records_whose_dead_letters_are_invalid_are_logged_and_counted_and_stay_in_their_topic()
+    {
+        await using var node = await TestNode.Start();
+        using var client = await node.Connect();
+        await client.CreateTopic("dlq.keyed", 1, (DeadLetters.EnableConfig, "true"), ("cleanup.policy", "compact"));
+        var topic = await CreateQueue(node, 2, Earliest, (DeadLetters.TopicConfig, "dlq.keyed"));
+        using var worker = await ShareClient.Connect(node, "g", "a", topic);
+        Assert.Equal("0-1x1", await worker.Take());
+        Assert.Equal(ErrorCode.None, await worker.Acknowledge(0, 1, AcknowledgeType.Reject));
+        await TestWait.Until(() => ShareClient.Offsets(client, "g"), offsets => offsets is [(2, 0)]);
+        Assert.Equal(2, (await node.Metrics())["ottla_sharegroup_dead_letters_skipped_total"]);
+        Assert.Matches("skipped offsets 0-1 of jobs-0 .* rejected them with INVALID_RECORD", node.Logged());
+        Assert.Equal(["v0", "v1"], await client.Values(topic));
+    }
+
     [Fact]
     public async Task A_record_that_is_too_large_for_the_dead_letter_topic_gets_a_letter_without_its_contents()
     {
