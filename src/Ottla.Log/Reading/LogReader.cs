@@ -268,7 +268,10 @@ internal static class LogReader
         {
             // Find the first batch, in the position cache or else through the index.
             var firstOffset = request.From;
-            if (!log.PositionCache.TryFind(segment, request.From, out var startPosition))
+            var hasHint = log.PositionCache.TryFind(segment, request.From, out var startPosition);
+
+            // A hint at the end of the file points to no batch: compaction has removed the segment's last records.
+            if (!hasHint || startPosition >= end.Bytes)
             {
                 if (!segment.TryLocate(lease.File, request.From, end, out startPosition, out var header))
                     return null;

@@ -66,6 +66,22 @@ public sealed class ReadersTests
     }
 
     [Fact]
+    public void A_read_that_ends_with_the_last_batch_of_a_compacted_segment_does_not_stop_later_reads()
+    {
+        // Two batches fill a segment, so the cleaner merges none. It removes offset 1, the last of the first segment.
+        var fixture = new CompactionFixture();
+        foreach (var key in "abbcd")
+            fixture.Append(($"{key}", new string('v', 400)));
+        fixture.Clean();
+        Assert.Equal([0L, 2, 4], fixture.Log.DescribeSegments().Select(segment => segment.BaseOffset.Value));
+
+        Assert.Equal(0, LastOffsetOf(fixture.Log.ReadToEnd(new(0), 1, atLeastOneBatch: true)));
+        var next = fixture.Log.ReadToEnd(new(1), 1, atLeastOneBatch: true);
+
+        Assert.Equal([2L], Batches.Headers(next.Bytes()).Select(header => header.BaseOffset.Value));
+    }
+
+    [Fact]
     public void Aborted_transactions_match_the_records_returned_by_the_same_read()
     {
         foreach (var delay in (long[])[0, 60_000])
