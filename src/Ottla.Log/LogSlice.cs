@@ -9,13 +9,36 @@ namespace Ottla.Log;
 /// <param name="FirstOffset">
 /// The base offset of the first batch, or the requested offset if no header had to be read.
 /// </param>
-/// <param name="NextOffset">The offset after the last batch, where the next read continues.</param>
+/// <param name="NextOffset">Where the next read continues: after the last batch, or after a gap.</param>
 public readonly record struct LogSlice(ErrorCode Error, FileRange? Records, Offset FirstOffset, Offset NextOffset)
 {
     public int Length => Records?.Length ?? 0;
 
-    internal static LogSlice EmptyAt(Offset offset) =>
-        new(ErrorCode.None, Records: null, FirstOffset: offset, NextOffset: offset);
+    /// <summary>What the read has found. A caller must use it to interpret a result without records.</summary>
+    internal ReadOutcome Outcome
+    {
+        get
+        {
+            if (Error != ErrorCode.None)
+                return ReadOutcome.Failed;
+            return Records is null ? OutcomeWithoutRecords : ReadOutcome.Records;
+        }
+    }
+
+    private ReadOutcome OutcomeWithoutRecords { get; init; }
+
+    internal static LogSlice Gap(Offset from, Offset upTo)
+    {
+        Invariant.That(upTo > from);
+        return WithoutRecords(ReadOutcome.Gap, from, upTo);
+    }
+
+    internal static LogSlice EndAt(Offset offset) => WithoutRecords(ReadOutcome.End, offset, offset);
+
+    internal static LogSlice NothingYet(Offset offset) => WithoutRecords(ReadOutcome.NothingYet, offset, offset);
 
     internal static LogSlice Failed(ErrorCode error) => new(error, null, Offset.None, Offset.None);
+
+    private static LogSlice WithoutRecords(ReadOutcome outcome, Offset from, Offset next) =>
+        new(ErrorCode.None, Records: null, from, next) { OutcomeWithoutRecords = outcome };
 }

@@ -95,6 +95,10 @@ internal static class Batches
     public static byte[] At(long timestampMs, params string[] values) =>
         Of(new BatchOptions(), values.Select(value => (timestampMs, value)).ToArray());
 
+    /// <summary>A batch as a follower receives it.</summary>
+    public static byte[] WithOffset(long offset, string value) =>
+        Of(new BatchOptions { BaseOffset = new(offset), PartitionLeaderEpoch = new(0) }, (Time, value));
+
     public static byte[] From(long producer, short epoch, int sequence, params string[] values) =>
         Of(
             new BatchOptions

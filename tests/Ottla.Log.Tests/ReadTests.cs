@@ -129,11 +129,9 @@ public sealed class ReadTests
     public void Offsets_that_compaction_removed_are_skipped()
     {
         var log = new LogFixture().Create();
-        byte[] At(long offset) =>
-            Batches.Of(new BatchOptions { BaseOffset = new(offset), PartitionLeaderEpoch = new(0) }, (1, $"{offset}"));
-        log.AppendAsFollower([Batches.Pending(At(2)), Batches.Pending(At(10))], new(0));
+        AppendAt(log, 2, 10);
         log.Roll();
-        log.AppendAsFollower([Batches.Pending(At(50))], new(0));
+        AppendAt(log, 50);
         Assert.Equal(
             new Offset(10),
             log.Read(new(3), 1, new HighWatermark(log.LogEndOffset), true) is var slice ? slice.FirstOffset : default
@@ -141,6 +139,42 @@ public sealed class ReadTests
         slice.Records!.Dispose();
         Assert.Equal([(2L, "2"), (10, "10"), (50, "50")], log.Records());
         Assert.Null(log.Read(new(11), 1, new HighWatermark(new(40)), true).Records);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_read_without_records_tells_why_whatever_was_read_before(bool wasReadBefore)
+    {
+        var log = new LogFixture().Create();
+        AppendAt(log, 0, 10);
+        if (wasReadBefore)
+            log.ReadToEnd(new(0), 1, atLeastOneBatch: true).Bytes();
+
+        (ReadOutcome, long) Read(long from, long upTo)
+        {
+            var slice = log.Read(new(from), maxBytes: 1, new HighWatermark(new(upTo)), atLeastOneBatch: false);
+            return (slice.Outcome, slice.NextOffset.Value);
+        }
+
+        Assert.Equal((ReadOutcome.Gap, 10), Read(from: 1, upTo: 10));
+        Assert.Equal((ReadOutcome.Gap, 5), Read(from: 1, upTo: 5));
+        Assert.Equal((ReadOutcome.NothingYet, 1), Read(from: 1, upTo: 11));
+        Assert.Equal((ReadOutcome.End, 10), Read(from: 10, upTo: 10));
+        Assert.Equal((ReadOutcome.End, 11), Read(from: 11, upTo: 11));
+        Assert.Equal((ReadOutcome.Failed, -1), Read(from: 12, upTo: 11));
+    }
+
+    [Fact]
+    public void A_negative_size_limit_returns_no_batch_beyond_the_high_watermark()
+    {
+        var log = new LogFixture().Create();
+        AppendAt(log, 0, 10);
+        log.ReadToEnd(new(0), 1, atLeastOneBatch: true).Bytes();
+
+        var slice = log.Read(new(1), maxBytes: -1, new HighWatermark(new(10)), atLeastOneBatch: true);
+
+        Assert.Equal(ReadOutcome.Gap, slice.Outcome);
     }
 
     [Fact]
@@ -244,5 +278,11 @@ public sealed class ReadTests
         log.Append(0, Batches.Of("a", "b"), Batches.Of("c"));
         log.Roll();
         Assert.Equal(2, LastBatch.Of(log.State)?.BaseOffset.Value);
+    }
+
+    private static void AppendAt(PartitionLog log, params long[] offsets)
+    {
+        var batches = offsets.Select(offset => Batches.Pending(Batches.WithOffset(offset, $"{offset}")));
+        log.AppendAsFollower([.. batches], new(0));
     }
 }

@@ -8,6 +8,7 @@ public sealed class TruncationDuringReadTests
 {
     private readonly PartitionLog _log;
     private bool _truncatesAtNextRead;
+    private Offset _truncationOffset = new(1);
 
     public TruncationDuringReadTests()
     {
@@ -29,6 +30,20 @@ public sealed class TruncationDuringReadTests
     }
 
     [Fact]
+    public void Offsets_that_are_truncated_during_a_read_are_no_gap()
+    {
+        // The read finds no batch in the first segment, and continues in the second one, which is emptied meanwhile.
+        _truncatesAtNextRead = false;
+        _log.AppendAsFollower([Batches.Pending(Batches.WithOffset(10, "d"))], new(0));
+        _log.TruncateTo(new(5));
+        _log.Roll();
+        _log.AppendOne(Batches.Of("e"));
+        (_truncatesAtNextRead, _truncationOffset) = (true, new(5));
+
+        Assert.Equal(ReadOutcome.NothingYet, _log.ReadToEnd(new(3), 1, true).Outcome);
+    }
+
+    [Fact]
     public void A_search_for_a_truncated_timestamp_finds_nothing_and_reports_no_damage()
     {
         Assert.Null(_log.OffsetForTimestamp(Batches.Time + 2));
@@ -40,6 +55,6 @@ public sealed class TruncationDuringReadTests
         if (!_truncatesAtNextRead || call.Operation != FileOperation.Read || Path.GetExtension(call.Path) != ".log")
             return;
         _truncatesAtNextRead = false;
-        _log.TruncateTo(new(1));
+        _log.TruncateTo(_truncationOffset);
     }
 }

@@ -145,13 +145,14 @@ internal sealed class CoordinatorLog(
         var slice = log.ReadToEnd(from, Math.Min(loadBytes, Limits.LoadReadBytes), atLeastOneBatch: true);
         if (slice.Error is ErrorCode.KafkaStorageError or ErrorCode.CorruptMessage)
             return LogRead.Refused(ErrorCode.KafkaStorageError);
-        if (slice.Error == ErrorCode.None && slice.Records is null && slice.NextOffset > from)
-        {
-            // Compaction has removed the records in this range.
+        // Compaction has removed the records in this range.
+        if (slice.Outcome == ReadOutcome.Gap)
             return new LogRead(ErrorCode.None, Batches: [], slice.NextOffset, WhenCommittedIfAtEnd(slice.NextOffset));
-        }
+        // The log had offsets from here on when the read began, so it has been truncated. The load must start again.
+        if (slice.Outcome is ReadOutcome.End or ReadOutcome.NothingYet)
+            return LogRead.Refused(ErrorCode.KafkaStorageError);
 
-        if (slice.Error != ErrorCode.None || slice.Records is not { } range)
+        if (slice.Records is not { } range)
             throw new IOException($"cannot read {log.Partition} at offset {from} ({slice.Error.ProtocolName()})");
         var bytes = new byte[range.Length];
         using (range)

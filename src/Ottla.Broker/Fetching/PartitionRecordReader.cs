@@ -248,8 +248,8 @@ internal struct PartitionRecordReader(FetchSource source, PartitionFinder finder
             return null;
         }
 
-        var isRangeEmpty = !slice.IsPending && slice.NextOffset > request.From;
-        return isRangeEmpty ? slice.NextOffset : null;
+        var canContinueAfterGap = slice.Outcome == ReadOutcome.Gap && !slice.IsPending;
+        return canContinueAfterGap ? slice.NextOffset : null;
     }
 
     private static void SetRecords(

@@ -96,7 +96,7 @@ internal static class RepairTags
                 atLeastOneBatch: true
             );
             readBeforeDamage.Records?.Dispose();
-            var hasNoBatchBeforeDamage = readBeforeDamage is { Error: ErrorCode.None, Records: null };
+            var hasNoBatchBeforeDamage = readBeforeDamage.Outcome == ReadOutcome.Gap;
             return hasNoBatchBeforeDamage ? range.To : 0;
         }
         catch (IOException)

@@ -106,9 +106,8 @@ internal sealed class SchemaTopic(
             var bytes = new byte[slice.Length];
             if (slice.Error != ErrorCode.None)
                 throw StoreError(slice.Error);
-            // Committed records exist from this offset, so a read that makes no progress or comes back short has
-            // failed.
-            if (slice.NextOffset.Value <= start)
+            // The offset is below the high watermark, so a read that makes no progress or comes back short has failed.
+            if (slice.Outcome is not (ReadOutcome.Records or ReadOutcome.Gap))
                 throw StoreError(ErrorCode.OffsetNotAvailable);
             var bytesRead = range?.ReadInto(bytes) ?? 0;
             if (bytesRead != bytes.Length)

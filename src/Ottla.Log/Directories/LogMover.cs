@@ -244,6 +244,8 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
                 copiedBytes = CopyChunk(movingLog, future);
             } while (copiedBytes > 0);
 
+            if (future.Log.LogEndOffset < original.Log.LogEndOffset)
+                CopyFinalGap(movingLog, future);
             var hasCaughtUp = future.Log.LogEndOffset == original.Log.LogEndOffset;
             if (!hasCaughtUp)
                 return;
@@ -265,6 +267,26 @@ internal sealed class LogMover(HostedDirectories directories, DirectoryCheckpoin
         }
 
         OnMoved?.Invoke(movingLog);
+    }
+
+    /// <summary>
+    /// If the log has only a gap after the copy's end, advances that end past the gap, which no batch can do. The
+    /// caller must hold the writer lock.
+    /// </summary>
+    private static void CopyFinalGap(HostedLog movingLog, LogPlace future)
+    {
+        LogSlice rest = default;
+        TryStep(movingLog, future, movingLog.Directory, () =>
+            rest = movingLog.Log.ReadToEnd(future.Log.LogEndOffset, maxBytes: 0, atLeastOneBatch: false)
+        );
+        if (rest.Outcome != ReadOutcome.Gap)
+            return;
+
+        TryStep(movingLog, future, future.Directory, () =>
+        {
+            SegmentRolling.Roll(future.Log.State, rest.NextOffset.Value);
+            future.Log.State.AdvanceLogEndOffset(rest.NextOffset.Value);
+        });
     }
 
     /// <summary>

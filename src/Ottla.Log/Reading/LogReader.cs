@@ -1,25 +1,15 @@
 using Ottla.Log.Handles;
 using Ottla.Log.Segments;
 using Ottla.Log.State;
-using Ottla.Protocol.Batches;
 using Ottla.Protocol.Primitives;
-using Ottla.Runtime.Files;
 
 namespace Ottla.Log.Reading;
 
 /// <summary>Reads batches by offset. It may run on any thread, concurrently with the writer.</summary>
 /// <remarks>
 /// <para>
-/// A read copies no records. It finds the file positions at which the batches begin and end, and returns that range of
-/// the segment's file.
-/// </para>
-/// <para>
-/// A share fetch also needs the header of each returned batch, so it passes a <see cref="BatchListing"/> (a "listing").
-/// The read then walks through the batches one by one and adds their headers to the listing. Other reads find their end
-/// through the offset index.
-/// </para>
-/// <para>
-/// The log caches the file positions of recently used offsets, which saves the index lookup.
+/// A read copies no records. <see cref="BatchRangeFinder"/> finds the file positions at which the batches begin and
+/// end, and the read returns that range of the segment's file.
 /// </para>
 /// <para>
 /// Compaction can replace segments during a read. The log's <c>ReplacementVersion</c> is incremented before and after
@@ -147,12 +137,12 @@ internal static class LogReader
         BatchListing? listing
     )
     {
-        var request = new Request(from.Value, maxBytes, upTo.Value, atLeastOneBatch, log.PositionCacheVersion, listing);
+        var request = new ReadRequest(from.Value, Math.Max(0, maxBytes), upTo.Value, atLeastOneBatch, log.PositionCacheVersion, listing);
         var logEnd = log.LogEndOffset;
         if (request.From < log.LocalLogStartOffset || request.From > logEnd)
             return LogSlice.Failed(ErrorCode.OffsetOutOfRange);
         if (request.From >= request.UpTo || request.From == logEnd)
-            return LogSlice.EmptyAt(from);
+            return LogSlice.EndAt(from);
         request = request with { UpTo = Math.Min(request.UpTo, logEnd) };
         var segments = log.Segments;
 
@@ -185,15 +175,19 @@ internal static class LogReader
             }
         }
 
-        // Compaction or a truncation left a gap at the end of the log. The next record will come after it.
-        return SkipGap(request);
+        // The offsets that were truncated during the read will be written again, so they are no gap.
+        if (log.LogEndOffset < request.UpTo)
+            return LogSlice.NothingYet(from);
+
+        // Compaction or an earlier truncation left a gap at the end of the log. The next record will come after it.
+        return GapToUpperBound(request);
     }
 
     /// <summary>
     /// Reads a segment with the checks that its state requires. Returns null if the read must continue in the next
     /// segment.
     /// </summary>
-    private static LogSlice? ReadSegmentWithChecks(LogState log, Segment segment, bool isClosed, in Request request)
+    private static LogSlice? ReadSegmentWithChecks(LogState log, Segment segment, bool isClosed, in ReadRequest request)
     {
         if (segment.DamagedRanges.Length > 0)
             return ReadAroundDamage(log, segment, request);
@@ -201,14 +195,14 @@ internal static class LogReader
     }
 
     /// <summary>The result for a requested range that has no records. The reader continues after it.</summary>
-    private static LogSlice SkipGap(in Request request) =>
-        new(ErrorCode.None, Records: null, new Offset(request.From), new Offset(request.UpTo));
+    private static LogSlice GapToUpperBound(in ReadRequest request) =>
+        LogSlice.Gap(new Offset(request.From), new Offset(request.UpTo));
 
     /// <summary>
     /// Reads a closed segment. It fails if the file was shortened, or if offsets are missing before the next segment
     /// and another replica can supply them.
     /// </summary>
-    private static LogSlice? ReadClosedSegment(LogState log, Segment segment, in Request request)
+    private static LogSlice? ReadClosedSegment(LogState log, Segment segment, in ReadRequest request)
     {
         // A log without a damage monitor, such as the metadata log, is not scrubbed or repaired.
         if (segment.Bytes > 0 && log.Context.DamageMonitor is not null)
@@ -236,7 +230,7 @@ internal static class LogReader
     /// <summary>
     /// Serves the batches before and after the damage. A read that begins in it gets a retriable error.
     /// </summary>
-    private static LogSlice? ReadAroundDamage(LogState log, Segment segment, in Request request)
+    private static LogSlice? ReadAroundDamage(LogState log, Segment segment, in ReadRequest request)
     {
         foreach (var range in segment.DamagedRanges)
         {
@@ -248,7 +242,7 @@ internal static class LogReader
             if (ReadSegment(log, segment, new SegmentEnd(range.From, range.Position), request) is { } sliceBeforeDamage)
                 return sliceBeforeDamage;
             // No record precedes the damage. That is an error only if the requested range reaches it.
-            return range.From >= request.UpTo ? SkipGap(request) : LogSlice.Failed(ErrorCode.KafkaStorageError);
+            return range.From >= request.UpTo ? GapToUpperBound(request) : LogSlice.Failed(ErrorCode.KafkaStorageError);
         }
 
         return ReadSegment(log, segment, segment.End, request);
@@ -259,59 +253,34 @@ internal static class LogReader
     /// after the fetch offset, so that the next segment must be read.
     /// </summary>
     /// <param name="end">Where the readable part of the segment ends.</param>
-    private static LogSlice? ReadSegment(LogState log, Segment segment, SegmentEnd end, in Request request)
+    private static LogSlice? ReadSegment(LogState log, Segment segment, SegmentEnd end, in ReadRequest request)
     {
         if (end.Bytes == 0 || end.NextOffset <= request.From)
             return null;
         var lease = segment.LeaseLogFile();
         try
         {
-            // Find the first batch, in the position cache or else through the index.
-            var firstOffset = request.From;
-            var hasHint = log.PositionCache.TryFind(segment, request.From, out var startPosition);
-
-            // A hint at the end of the file points to no batch: compaction has removed the segment's last records.
-            if (!hasHint || startPosition >= end.Bytes)
-            {
-                if (!segment.TryLocate(lease.File, request.From, end, out startPosition, out var header))
-                    return null;
-                firstOffset = header.BaseOffset.Value;
-                if (firstOffset >= request.UpTo)
-                    return SkipGap(request);
-            }
-
-            // Find the end of the last batch.
-            int endPosition;
-            long nextOffset;
-            if (request.Listing is null)
-            {
-                (endPosition, nextOffset) = FindEndWithinLimits(log, segment, lease.File, startPosition, end, request);
-            }
-            else
-            {
-                (endPosition, nextOffset) = CollectHeaders(segment, lease.File, startPosition, end, request);
-
-                var hasNoBatchBelowUpperBound = endPosition == startPosition && nextOffset >= request.UpTo;
-                if (hasNoBatchBelowUpperBound)
-                    return SkipGap(request);
-            }
-
-            if (endPosition <= startPosition)
-                return LogSlice.EmptyAt(new Offset(request.From));
+            var finder = new BatchRangeFinder(segment, lease.File, end, request, log.PositionCache);
+            if (finder.Find() is not { } found)
+                return null;
+            if (found.Outcome == ReadOutcome.Gap)
+                return GapToUpperBound(request);
+            if (found.Outcome == ReadOutcome.NothingYet)
+                return LogSlice.NothingYet(new Offset(request.From));
 
             // The reader's next fetch probably starts where this one ends. A negative offset means that it is unknown.
-            if (nextOffset >= 0)
+            if (found.NextOffset >= 0)
                 log.PositionCache.AddAfterRead(
                     segment,
                     request.From,
-                    nextOffset,
-                    endPosition,
+                    found.NextOffset,
+                    found.EndPosition,
                     request.PositionCacheVersion
                 );
-            var range = new FileRange(lease, startPosition, endPosition - startPosition);
+            var range = new FileRange(lease, found.StartPosition, found.EndPosition - found.StartPosition);
             // The range now owns the lease.
             lease = default;
-            return new LogSlice(ErrorCode.None, range, new Offset(firstOffset), new Offset(nextOffset));
+            return new LogSlice(ErrorCode.None, range, new Offset(found.FirstOffset), new Offset(found.NextOffset));
         }
         finally
         {
@@ -319,135 +288,4 @@ internal static class LogReader
                 lease.Dispose();
         }
     }
-
-    /// <summary>
-    /// Returns the end of the last batch that is within both the request's upper bound and its size limit. The position
-    /// is not after <paramref name="startPosition"/> if no batch may be returned.
-    /// </summary>
-    private static (int Position, long NextOffset) FindEndWithinLimits(
-        LogState log,
-        Segment segment,
-        IStorageFile file,
-        int startPosition,
-        SegmentEnd end,
-        in Request request
-    )
-    {
-        var endByOffset = FindEndBelowOffset(log, segment, file, startPosition, request.UpTo, end);
-        if (endByOffset.Position - startPosition <= request.MaxBytes)
-            return endByOffset;
-
-        // Cut the range back to the last batch boundary within MaxBytes.
-        var positionMax = (int)Math.Min(int.MaxValue, startPosition + (long)request.MaxBytes);
-        var (endPosition, nextOffset) = segment.FindLastBatchBoundary(file, startPosition, positionMax, end);
-
-        var isFirstBatchTooLarge = endPosition <= startPosition;
-        if (isFirstBatchTooLarge && request.AtLeastOneBatch)
-            return FirstBatchEnd(segment, file, startPosition, end);
-
-        return (endPosition, nextOffset);
-    }
-
-    /// <summary>
-    /// Returns where the batches below <paramref name="upTo"/> end, or where corrupt data begins if that is earlier.
-    /// <paramref name="startPosition"/> must be a batch boundary.
-    /// </summary>
-    private static (int Position, long NextOffset) FindEndBelowOffset(
-        LogState log,
-        Segment segment,
-        IStorageFile file,
-        int startPosition,
-        long upTo,
-        SegmentEnd end
-    )
-    {
-        if (upTo >= end.NextOffset)
-            return (end.Bytes, end.NextOffset);
-        if (log.PositionCache.TryFind(segment, upTo, out var cachedPosition))
-            return (cachedPosition, upTo);
-        try
-        {
-            return segment.TryLocate(file, upTo, end, out var position, out _)
-                ? (position, upTo)
-                : (end.Bytes, end.NextOffset);
-        }
-        catch (CorruptBatchException corrupt) when (corrupt.Position > startPosition)
-        {
-            return segment.FindLastBatchBoundary(file, startPosition, corrupt.Position, end);
-        }
-    }
-
-    /// <summary>
-    /// Adds batch headers to the request's listing until a limit of the request or the listing is reached.
-    /// </summary>
-    /// <returns>
-    /// The position and the offset after the last added batch. If the first batch is already too large or beyond the
-    /// upper bound, they are the position and the base offset of that batch.
-    /// </returns>
-    private static (int Position, long NextOffset) CollectHeaders(
-        Segment segment,
-        IStorageFile file,
-        int startPosition,
-        SegmentEnd end,
-        in Request request
-    )
-    {
-        var headers = request.Listing!.Headers;
-        headers.Clear();
-        var (endPosition, nextOffset) = (startPosition, request.From);
-        var scanner = new HeaderScanner(file, startPosition, end.Bytes, stackalloc byte[HeaderScanner.BufferBytes]);
-        while (headers.Count < BatchListing.HeadersMax)
-        {
-            var hasAllRequestedOffsets = nextOffset > request.Listing.Through.Value || nextOffset >= request.UpTo;
-            if (hasAllRequestedOffsets)
-                break;
-
-            var isFirstBatch = headers.Count == 0;
-            if (!scanner.Next())
-            {
-                // Valid batches before corrupt data are still returned. The read that starts at the corrupt data fails.
-                var isCorrupt = scanner.StopReason != BatchesEnd.Whole;
-                if (isCorrupt && isFirstBatch)
-                    throw new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.StopReason);
-                break;
-            }
-
-            var baseOffset = scanner.Header.BaseOffset.Value;
-            var isWithinMaxBytes = scanner.NextPosition - startPosition <= request.MaxBytes;
-            var fits = isWithinMaxBytes || (isFirstBatch && request.AtLeastOneBatch);
-            if (!fits || baseOffset >= request.UpTo)
-                return (endPosition, isFirstBatch ? baseOffset : nextOffset);
-            headers.Add(scanner.Header);
-            (endPosition, nextOffset) = (scanner.NextPosition, scanner.Header.NextOffset.Value);
-        }
-
-        return (endPosition, nextOffset);
-    }
-
-    private static (int Position, long NextOffset) FirstBatchEnd(
-        Segment segment,
-        IStorageFile file,
-        int startPosition,
-        SegmentEnd end
-    )
-    {
-        var scanner = new HeaderScanner(file, startPosition, end.Bytes, stackalloc byte[BatchHeader.Size]);
-        if (!scanner.Next())
-            throw new CorruptBatchException(segment.Path, scanner.NextPosition, scanner.StopReason);
-        return (scanner.NextPosition, scanner.Header.NextOffset.Value);
-    }
-
-    /// <summary>
-    /// The parameters of a read. <see cref="PositionCacheVersion"/> is the version of the log's cache of file
-    /// positions. It is captured before any other state is read, so that a position that has become stale meanwhile is
-    /// not cached.
-    /// </summary>
-    private readonly record struct Request(
-        long From,
-        int MaxBytes,
-        long UpTo,
-        bool AtLeastOneBatch,
-        int PositionCacheVersion,
-        BatchListing? Listing
-    );
 }

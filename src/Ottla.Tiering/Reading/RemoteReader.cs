@@ -43,7 +43,11 @@ public readonly record struct RemoteSlice(
     Offset NextOffset,
     IReadOnlyList<AbortedTransaction> Aborted,
     bool IsPending = false
-);
+)
+{
+    /// <summary>What the read has found. After a gap, the records that follow it can still be pending.</summary>
+    internal ReadOutcome Outcome { get; init; }
+}
 
 /// <summary>Reads one partition's remote segments. Thread-safe.</summary>
 /// <remarks>
@@ -128,13 +132,20 @@ internal sealed class RemoteReader
     /// </summary>
     public RemoteSlice Read(PartitionLog log, in RemoteRequest request)
     {
+        var slice = ReadPastGaps(log, request);
+        var hasPassedGap = slice.Records is null && slice.NextOffset > request.From;
+        return hasPassedGap ? slice with { Outcome = ReadOutcome.Gap } : slice;
+    }
+
+    private RemoteSlice ReadPastGaps(PartitionLog log, in RemoteRequest request)
+    {
         var from = request.From.Value;
         var epochHistory = EpochHistory.Of(log);
         var segments = _context.Metadata.Catalog.Of(_key);
         var isThrottled =
             !request.IsLookup && _context.Quota.HeldForMs(_context.Host.Settings().FetchBytesPerSecond) > 0;
         if (isThrottled)
-            return EmptySlice(from);
+            return NothingYet(from);
 
         // The loop repeats only to skip a gap.
         while (from < log.LocalLogStartOffset.Value && from < request.UpTo.Value)
@@ -176,7 +187,7 @@ internal sealed class RemoteReader
                 from = part.End;
         }
 
-        return EmptySlice(from);
+        return EndAt(from);
     }
 
     /// <summary>Closes segments that have not been read for a while.</summary>
@@ -194,8 +205,11 @@ internal sealed class RemoteReader
     }
 
     /// <summary>No records can be returned now, and no load is awaited.</summary>
-    private static RemoteSlice EmptySlice(long from) =>
+    private static RemoteSlice NothingYet(long from) =>
         new(Records: null, new Offset(from), Aborted: [], IsPending: false);
+
+    /// <summary>Remote storage has no further batch that ends below the request's upper bound.</summary>
+    private static RemoteSlice EndAt(long from) => NothingYet(from) with { Outcome = ReadOutcome.End };
 
     /// <summary>No records can be returned until a background load has completed.</summary>
     private static RemoteSlice PendingSlice(long from) =>
@@ -247,10 +261,13 @@ internal sealed class RemoteReader
         if (firstIndex == batches.Count || batches[firstIndex].NextOffset > part.End)
             return null;
 
+        if (batches[firstIndex].NextOffset > request.UpTo.Value)
+            return EndAt(part.From);
+
         var startPosition = firstIndex == 0 ? 0 : batches[firstIndex - 1].EndPosition;
         var endIndexExclusive = IndexAfterLastBatchToReturn(batches, firstIndex, startPosition, part, request);
         if (endIndexExclusive <= firstIndex)
-            return EmptySlice(part.From);
+            return NothingYet(part.From);
 
         var last = batches[endIndexExclusive - 1];
         var length = last.EndPosition - startPosition;
@@ -260,7 +277,7 @@ internal sealed class RemoteReader
             // The aborted transactions are collected once for the whole segment, so the last stable offset must have
             // passed its end.
             if (request.UpTo.Value < part.End)
-                return EmptySlice(part.From);
+                return NothingYet(part.From);
 
             var abortedInSegment = openSegment.Aborted(log, part.End);
             if (abortedInSegment is null)
@@ -271,7 +288,7 @@ internal sealed class RemoteReader
 
         openSegment.RecordResponseEnd(last.NextOffset);
         var records = new RemoteRecords(_context.Cache, block, startPosition, length, _onServed);
-        return new RemoteSlice(records, new Offset(last.NextOffset), aborted);
+        return new RemoteSlice(records, new Offset(last.NextOffset), aborted) { Outcome = ReadOutcome.Records };
     }
 
     /// <summary>The returned batches end at the offset limit or at the size limit, whichever comes first.</summary>

@@ -234,15 +234,14 @@ internal sealed class RemoteTimeLookup(ReadContext context, PartitionKey key, Re
                 if (SearchAndRelease(records, search) is { } found)
                     return found;
             }
-            else if (slice.IsPending)
+            else if (slice.Outcome == ReadOutcome.End)
+            {
+                return null;
+            }
+            else if (slice.Outcome == ReadOutcome.NothingYet)
             {
                 await Task.WhenAny(nextLoad, Task.Delay(_retryPause, context.Host.Time, cancellation))
                     .ConfigureAwait(false);
-            }
-            else if (slice.NextOffset.Value <= from)
-            {
-                // Nothing is loading and the read did not advance, so the part has no more records.
-                return null;
             }
 
             cancellation.ThrowIfCancellationRequested();

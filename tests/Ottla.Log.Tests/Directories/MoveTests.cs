@@ -37,6 +37,29 @@ public sealed class MoveTests
         Assert.Equal([.. Enumerable.Range(3, 17).Select(i => $"{i}"), "after"], after.Find(P(0))!.Log.Values());
     }
 
+    /// <summary>
+    /// The cleaner of Apache Kafka before 4.0 can remove the last batches before an empty active segment.
+    /// </summary>
+    [Fact]
+    public void A_log_that_ends_with_a_gap_is_moved_with_its_end_offset()
+    {
+        _node.Settings = _node.Settings with { Compact = true };
+        var directories = _node.Start();
+        var hosted = _node.Log(directories, 0, "/a");
+        hosted.Log.AppendOne(Batches.Of("kept"));
+        hosted.Log.AppendAsFollower([Batches.Pending(Batches.WithOffset(10, "truncated"))], new(0));
+        hosted.Log.TruncateTo(new(5));
+        hosted.Log.Roll();
+
+        directories.BeginMove(P(0), "/b");
+        while (directories.Tick()) { }
+
+        Assert.Equal("/b", hosted.Directory.Path);
+        var restarted = _node.Start().Find(P(0))!.Log;
+        restarted.AppendOne(Batches.Of("next"));
+        Assert.Equal([(0L, "kept"), (5, "next")], restarted.Records());
+    }
+
     [Fact]
     public void An_interrupted_move_resumes_at_the_next_startup()
     {

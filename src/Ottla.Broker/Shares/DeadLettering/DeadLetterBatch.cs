@@ -81,10 +81,8 @@ internal sealed class DeadLetterBatch(
         if (batch is not null && !TryAddLettersForSourceBatch(range, batch, lastBatchOffset: nextOffset - 1))
             return false;
 
-        // Skip the offsets of this source batch that got no letter. If the read found nothing more, the rest of the
-        // range has no records, so skip all of it.
-        var readHasAdvanced = nextOffset > LastProcessedOffset + 1 || batch is not null;
-        LastProcessedOffset = readHasAdvanced ? Math.Min(range.Last, nextOffset - 1) : range.Last;
+        // Skip the offsets of this source batch, or of this gap, that got no letter.
+        LastProcessedOffset = Math.Min(range.Last, nextOffset - 1);
         return true;
     }
 

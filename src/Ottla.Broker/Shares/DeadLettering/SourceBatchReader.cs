@@ -8,10 +8,10 @@ namespace Ottla.Broker.Shares.DeadLettering;
 
 internal enum SourceReadOutcome
 {
-    /// <summary>The read has returned a batch, or has found no records before the next offset.</summary>
+    /// <summary>The read has returned a batch, or has found a gap up to the next offset.</summary>
     Read,
 
-    /// <summary>The offset is no longer in the log, for example because retention has deleted it.</summary>
+    /// <summary>The offset is no longer in the log, because retention or a truncation has removed it.</summary>
     Deleted,
 
     /// <summary>The batch is being loaded from remote storage, or is damaged and awaits a repair.</summary>
@@ -37,9 +37,9 @@ internal sealed class SourceBatchReader(Partition partition, PartitionLog log)
     public SourceRead Read(Offset from)
     {
         var slice = log.ReadToEnd(from, OneBatch, atLeastOneBatch: true);
-        if (slice.Error == ErrorCode.None)
+        if (slice.Outcome is ReadOutcome.Records or ReadOutcome.Gap)
             return Copy(slice.Records, slice.NextOffset);
-        if (slice.Error == ErrorCode.KafkaStorageError)
+        if (slice.Outcome == ReadOutcome.NothingYet || slice.Error == ErrorCode.KafkaStorageError)
             return new SourceRead(SourceReadOutcome.Unavailable);
 
         // Checked after the local read, because local retention can delete the segment at any moment.
@@ -49,7 +49,7 @@ internal sealed class SourceBatchReader(Partition partition, PartitionLog log)
 
         var request = new RemoteRequest(from, OneBatch, localStart, AtLeastOneBatch: true, IsCommitted: false);
         var loaded = remote.Read(log, request);
-        var hasAdvanced = loaded.Records is not null || loaded.NextOffset > from;
+        var hasAdvanced = loaded.Outcome is ReadOutcome.Records or ReadOutcome.Gap;
         return hasAdvanced ? Copy(loaded.Records, loaded.NextOffset) : new SourceRead(SourceReadOutcome.Unavailable);
     }
 

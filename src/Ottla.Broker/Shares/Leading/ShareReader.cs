@@ -129,7 +129,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
             var isLogGone = slice.Error == ErrorCode.OffsetOutOfRange;
             var error = isLogGone ? partition.ClosedErrorOr(ErrorCode.NotLeaderOrFollower) : slice.Error;
             acquisition = new Acquisition(error);
-            return SkipHoleIfAny(from, slice.NextOffset.Value);
+            return SkipHoleIfAny(slice.Outcome, from, slice.NextOffset);
         }
 
         if (AcquireFromListedBatches(request, from, aborted, settings) is not { } acquired)
@@ -161,7 +161,7 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
     {
         acquisition = default;
         if (slice.Records is not { } batches)
-            return SkipHoleIfAny(from, slice.NextOffset.Value);
+            return SkipHoleIfAny(slice.Outcome, from, slice.NextOffset);
 
         _headerListing.ListFrom(batches.Span);
         if (AcquireFromListedBatches(request, from, slice.Aborted, settings) is not { } acquired)
@@ -225,16 +225,13 @@ internal sealed class ShareReader(Partition partition, InFlightRecords records, 
         return length;
     }
 
-    /// <summary>
-    /// Handles a read that found no records. If the read has advanced anyway, it has crossed a hole, whose offsets are
-    /// archived.
-    /// </summary>
-    private ShareReadOutcome SkipHoleIfAny(long from, long nextOffset)
+    /// <summary>Handles a read that returned no records. If it has found a hole, its offsets are archived.</summary>
+    private ShareReadOutcome SkipHoleIfAny(ReadOutcome outcome, long from, Offset nextOffset)
     {
-        if (nextOffset <= from)
+        if (outcome != ReadOutcome.Gap)
             return ShareReadOutcome.Done;
 
-        records.SkipHole(from, nextOffset - 1);
+        records.SkipHole(from, nextOffset.Value - 1);
         return ShareReadOutcome.ReadAgain;
     }
 

@@ -1,6 +1,7 @@
 using Ottla.Broker.Cluster;
 using Ottla.Broker.Replication;
 using Ottla.Configuration.Settings;
+using Ottla.Log;
 using Ottla.Metadata.Image;
 using Ottla.Network.Connections;
 using Ottla.Protocol.Batches;
@@ -173,9 +174,14 @@ internal sealed class PartitionLookups(PartitionFinder finder, PublishedMetadata
         {
             var lastStable = partition.LastStableOffset(log);
             var slice = log.Read(new Offset(offset), bytesMax, lastStable, atLeastOneBatch: true, out var transactions);
+            if (slice.Outcome is ReadOutcome.Gap or ReadOutcome.End)
+                return new SkipResult(slice.NextOffset.Value, IsCommitted: false);
+
             using var records = slice.Records;
-            var batches = new byte[records?.Length ?? 0];
-            var length = records?.ReadInto(batches) ?? 0;
+            if (records is null)
+                return null;
+            var batches = new byte[records.Length];
+            var length = records.ReadInto(batches);
             var aborted = transactions.Select(entry => (entry.ProducerId.Value, entry.FirstOffset.Value));
             return Skip(batches.AsSpan(0, length), aborted, offset);
         }
