@@ -19,7 +19,7 @@ public interface ITopicCatalog
     /// <summary>Names of all topics, for subscriptions by regular expression.</summary>
     IEnumerable<string> Names { get; }
 
-    /// <summary>Offset in the metadata log of the image with which the topics changed last.</summary>
+    /// <summary>Offset in the metadata log of the image with which the topics or racks may have changed last.</summary>
     long Version { get; }
 }
 

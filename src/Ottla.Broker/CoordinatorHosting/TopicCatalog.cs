@@ -12,26 +12,31 @@ internal sealed class TopicCatalog(PublishedMetadata cluster) : ITopicCatalog
     private readonly Lock _gate = new();
     private volatile VersionedTopics? _cached;
 
-    private sealed record VersionedTopics(TopicsImage Topics, long Version);
+    private sealed record VersionedTopics(TopicsImage Topics, ClusterImage Cluster, long Version)
+    {
+        /// <summary>Successive images share their unchanged parts, so comparing references is enough.</summary>
+        public bool Matches(MetadataImage image) =>
+            ReferenceEquals(Topics, image.Topics) && ReferenceEquals(Cluster, image.Cluster);
+    }
 
     public IEnumerable<string> Names => cluster.Image.Topics.ByName.Keys;
 
     /// <summary>
-    /// A number that changes only when topics change: the end offset of the image in which the change was first seen.
-    /// Successive images share the topics object while it is unchanged, so comparing references is enough.
+    /// A number that changes only when topics or brokers change, because brokers determine the replicas' racks. It is
+    /// the end offset of the image in which the change was first seen.
     /// </summary>
     public long Version
     {
         get
         {
-            if (_cached is { } cached && ReferenceEquals(cached.Topics, cluster.Image.Topics))
+            if (_cached is { } cached && cached.Matches(cluster.Image))
                 return cached.Version;
             lock (_gate)
             {
                 var image = cluster.Image;
-                if (!ReferenceEquals(_cached?.Topics, image.Topics))
-                    _cached = new(image.Topics, image.Provenance.EndOffset.Value);
-                return _cached!.Version;
+                if (_cached is null || !_cached.Matches(image))
+                    _cached = new(image.Topics, image.Cluster, image.Provenance.EndOffset.Value);
+                return _cached.Version;
             }
         }
     }

@@ -74,6 +74,23 @@ public sealed class MetadataHashTests
         Assert.Equal(3065341807110385831, MetadataHash.Of(["orders", "weather", "absent"], new TopicCatalog(cluster)));
     }
 
+    /// <summary>A group computes its hash again only when this version changes.</summary>
+    [Fact]
+    public void The_catalogs_version_changes_with_a_brokers_rack()
+    {
+        var cluster = new PublishedMetadata("tests", new BrokerId(1));
+        var catalog = new TopicCatalog(cluster);
+        long RegisterIn(string rack, long offset)
+        {
+            var delta = new MetadataDelta(cluster.Image, new SharedLists());
+            delta.Replay(new RegisterBrokerRecord { BrokerId = 1, Rack = rack });
+            cluster.Publish(delta.Apply(new OffsetAndEpoch(new(offset), new(1)), 0));
+            return catalog.Version;
+        }
+
+        Assert.Equal([1, 2], new[] { RegisterIn("r1", offset: 1), RegisterIn("r2", offset: 2) });
+    }
+
     private sealed class SingleTopicCatalog(TopicInfo only) : ITopicCatalog
     {
         public IEnumerable<string> Names => [only.Name];
