@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Ottla.Log.Handles;
 using Ottla.Log.Retention;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Capacity;
 using Ottla.Runtime.Files;
 using Ottla.Runtime.Metering;
@@ -52,6 +53,12 @@ public sealed record LogContext(
     /// if there is no limit.
     /// </summary>
     internal StateLimit? ProducerLimit { get; init; }
+
+    /// <summary>
+    /// Whether the logs take part in <see cref="CacheCheck"/>, if that is enabled. A test turns that off if it counts
+    /// reads, or corrupts a time index.
+    /// </summary>
+    internal bool ChecksCaches { get; init; } = true;
 
     /// <summary>How long a producer must be idle before it may be evicted to make room.</summary>
     public int ProducerIdleMs { get; init; } = int.MaxValue;

@@ -37,9 +37,13 @@ internal sealed class LogFixture
 
     public LogSettings Settings { get; set; } = LogSettings.Default with { RetentionMs = -1 };
 
+    /// <summary>Whether the logs that are created or opened from now on compare cache hits with their files.</summary>
+    public bool ChecksCaches { get; set; } = true;
+
     private int HandlesMax { get; }
 
-    public PartitionLog Create() => PartitionLog.Create(Context, Directory, Weather, TopicId, Settings);
+    public PartitionLog Create() =>
+        PartitionLog.Create(Context with { ChecksCaches = ChecksCaches }, Directory, Weather, TopicId, Settings);
 
     /// <summary>Opens the log with a new context, as after a restart.</summary>
     public PartitionLog Open(
@@ -52,7 +56,10 @@ internal sealed class LogFixture
     {
         Context = NewContext();
         return PartitionLog.Open(
-            Context,
+            Context with
+            {
+                ChecksCaches = ChecksCaches,
+            },
             Directory,
             Weather,
             null,

@@ -183,7 +183,10 @@ public sealed class ReadTests
         var reads = 0;
         var fixture = new LogFixture(before: call =>
             reads += call.Operation == Ottla.Runtime.Files.FileOperation.Read ? 1 : 0
-        );
+        )
+        {
+            ChecksCaches = false,
+        };
         var log = fixture.Create();
         log.AppendOne(Batches.Of("a"));
         log.Read(new(0), 1 << 20, new HighWatermark(log.LogEndOffset), true).Records!.Dispose();

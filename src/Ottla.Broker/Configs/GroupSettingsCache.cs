@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Ottla.Broker.Cluster;
 using Ottla.Configuration.Effective;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Configs;
 
@@ -26,7 +27,13 @@ internal sealed class GroupSettingsCache<T>(
         var own = cluster.Image.Configs.Of(new(ConfigResourceType.Group, group));
         var config = dynamic.Current.Config;
         if (_entries.TryGetValue(own, out var entry) && entry.Config == config)
+        {
+            // The settings are compared as text, because records compare their lists by reference.
+            if (CacheCheck.IsEnabled)
+                CacheCheck.AssertSame("the group settings", $"{entry.Settings}", $"{read(config, own)}");
             return entry.Settings;
+        }
+
         entry = new Entry(config, read(config, own));
         _entries.AddOrUpdate(own, entry);
         return entry.Settings;

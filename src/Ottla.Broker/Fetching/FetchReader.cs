@@ -146,6 +146,8 @@ internal sealed class FetchReader(
 
     public void ReadAll()
     {
+        if (CacheCheck.IsEnabled && plan.Session is { } session)
+            FetchSessionCheck.CheckIdlePartitions(session, source);
         Results.Clear();
         for (var i = 0; i < _resultCount; i++)
             ReadAndReplaceResult(i);
@@ -410,6 +412,8 @@ internal sealed class FetchReader(
         // Only the first read of a request can be skipped. A later read follows a change, or reloads released
         // records.
         var isSkipped = isFirstRead && TrySkipUnchanged(entry, partition);
+        if (CacheCheck.IsEnabled && isSkipped)
+            FetchSessionCheck.CheckUnchanged(entry, partition, source);
         if (!isSkipped)
         {
             updated.Response = BuildPartitionResponse(
@@ -562,9 +566,7 @@ internal sealed class FetchReader(
         var lastStableOffset = log.LastStableOffset(highWatermark);
         response.HighWatermark = highWatermark.Value.Value;
         response.LastStableOffset = lastStableOffset.Value.Value;
-        // A follower deletes its records below this offset. If this log's first segments have vanished without a
-        // recorded deletion, the follower may have the only copy, so it gets the earlier, confirmed start.
-        response.LogStartOffset = source.IsFollower ? log.State.ConfirmedLogStartOffset : log.LogStartOffset.Value;
+        response.LogStartOffset = source.LogStartOf(log);
         if (diverges)
         {
             if (source.IsFollower)
@@ -624,12 +626,7 @@ internal sealed class FetchReader(
         // records stay cached anyway, and it does not read them twice.
         if (!source.IsFollower || entry.FetchOffset < highWatermark.Value)
             partition.PageCache.NoteRead(entry.FetchOffset);
-        var readableEnd = source.Isolation switch
-        {
-            FetchIsolation.LogEnd => log.LogEndOffset,
-            FetchIsolation.HighWatermark => highWatermark.Value,
-            _ => lastStableOffset.Value,
-        };
+        var readableEnd = source.ReadableEndOf(log, highWatermark, lastStableOffset);
         if (entry.FetchOffset >= readableEnd)
         {
             // The client has everything. Remember this state, so that later fetches of its session can skip the

@@ -110,6 +110,10 @@ internal sealed class FetchSession(int id, bool usesTopicIds, long created, bool
         return entries;
     }
 
+    /// <summary>Returns the partitions that fetches skip.</summary>
+    public List<FetchEntry> ListIdleEntries() =>
+        [.. _entriesByKey.Values.Where(static entry => entry.ActiveNode.List is null)];
+
     /// <summary>Marks the partition as idle, so that fetches skip it until it changes.</summary>
     public void MarkIdle(FetchEntry entry)
     {

@@ -1,5 +1,6 @@
 using Ottla.Broker.Net;
 using Ottla.Broker.Replication.Waiting;
+using Ottla.Log;
 using Ottla.Protocol.Messages;
 using Ottla.Protocol.Primitives;
 
@@ -59,6 +60,23 @@ internal sealed record FetchSource(
 
     /// <summary>The partition events that wake this fetch.</summary>
     public FetchSignal WakingEvents => IsFollower ? FetchSignal.LogEndAndHighWatermark : FetchSignal.HighWatermark;
+
+    /// <summary>The offset up to which the sender may read.</summary>
+    public Offset ReadableEndOf(PartitionLog log, HighWatermark highWatermark, LastStableOffset lastStableOffset) =>
+        Isolation switch
+        {
+            FetchIsolation.LogEnd => log.LogEndOffset,
+            FetchIsolation.HighWatermark => highWatermark.Value,
+            _ => lastStableOffset.Value,
+        };
+
+    /// <summary>The log start offset that the sender's responses report.</summary>
+    /// <remarks>
+    /// A follower deletes its records below this offset. If this log's first segments have vanished without a recorded
+    /// deletion, the follower may have the only copy, so it gets the earlier, confirmed start.
+    /// </remarks>
+    public long LogStartOf(PartitionLog log) =>
+        IsFollower ? log.State.ConfirmedLogStartOffset : log.LogStartOffset.Value;
 
     /// <summary>
     /// Returns the follower's broker ID, or a negative number for a consumer. From version 15 on, the ID is in a tagged

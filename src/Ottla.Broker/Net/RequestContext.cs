@@ -72,8 +72,17 @@ internal sealed class RequestContext : IDisposable
     public NodeAuthorizer? Authorizer { get; init; }
 
     /// <summary>The client's rights; null if everything is allowed.</summary>
-    public ClientAccess? Access =>
-        Authorizer is null ? null : _access ??= Authorizer.AccessOf(Principal, ClientHost, ToAuditSource);
+    public ClientAccess? Access
+    {
+        get
+        {
+            if (Authorizer is null)
+                return null;
+            if (CacheCheck.IsEnabled)
+                _access?.CheckBelongsTo(Principal, ClientHost);
+            return _access ??= Authorizer.AccessOf(Principal, ClientHost, ToAuditSource);
+        }
+    }
 
     /// <summary>A broker forwarded the request to this controller.</summary>
     public bool IsForwarded { get; init; }

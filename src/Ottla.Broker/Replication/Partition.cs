@@ -2,6 +2,7 @@ using Ottla.Broker.Replication.Waiting;
 using Ottla.Log;
 using Ottla.Log.Directories;
 using Ottla.Log.Handles;
+using Ottla.Log.Truncation;
 using Ottla.Metadata.Image;
 using Ottla.Protocol.Primitives;
 using Ottla.Runtime.Loops;
@@ -400,6 +401,8 @@ internal sealed class Partition : IRangeOwner
         try
         {
             var (found, end) = log.EndOffsetFor(epoch);
+            if (CacheCheck.IsEnabled && found != log.LatestEpoch && IsAlreadyVerified(log, found))
+                CheckVerifiedEpochEnd(log, epoch);
             if (!NeedsEpochVerification(log, epoch, found, end, requesterEnd) || Hosted is not { } hosted)
                 return (ErrorCode.None, found, end);
             lock (hosted.Writer)
@@ -434,9 +437,22 @@ internal sealed class Partition : IRangeOwner
             return found != requested || isRequesterAhead;
         }
 
-        // WitnessedEpoch is the epoch whose end offset was verified last.
-        var isAlreadyVerified = found != LeaderEpoch.None && found == log.WitnessedEpoch;
-        return !isAlreadyVerified;
+        return !IsAlreadyVerified(log, found);
+    }
+
+    /// <summary>Whether this is the epoch whose end offset was verified last.</summary>
+    private static bool IsAlreadyVerified(PartitionLog log, LeaderEpoch epoch) =>
+        epoch != LeaderEpoch.None && epoch == log.WitnessedEpoch;
+
+    private void CheckVerifiedEpochEnd(PartitionLog log, LeaderEpoch epoch)
+    {
+        if (Hosted is not { } hosted)
+            return;
+        lock (hosted.Writer)
+        {
+            if (!log.IsClosed)
+                EpochRepair.CheckVerifiedEpochEnd(log.State, epoch);
+        }
     }
 
     /// <summary>The producers that the log remembers.</summary>

@@ -3,6 +3,7 @@ using Ottla.Broker.Configs;
 using Ottla.Configuration.Effective;
 using Ottla.Configuration.Settings;
 using Ottla.Metadata.Image;
+using Ottla.Protocol.Primitives;
 using Ottla.Runtime;
 using Ottla.Tiering;
 
@@ -65,18 +66,24 @@ internal sealed partial class TopicPolicies(DynamicSettings settings, MemoryBudg
     {
         if (_defaultPolicy is null || !ReferenceEquals(_settingsOfDefaultPolicy, brokerSettings))
         {
-            _defaultPolicy = CreatePolicy(
-                brokerSettings,
-                brokerSettings.TopicDefaults,
-                unsafeConfigs: [],
-                usesReserve: false,
-                isInternal: false
-            );
+            _defaultPolicy = CreateDefaultPolicy(brokerSettings);
             _settingsOfDefaultPolicy = brokerSettings;
+        }
+        else if (CacheCheck.IsEnabled)
+        {
+            var fresh = CreateDefaultPolicy(brokerSettings);
+            CacheCheck.AssertSame(
+                "the default policy",
+                (_defaultPolicy.Log, _defaultPolicy.Rules),
+                (fresh.Log, fresh.Rules)
+            );
         }
 
         return _defaultPolicy;
     }
+
+    private TopicPolicy CreateDefaultPolicy(BrokerSettings broker) =>
+        CreatePolicy(broker, broker.TopicDefaults, unsafeConfigs: [], usesReserve: false, isInternal: false);
 
     private TopicPolicy CreatePolicy(
         BrokerSettings broker,

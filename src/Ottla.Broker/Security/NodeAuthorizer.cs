@@ -104,4 +104,15 @@ internal sealed class ClientAccess(NodeAuthorizer authorizer, Requester requeste
         authorizer.Acls.Authorize(requester, operation, type, name).Explanation;
 
     public bool MayWriteAnyTopic() => authorizer.Acls.MayWriteAnyTopic(requester);
+
+    /// <summary>The <see cref="CacheCheck"/> for a connection that has kept this instance.</summary>
+    public void CheckBelongsTo(Principal principal, string host)
+    {
+        var fresh = authorizer.Acls.RequesterOf(principal, host);
+        CacheCheck.AssertSame(
+            "a connection's rights",
+            (requester.Principal, requester.Host, requester.IsSuperUser),
+            (fresh.Principal, fresh.Host, fresh.IsSuperUser)
+        );
+    }
 }

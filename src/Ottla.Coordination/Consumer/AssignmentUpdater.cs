@@ -143,6 +143,8 @@ internal sealed class AssignmentUpdater(GroupTable table)
         // which that hash was last checked. With another version, a subscribed topic may have changed.
         if (group.ImageVersionAtLastHashCheck != table.Topics.Version)
             return false;
+        if (CacheCheck.IsEnabled)
+            CompareMetadataHash(group, [.. group.Members.Values], group.ResolvedRegexes);
 
         if (IsAssignmentDue(group, nowMs))
             return false;
@@ -229,7 +231,12 @@ internal sealed class AssignmentUpdater(GroupTable table)
     {
         var imageVersion = table.Topics.Version;
         if (!mustBumpEpoch && group.ImageVersionAtLastHashCheck == imageVersion)
+        {
+            if (CacheCheck.IsEnabled)
+                CompareMetadataHash(group, members, regexes);
             return group.GroupEpoch;
+        }
+
         var hash = MetadataHashOf(members, regexes);
         if (!mustBumpEpoch && hash == group.MetadataHash)
         {
@@ -243,6 +250,18 @@ internal sealed class AssignmentUpdater(GroupTable table)
 
     public long MetadataHashOf(List<ConsumerMember> members, Dictionary<string, ResolvedRegex> regexes) =>
         MetadataHash.Of(SubscribedTopicsOf(members, regexes), table.Topics);
+
+    private void CompareMetadataHash(
+        ConsumerGroup group,
+        List<ConsumerMember> members,
+        Dictionary<string, ResolvedRegex> regexes
+    )
+    {
+        var hash = MetadataHashOf(members, regexes);
+        var haveTopicsChangedMeanwhile = group.ImageVersionAtLastHashCheck != table.Topics.Version;
+        if (!haveTopicsChangedMeanwhile)
+            CacheCheck.AssertSame($"the metadata hash of group {group.Id}", group.MetadataHash, hash);
+    }
 
     private static HashSet<string> SubscribedTopicsOf(
         List<ConsumerMember> members,

@@ -229,6 +229,8 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
             existing is null || !member.SubscribedTopicNames.AsSpan().SequenceEqual(existing.SubscribedTopicNames);
 
         var mayBeOutdated = group.UpToDateAtImageVersion != table.Topics.Version;
+        if (CacheCheck.IsEnabled && !mayBeOutdated)
+            CheckTargetIsCurrent(group);
         var (epoch, target) =
             hasNewSubscription || mayBeOutdated
                 ? UpdateEpochAndTarget(group, member, hasNewSubscription, settings, decision)
@@ -239,6 +241,20 @@ internal sealed class ShareGroupManager(GroupTable table, SharePartitionLifecycl
         var reconciled = WithTargetAssigned(member, epoch, target);
         decision.Append(ShareRecords.CurrentAssignment(group.Id, reconciled));
         return reconciled;
+    }
+
+    /// <summary>The <see cref="CacheCheck"/> for a heartbeat that skips <see cref="UpdateEpochAndTarget"/>.</summary>
+    private void CheckTargetIsCurrent(ShareGroup group)
+    {
+        var topics = SubscribedTopicsOf(group.Members.Values);
+        var hash = MetadataHash.Of(topics.Select(static topic => topic.Name), table.Topics);
+        var isFullyAssigned = IsFullyAssigned(group, InitializedPartitionsByTopicName(group, topics));
+        var haveTopicsChangedMeanwhile = group.UpToDateAtImageVersion != table.Topics.Version;
+        if (haveTopicsChangedMeanwhile)
+            return;
+
+        CacheCheck.AssertSame($"the metadata hash of group {group.Id}", group.MetadataHash, hash);
+        Invariant.That(group.AssignmentEpoch >= group.Epoch && isFullyAssigned);
     }
 
     private ShareMember WithTargetAssigned(ShareMember member, int targetEpoch, PartitionSet target)

@@ -84,6 +84,21 @@ internal sealed class ConfiguredTopology
     /// <summary>The partition count that a topic has or must have; 0 if it is not known.</summary>
     public int PartitionCountOf(string topic) => _partitionCounts.GetValueOrDefault(topic);
 
+    /// <summary>The <see cref="CacheCheck"/> for a group that reuses this instance.</summary>
+    public void CompareWithCurrentTopics(ITopicCatalog topics)
+    {
+        var fresh = new ConfiguredTopology(Topology, topics);
+        if (topics.Version != CatalogVersion)
+            return;
+
+        CacheCheck.AssertSame(
+            "a configured topology",
+            (MetadataHash, TopicProblem),
+            (fresh.MetadataHash, fresh.TopicProblem)
+        );
+        Invariant.That(_taskCounts.SequenceEqual(fresh._taskCounts));
+    }
+
     private bool TrySizeSourceTopics(ITopicCatalog topics)
     {
         List<string> missing = [];

@@ -88,6 +88,8 @@ internal sealed class StreamsGroup(string id, ITopicCatalog topics) : EpochGroup
             || _cachedConfiguredTopology.CatalogVersion != topics.Version
         )
             _cachedConfiguredTopology = new ConfiguredTopology(topology, topics);
+        else if (CacheCheck.IsEnabled)
+            _cachedConfiguredTopology.CompareWithCurrentTopics(topics);
 
         return _cachedConfiguredTopology;
     }

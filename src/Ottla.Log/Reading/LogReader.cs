@@ -2,6 +2,7 @@ using Ottla.Log.Handles;
 using Ottla.Log.Segments;
 using Ottla.Log.State;
 using Ottla.Protocol.Primitives;
+using Ottla.Runtime.Files;
 
 namespace Ottla.Log.Reading;
 
@@ -137,7 +138,14 @@ internal static class LogReader
         BatchListing? listing
     )
     {
-        var request = new ReadRequest(from.Value, Math.Max(0, maxBytes), upTo.Value, atLeastOneBatch, log.PositionCacheVersion, listing);
+        var request = new ReadRequest(
+            from.Value,
+            Math.Max(0, maxBytes),
+            upTo.Value,
+            atLeastOneBatch,
+            log.PositionCacheVersion,
+            listing
+        );
         var logEnd = log.LogEndOffset;
         if (request.From < log.LocalLogStartOffset || request.From > logEnd)
             return LogSlice.Failed(ErrorCode.OffsetOutOfRange);
@@ -261,7 +269,10 @@ internal static class LogReader
         try
         {
             var finder = new BatchRangeFinder(segment, lease.File, end, request, log.PositionCache);
-            if (finder.Find() is not { } found)
+            var result = finder.Find();
+            if (CacheCheck.IsEnabled && finder.HasUsedHint && log.Context.ChecksCaches)
+                CompareWithoutHints(log, segment, lease.File, end, request, result);
+            if (result is not { } found)
                 return null;
             if (found.Outcome == ReadOutcome.Gap)
                 return GapToUpperBound(request);
@@ -287,5 +298,27 @@ internal static class LogReader
             if (lease.IsHeld)
                 lease.Dispose();
         }
+    }
+
+    private static void CompareWithoutHints(
+        LogState log,
+        Segment segment,
+        IStorageFile file,
+        SegmentEnd end,
+        ReadRequest request,
+        BatchRange? hinted
+    )
+    {
+        SegmentCacheCheck.Compare(
+            segment,
+            $"a position hint for offsets {request.From} to {request.UpTo}",
+            WithoutFirstOffset(hinted),
+            lookUp: () => WithoutFirstOffset(new BatchRangeFinder(segment, file, end, request, hints: null).Find()),
+            isStillCurrent: () => log.PositionCacheVersion == request.PositionCacheVersion
+        );
+
+        // A hint saves reading the first batch's header, which has that offset.
+        static BatchRange? WithoutFirstOffset(BatchRange? range) =>
+            range is { } found ? found with { FirstOffset = 0 } : null;
     }
 }

@@ -253,7 +253,16 @@ internal sealed class Segment
     }
 
     /// <summary>The largest timestamp, loaded from the time index on first use.</summary>
-    public MaxTimestampAndOffset MaxTimestamp => GetOrLoadIndexes().MaxTimestamp;
+    public MaxTimestampAndOffset MaxTimestamp
+    {
+        get
+        {
+            var indexes = GetOrLoadIndexes();
+            if (CacheCheck.IsEnabled && _context.ChecksCaches)
+                SegmentCacheCheck.CompareMaxTimestamp(this, indexes);
+            return indexes.MaxTimestamp;
+        }
+    }
 
     public FileLease LeaseLogFile() => _context.Handles.Acquire(_logSlot);
 
@@ -405,15 +414,20 @@ internal sealed class Segment
     /// </summary>
     public long FirstTimestamp()
     {
-        if (_firstTimestamp != NotLoaded)
-            return _firstTimestamp;
-        if (_end.Bytes == 0)
-            return -1;
+        var cached = _firstTimestamp;
+        if (cached == NotLoaded)
+            return _end.Bytes == 0 ? -1 : _firstTimestamp = ReadFirstTimestamp();
+        if (CacheCheck.IsEnabled && _context.ChecksCaches)
+            SegmentCacheCheck.CompareFirstTimestamp(this, cached);
+        return cached;
+    }
+
+    /// <summary>Like <see cref="FirstTimestamp"/>, but always from the file.</summary>
+    public long ReadFirstTimestamp()
+    {
         using var lease = LeaseLogFile();
         var scanner = new HeaderScanner(lease.File, 0, _end.Bytes, stackalloc byte[BatchHeader.Size]);
-        var timestamp = scanner.Next() ? scanner.Header.MaxTimestamp : -1;
-        _firstTimestamp = timestamp;
-        return timestamp;
+        return scanner.Next() ? scanner.Header.MaxTimestamp : -1;
     }
 
     /// <summary>

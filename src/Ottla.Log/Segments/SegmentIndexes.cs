@@ -105,11 +105,13 @@ internal sealed class SegmentIndexes
     {
         Offsets.TruncateTo(offset);
         Times.TruncateTo(offset);
-        RecomputeMaxTimestamp();
+        var latest = ScanMaxTimestamp();
+        lock (_maxTimestampLock)
+            _maxTimestamp = latest;
     }
 
     /// <summary>Takes the largest timestamp from the last time index entry and the batches after it.</summary>
-    private void RecomputeMaxTimestamp()
+    public MaxTimestampAndOffset ScanMaxTimestamp()
     {
         var end = _segment.End;
         var latest = MaxTimestampAndOffset.None;
@@ -136,8 +138,7 @@ internal sealed class SegmentIndexes
             }
         }
 
-        lock (_maxTimestampLock)
-            _maxTimestamp = latest;
+        return latest;
     }
 
     /// <summary>Indexes the largest timestamp, writes the buffered entries, and trims both files.</summary>

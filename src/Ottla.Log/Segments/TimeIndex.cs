@@ -28,7 +28,9 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
     public void Append(long timestamp, long offset)
     {
         if (_lastTimestamp == NotCached)
-            _lastTimestamp = Last()?.Timestamp ?? -1;
+            _lastTimestamp = ReadLastTimestamp();
+        else if (CacheCheck.IsEnabled)
+            CacheCheck.AssertSame("the time index's last timestamp", _lastTimestamp, ReadLastTimestamp());
         if (timestamp <= _lastTimestamp)
             return;
         var relative = offset - baseOffset;
@@ -81,6 +83,8 @@ internal sealed class TimeIndex(IndexFile file, long baseOffset)
             return true;
         return last.Offset >= baseOffset && last.Timestamp >= Entry(0).Timestamp;
     }
+
+    private long ReadLastTimestamp() => Last()?.Timestamp ?? -1;
 
     private (long Timestamp, long Offset) Entry(int index)
     {

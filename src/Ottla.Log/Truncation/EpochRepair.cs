@@ -46,13 +46,19 @@ internal static class EpochRepair
     public static bool VerifyEpochEnd(LogState log, LeaderEpoch requested)
     {
         var (foundEpoch, end) = log.Epochs.EndOffsetFor(requested, new(log.LogEndOffset));
-        // For an unknown epoch, only the last batch is checked.
-        IEnumerable<long> offsetsToCheck = end == Offset.None ? [log.LogEndOffset - 1] : [end.Value - 1, end.Value];
-        if (RepairIfMismatched(log, offsetsToCheck))
+        if (RepairIfMismatched(log, OffsetsAround(log, end)))
             return true;
         // Further requests for this epoch can then skip the disk reads.
         log.Epochs.LastVerifiedEpoch = foundEpoch;
         return false;
+    }
+
+    /// <summary>The <see cref="CacheCheck"/> for an epoch whose end offset is not verified again.</summary>
+    public static void CheckVerifiedEpochEnd(LogState log, LeaderEpoch requested)
+    {
+        var (_, end) = log.Epochs.EndOffsetFor(requested, new(log.LogEndOffset));
+        var mismatch = FindRepair(log, OffsetsAround(log, end))?.Mismatch;
+        CacheCheck.AssertSame($"the verified epoch of {log.Partition}", "no mismatch", mismatch ?? "no mismatch");
     }
 
     /// <summary>
@@ -73,26 +79,36 @@ internal static class EpochRepair
             log.Epochs.Assign(last.Epoch, last.StartOffset);
     }
 
+    /// <summary>For an unknown epoch, which has no end offset, only the last batch is checked.</summary>
+    private static long[] OffsetsAround(LogState log, Offset epochEnd) =>
+        epochEnd == Offset.None ? [log.LogEndOffset - 1] : [epochEnd.Value - 1, epochEnd.Value];
+
     private static bool RepairIfMismatched(LogState log, IEnumerable<long> offsets)
     {
-        // Epochs must not be rebuilt from the batches of a damaged log.
-        if (log.Integrity.IsDamaged)
-            return false;
-
-        var mismatch = offsets
-            .Select(offset => FindMismatchAt(log, offset))
-            .FirstOrDefault(static message => message is not null);
-        if (mismatch is null)
-            return false;
-        var rebuilt = RebuildFromBatches(log);
-
-        // If the batches give the same epochs, the file was not the cause of the mismatch.
-        if (rebuilt.Entries.AsSpan().SequenceEqual(log.Epochs.Entries))
+        if (FindRepair(log, offsets) is not var (mismatch, rebuilt))
             return false;
         LogMessages.FileSetAside(log.Context.Logger, log.Folder.Path, LeaderEpochCheckpoint.FileName, mismatch);
         log.Epochs.ReplaceEntries(rebuilt.Entries);
         log.Epochs.Save(log.Context, log.Folder, durable: true);
         return true;
+    }
+
+    /// <summary>Returns null if the epochs need no repair, or cannot get one.</summary>
+    private static (string Mismatch, LeaderEpochCache Rebuilt)? FindRepair(LogState log, IEnumerable<long> offsets)
+    {
+        // Epochs must not be rebuilt from the batches of a damaged log.
+        if (log.Integrity.IsDamaged)
+            return null;
+
+        var mismatch = offsets
+            .Select(offset => FindMismatchAt(log, offset))
+            .FirstOrDefault(static message => message is not null);
+        if (mismatch is null)
+            return null;
+        var rebuilt = RebuildFromBatches(log);
+
+        // If the batches give the same epochs, the file was not the cause of the mismatch.
+        return rebuilt.Entries.AsSpan().SequenceEqual(log.Epochs.Entries) ? null : (mismatch, rebuilt);
     }
 
     private static LeaderEpochCache RebuildFromBatches(LogState log)

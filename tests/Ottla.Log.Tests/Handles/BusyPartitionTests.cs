@@ -27,7 +27,9 @@ public sealed class BusyPartitionTests
     public void Several_readers_at_the_tail_find_their_batches_without_reading_a_file()
     {
         var reads = 0;
-        var log = new LogFixture(before: call => reads += call.Operation == FileOperation.Read ? 1 : 0).Create();
+        var fixture = new LogFixture(before: call => reads += call.Operation == FileOperation.Read ? 1 : 0);
+        fixture.ChecksCaches = false;
+        var log = fixture.Create();
         log.AppendOne(Batches.Of("first"));
         log.Values();
         for (var i = 0; i < 3; i++)

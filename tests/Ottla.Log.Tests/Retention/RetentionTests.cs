@@ -79,6 +79,7 @@ public sealed class RetentionTests
         // Makes the segment's largest timestamp appear years old.
         index[^10]--;
         _fixture.Overwrite("00000000000000000000.timeindex", index);
+        _fixture.ChecksCaches = false;
         _fixture.Clock.NowMs = Batches.Time + 1000;
         log = _fixture.Open(clean: true, recoveryPoint: 4);
         Assert.Equal(0, log.ApplyRetention(log.LogEndOffset).Segments);

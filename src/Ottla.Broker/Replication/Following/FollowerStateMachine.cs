@@ -494,6 +494,21 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
         foreach (var partition in _changed)
             partition.IsChanged = false;
         _changed.Clear();
+        if (CacheCheck.IsEnabled)
+            CheckSessionAgainstFullFetch(nowMs);
+    }
+
+    /// <summary>The leader's session must hold what a full fetch would request now.</summary>
+    private void CheckSessionAgainstFullFetch(long nowMs)
+    {
+        foreach (var partition in _followed.Values)
+        {
+            (LeaderEpoch, Offset)? inSession = partition.IsInSession ? partition.LastRequested : null;
+            (LeaderEpoch, Offset)? due = partition.MayFetch(nowMs)
+                ? (partition.Epoch, partition.Position.LogEnd)
+                : null;
+            CacheCheck.AssertSame("a follower's fetch session", (partition.Key, inSession), (partition.Key, due));
+        }
     }
 
     private void AddForgottenPartitions(FetchRequest request)

@@ -110,13 +110,15 @@ internal sealed class FetchEntry : IReusable
             || response.ErrorCode != ErrorCode.None
             || response.PreferredReadReplica != -1
             || response.HasDivergingEpoch
-            || response.HighWatermark != _sentHighWatermark
-            || response.LogStartOffset != _sentLogStartOffset;
+            || DiffersFromLastResponse(response.HighWatermark, response.LogStartOffset);
         // After an error, the next response must include the partition again.
         _sentHighWatermark = response.ErrorCode == ErrorCode.None ? response.HighWatermark : NotSent;
         _sentLogStartOffset = response.ErrorCode == ErrorCode.None ? response.LogStartOffset : NotSent;
         return mustInclude;
     }
+
+    public bool DiffersFromLastResponse(long highWatermark, long logStartOffset) =>
+        highWatermark != _sentHighWatermark || logStartOffset != _sentLogStartOffset;
 
     /// <summary>Only the entries of sessionless fetches are reused.</summary>
     void IReusable.Reset()

@@ -29,7 +29,13 @@ internal sealed class InFlightRanges(long start)
     /// <summary>The available offsets that wait for their retry backoff.</summary>
     public long DelayedCount { get; private set; }
 
-    public long CountOf(DeliveryState state) => _offsetCountsByState[(int)state];
+    public long CountOf(DeliveryState state)
+    {
+        var count = _offsetCountsByState[(int)state];
+        if (CacheCheck.IsEnabled)
+            CacheCheck.AssertSame("the count of in-flight offsets", count, CountByScan(state));
+        return count;
+    }
 
     /// <summary>
     /// Returns the offsets from <paramref name="offset"/> on that share one state: up to the end of their range, or up
@@ -110,6 +116,14 @@ internal sealed class InFlightRanges(long start)
         }
 
         return index;
+    }
+
+    private long CountByScan(DeliveryState state)
+    {
+        var count = 0L;
+        foreach (ref readonly var range in All)
+            count += range.State == state ? range.Size : 0;
+        return count;
     }
 
     private int IndexOf(long offset)

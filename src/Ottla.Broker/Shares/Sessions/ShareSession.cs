@@ -89,9 +89,15 @@ internal sealed class ShareSession
         get
         {
             lock (_gate)
-                return _partitionsToFetch ??= [.. _entries.Values.Where(static entry => entry.IsFetched)];
+            {
+                if (CacheCheck.IsEnabled && _partitionsToFetch is { } cached)
+                    Invariant.That(cached.SequenceEqual(FetchedEntries));
+                return _partitionsToFetch ??= [.. FetchedEntries];
+            }
         }
     }
+
+    private IEnumerable<SessionPartition> FetchedEntries => _entries.Values.Where(static entry => entry.IsFetched);
 
     /// <summary>Begins again with no partitions to fetch. The member keeps its locks.</summary>
     public void Restart()

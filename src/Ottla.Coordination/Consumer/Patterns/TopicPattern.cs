@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Ottla.Protocol.Primitives;
 
 namespace Ottla.Broker.Coordination.Consumer.Patterns;
 
@@ -99,6 +100,30 @@ internal sealed class TopicPattern
 
     public bool Matches(string name)
     {
+        var isMatch = MatchesByCachedStates(name);
+        if (CacheCheck.IsEnabled)
+            CacheCheck.AssertSame("a pattern's states", (name, isMatch), (name, MatchesBySteps(name)));
+        return isMatch;
+    }
+
+    private bool MatchesBySteps(string name)
+    {
+        var key = new Key(PreviousChar.Start, Steps: [0]);
+        foreach (var c in name)
+        {
+            if (c >= EndOfInput)
+                return false;
+            List<int> nextSteps = [];
+            FollowSteps(key, c, nextSteps, out _);
+            key = new Key(KindOf(c), [.. nextSteps]);
+        }
+
+        FollowSteps(key, EndOfInput, nextSteps: [], out var isMatch);
+        return isMatch;
+    }
+
+    private bool MatchesByCachedStates(string name)
+    {
         var state = GetOrAddState(new Key(PreviousChar.Start, Steps: [0]));
         foreach (var c in name)
         {
@@ -134,7 +159,7 @@ internal sealed class TopicPattern
 
         nextSteps.Sort();
         var stateCountBefore = _states.Count;
-        var next = GetOrAddState(new Key(IsWord(c) ? PreviousChar.Word : PreviousChar.Other, [.. nextSteps]));
+        var next = GetOrAddState(new Key(KindOf(c), [.. nextSteps]));
         // GetOrAddState clears a full cache, which drops the source state too.
         var wasCacheCleared = _states.Count < stateCountBefore;
         if (!wasCacheCleared)
@@ -208,6 +233,8 @@ internal sealed class TopicPattern
             AnchorKind.WordBoundary => (previous == PreviousChar.Word) != IsWord(next),
             _ => (previous == PreviousChar.Word) == IsWord(next),
         };
+
+    private static PreviousChar KindOf(int c) => IsWord(c) ? PreviousChar.Word : PreviousChar.Other;
 
     private static bool IsWord(int c) => c < EndOfInput && (char.IsAsciiLetterOrDigit((char)c) || c == '_');
 }
