@@ -11,7 +11,11 @@ namespace Ottla.Log.Tests.Compaction;
 /// </summary>
 internal sealed class CompactionFixture
 {
-    public CompactionFixture(int directories = 1, bool windowsRules = false)
+    public CompactionFixture(
+        int directories = 1,
+        bool windowsRules = false,
+        Func<LogContext, LogContext>? configure = null
+    )
     {
         Node = new DirectoriesFixture(directories, windowsRules: windowsRules)
         {
@@ -27,6 +31,7 @@ internal sealed class CompactionFixture
                 FileDeleteDelayMs = 0,
             },
         };
+        Node.Configure = configure ?? Node.Configure;
         Start();
     }
 
