@@ -46,6 +46,9 @@ internal sealed class ChaosEnvironment(ITransport transport, int seed) : ITestEn
     /// <summary>Chooses the group protocol of an external client.</summary>
     public bool ChoosesClassicProtocol() => !HasKafka4Protocols || Random.Next(2) == 0;
 
+    /// <summary>With smaller fetches, readers could not keep up with producers that run in real time.</summary>
+    public int NextFetchBytes() => 1 << 20;
+
     public Task Delay(long ms) => Task.Delay(TimeSpan.FromMilliseconds(ms));
 
     public void AddToTrace(string kind, string actor, string target = "", long number = 0) =>

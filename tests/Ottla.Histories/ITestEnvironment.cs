@@ -18,6 +18,9 @@ internal interface ITestEnvironment
     /// <summary>False if the cluster lacks the consumer group protocol and transaction version 2.</summary>
     bool HasKafka4Protocols => true;
 
+    /// <summary>A size limit for a reader's fetches. Small limits make them end at every kind of batch.</summary>
+    int NextFetchBytes() => Random.GetItems([1, 200, 1_000, 20_000, 1 << 20], 1)[0];
+
     Task Delay(long ms);
 
     /// <summary>Pauses a client that has nothing to write. The environment may lengthen or shorten the pause.</summary>

@@ -37,6 +37,7 @@ public sealed class PlantTests
     [InlineData("FalseFencing", 91)]
     [InlineData("ImagesOutOfOrder")]
     [InlineData("FetchSessionSkips")]
+    [InlineData("HintAtSegmentEnd")]
     [InlineData("CoordinatorRespondsEarly")]
     [InlineData("CoordinatorLoadsHalf", 3)]
     [InlineData("DuplicatesWritten")]

@@ -61,6 +61,7 @@ internal sealed class Member(
             SessionTimeoutMs = 10_000,
             HeartbeatIntervalMs = 1_000,
             MaxPollIntervalMs = 30_000,
+            MaxPartitionFetchBytes = environment.NextFetchBytes(),
         };
 
     private async Task Read(Consumer consumer)

@@ -37,6 +37,7 @@ internal sealed class Reader(
                 AutoOffsetReset = AutoOffsetReset.None,
                 IsolationLevel = isolation,
                 FetchMaxWaitMs = PollMs,
+                MaxPartitionFetchBytes = environment.NextFetchBytes(),
             },
             platform
         );

@@ -132,6 +132,7 @@ internal sealed class Table(ITestEnvironment environment, string topic)
             {
                 AutoOffsetReset = AutoOffsetReset.Earliest,
                 IsolationLevel = IsolationLevel.ReadCommitted,
+                MaxPartitionFetchBytes = environment.NextFetchBytes(),
             },
             platform
         );

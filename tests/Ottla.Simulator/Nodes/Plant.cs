@@ -94,6 +94,11 @@ internal enum Plant
     /// <summary>A fetch session leaves out the last of several partitions.</summary>
     FetchSessionSkips,
 
+    /// <summary>
+    /// A read takes a position hint at the end of a compacted segment for a batch, and returns nothing.
+    /// </summary>
+    HintAtSegmentEnd,
+
     /// <summary>A broker whose connection to the controller ended is taken for dead.</summary>
     FalseFencing,
 

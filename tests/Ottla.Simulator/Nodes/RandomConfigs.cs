@@ -12,7 +12,10 @@ internal static class RandomConfigs
         ("log.roll.ms", [3_000, 10_000, 30_000, 30_000]),
         ("log.index.interval.bytes", [100, 4_096]),
         ("num.replica.fetchers", [1, 1, 1, 2]),
-        ("replica.fetch.max.bytes", [2_000, 1 << 20, 1 << 20]),
+        ("replica.fetch.max.bytes", [1, 2_000, 1 << 20, 1 << 20]),
+        ("offsets.load.buffer.size", [1, 500, 1 << 20]),
+        ("transaction.state.log.load.buffer.size", [1, 500, 1 << 20]),
+        ("share.coordinator.load.buffer.size", [1, 500, 1 << 20]),
         ("max.incremental.fetch.session.cache.slots", [1, 1_000, 1_000, 1_000]),
     ];
 

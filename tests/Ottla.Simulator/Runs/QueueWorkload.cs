@@ -143,7 +143,12 @@ internal sealed class QueueWorkload
             var (options, platform) = _environment.Client($"worker{number}");
             var consumer = new ShareConsumer(
                 options,
-                new(Group) { ExplicitAcknowledgement = true, MaxPollRecords = 1 + _environment.Random.Next(20) },
+                new(Group)
+                {
+                    ExplicitAcknowledgement = true,
+                    MaxPollRecords = 1 + _environment.Random.Next(20),
+                    FetchMaxBytes = _environment.NextFetchBytes(),
+                },
                 platform
             );
             consumer.Subscribe([Topic]);

@@ -10,6 +10,7 @@ using Ottla.Simulator.Runs.Faults;
 using Ottla.Simulator.Runs.Recovery;
 using Ottla.Simulator.Runs.Routine;
 using Ottla.Simulator.World;
+using static Ottla.Broker.Cluster.TopicNames;
 
 namespace Ottla.Simulator.Runs;
 
@@ -169,6 +170,7 @@ internal sealed class Run : IDisposable
     private readonly Workload _workload;
     private readonly Table _table;
     private readonly WorkQueue _queue;
+    private readonly Rereader _rereader;
     private readonly QueueWorkload? _shareGroup;
     private readonly ArchiveWorkload? _archive;
     private readonly FaultSchedule _schedule;
@@ -221,6 +223,16 @@ internal sealed class Run : IDisposable
         (_table, _queue) = (
             new Table(_cluster, Balances) { ChangesProducers = options.HasLongOutages },
             new WorkQueue(_cluster, Jobs)
+        );
+        _rereader = new Rereader(
+            _cluster,
+            [
+                new(Balances, 0),
+                new(ConsumerOffsets, 0),
+                new(ConsumerOffsets, 1),
+                new(TransactionState, 0),
+                new(TransactionState, 1),
+            ]
         );
         _shareGroup = options.HasShareGroup ? new QueueWorkload(_cluster, _history) : null;
         _archive = options.IsTiered ? new ArchiveWorkload(_simulation, _cluster) : null;
@@ -323,7 +335,8 @@ internal sealed class Run : IDisposable
         await CreateTopic(Topic, Partitions).ConfigureAwait(false);
         await CreateTopic(Copies, Workload.Copied).ConfigureAwait(false);
         var expiry = _options.ExpiresTombstones ? CompactionOutages.TopicConfigs : [];
-        await CreateTopic(Balances, 1, [("cleanup.policy", "compact"), .. expiry]).ConfigureAwait(false);
+        await CreateTopic(Balances, 1, [("cleanup.policy", "compact"), SmallSegments.TopicConfig, .. expiry])
+            .ConfigureAwait(false);
         if (_options.HasLongOutages)
         {
             var outages = new CompactionOutages(_cluster, _table, new(Balances, 0), () =>
@@ -354,6 +367,7 @@ internal sealed class Run : IDisposable
         _workload.Begin();
         _shareGroup?.Begin();
         var (keepsTable, keepsQueue) = (_table.Run(), _queue.Run());
+        var rereading = Task.WhenAll(ShrinkInternalSegments(), _rereader.Run());
         var untilTicks = _simulation.Now + (_options.FaultSeconds * TimeSpan.TicksPerSecond);
         var keepsArchive = _archive?.Run(_options.ChangesTiering ? untilTicks : null) ?? Task.CompletedTask;
         var bucketFaults = _archive is null ? Task.CompletedTask : _cluster.Bucket.Misbehave(untilTicks);
@@ -409,7 +423,7 @@ internal sealed class Run : IDisposable
             return;
         _shareGroup?.StopWorking();
         _workload.StopReading();
-        _table.ShouldStop = _queue.ShouldStop = true;
+        _table.ShouldStop = _queue.ShouldStop = _rereader.ShouldStop = true;
         _archive?.ShouldStop = true;
         if (
             !await Within(
@@ -418,6 +432,7 @@ internal sealed class Run : IDisposable
                         _workload.HasRead
                         && keepsTable.IsCompleted
                         && keepsQueue.IsCompleted
+                        && rereading.IsCompletedSuccessfully
                         && _shareGroup?.HasEnded != false
                         && keepsArchive.IsCompleted,
                     "consumers do not finish"
@@ -513,6 +528,14 @@ internal sealed class Run : IDisposable
             .ConfigureAwait(false);
     }
 
+    private Task ShrinkInternalSegments()
+    {
+        List<string> topics = [ConsumerOffsets, TransactionState];
+        if (_shareGroup is not null)
+            topics.Add(ShareGroupState);
+        return Task.WhenAll(topics.Select(new SmallSegments(_cluster).ApplyToInternalTopic));
+    }
+
     private async Task PrepareShareGroup()
     {
         await CreateTopic(QueueWorkload.Topic, QueueWorkload.Partitions).ConfigureAwait(false);
@@ -549,6 +572,8 @@ internal sealed class Run : IDisposable
                 )
                 .ConfigureAwait(false)
         )
+            return false;
+        if (!await Ends(_rereader.ReadAll).ConfigureAwait(false))
             return false;
         if (
             _options.ExpiresTombstones

@@ -183,6 +183,12 @@ internal static class CodeFaults
             typeof(ReplicationFaults),
             nameof(ReplicationFaults.WithoutSecondPartitions)
         ),
+        [Plant.HintAtSegmentEnd] = Patch.Before(
+            typeof(LogReader),
+            "ReadSegment",
+            typeof(LogFaults),
+            nameof(LogFaults.TrustHintAtEnd)
+        ),
         [Plant.FalseFencing] = Patch.Before<HealthMonitor>(
             "HeartbeatConnectionClosed",
             typeof(MemberFaults),

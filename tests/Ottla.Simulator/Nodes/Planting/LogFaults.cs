@@ -1,7 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Ottla.Broker.Coordination;
 using Ottla.Broker.Repairing;
+using Ottla.Log;
 using Ottla.Log.Producers;
+using Ottla.Log.Reading;
 using Ottla.Log.Segments;
 using Ottla.Log.State;
 using Ottla.Protocol.Primitives;
@@ -23,6 +25,23 @@ internal static class LogFaults
     public static bool KeepWaiting(ref Task<LossDecision> __result)
     {
         __result = Task.FromResult(new LossDecision("no replica has the records"));
+        return false;
+    }
+
+    /// <summary>It replaces the cache check too, so only a reader that does not advance can reveal it.</summary>
+    public static bool TrustHintAtEnd(
+        ref LogSlice? __result,
+        LogState log,
+        Segment segment,
+        SegmentEnd end,
+        in ReadRequest request
+    )
+    {
+        var hasHint = log.PositionCache.TryFind(segment, request.From, out var position);
+        if (!hasHint || position < end.Bytes || end.NextOffset <= request.From)
+            return true;
+
+        __result = LogSlice.NothingYet(new(request.From));
         return false;
     }
 
