@@ -68,6 +68,12 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
     public long LastCaughtUpMs { get; private set; } = lastCaughtUpMs;
 
     /// <summary>
+    /// The broker's registered epoch when a fetch last showed it caught up. None if it was fenced or shutting down
+    /// then.
+    /// </summary>
+    public BrokerEpoch RegisteredEpochWhenCaughtUp { get; private set; } = BrokerEpoch.None;
+
+    /// <summary>
     /// The number of the latest leadership check that this follower has confirmed, by sending a fetch after the check
     /// began.
     /// </summary>
@@ -95,6 +101,8 @@ internal sealed class FollowerState(int broker, long lastCaughtUpMs)
         else
             _caughtUpAtLastFetchMs = NeverMs;
         LastCaughtUpMs = Math.Max(LastCaughtUpMs, _caughtUpAtLastFetchMs);
+        if (_caughtUpAtLastFetchMs != NeverMs)
+            RegisteredEpochWhenCaughtUp = registeredEpoch;
 
         if (fetch.LogEnd != LogEnd)
             LatencyMeter.OnProgress(isStillBehind: fetch.LogEnd < leaderEnd, nowMs);

@@ -248,9 +248,15 @@ internal sealed class InSyncReplicas
         return Offset.Max(current, lowest);
 
         // To join the ISR, a replica must reach the high watermark. If the high watermark did not wait for that
-        // replica, it would always stay ahead under steady traffic.
-        bool IsAboutToJoinIsr(FollowerState follower) =>
-            follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs) && MayJoinIsr(follower, registeredEpoch(follower.Broker));
+        // replica, it would always stay ahead under steady traffic. A replica that last caught up before a restart may
+        // be far behind by now, so it is not waited for.
+        bool IsAboutToJoinIsr(FollowerState follower)
+        {
+            if (!follower.IsCaughtUp(leaderEnd, nowMs, lagMaxMs))
+                return false;
+            var epoch = registeredEpoch(follower.Broker);
+            return follower.RegisteredEpochWhenCaughtUp == epoch && MayJoinIsr(follower, epoch);
+        }
     }
 
     /// <summary>

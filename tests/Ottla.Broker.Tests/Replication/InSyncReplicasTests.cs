@@ -105,6 +105,36 @@ public sealed class InSyncReplicasTests
         Assert.Equal(12, HighWatermark(end: 12, nowMs: 11_000));
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public void A_restarted_replica_outside_the_ISR_is_not_waited_for_until_it_catches_up_again(
+        bool caughtUpWhileShuttingDown,
+        bool fetchesWhileFenced
+    )
+    {
+        _replicas = CreateReplicas([1]);
+        if (caughtUpWhileShuttingDown)
+            _registered.Remove(2);
+        Fetch(2, 5, end: 5);
+        _registered.Remove(2);
+        Assert.Equal(100, HighWatermark(end: 100));
+
+        if (!fetchesWhileFenced)
+            _registered[2] = 202;
+        RecordFetch(2, 5, end: 100, brokerEpoch: 202, nowMs: 1_000);
+        _registered[2] = 202;
+        Assert.Equal(110, HighWatermark(end: 110, nowMs: 1_000));
+
+        // Under steady writes, it reaches only the log end of its previous fetch.
+        RecordFetch(2, 100, end: 110, brokerEpoch: 202, nowMs: 2_000);
+        RecordFetch(2, 110, end: 120, brokerEpoch: 202, nowMs: 2_000);
+        Assert.Equal(110, HighWatermark(end: 120, nowMs: 2_000));
+        Assert.NotNull(Expand(2, nowMs: 2_000));
+    }
+
     [Fact]
     public void A_lagging_member_stays_in_the_ISR_until_the_controller_accepts_the_shrink()
     {
