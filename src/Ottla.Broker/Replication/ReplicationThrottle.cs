@@ -7,8 +7,8 @@ namespace Ottla.Broker.Replication;
 /// Limits the replication rate of throttled replicas, on the leader side or the follower side (KIP-73).
 /// </summary>
 /// <remarks>
-/// A response can exceed the remaining budget, which delays the next ones accordingly. An in-sync replica is never
-/// throttled, because it must keep up. Thread-safe.
+/// A response can exceed the remaining budget, which delays the next ones accordingly. A replica that clients wait for
+/// is not throttled, but its bytes count against the rate. Thread-safe.
 /// </remarks>
 /// <param name="budget">Shared by all throttled replicas on this side.</param>
 /// <param name="bytesPerSecond">Returns the current rate limit, or <see cref="ByteBudget.Unlimited"/>.</param>
@@ -37,18 +37,29 @@ internal sealed class ReplicationThrottle(
     public long GetThrottleMs(Partition partition, BrokerId owner, BrokerId follower)
     {
         var rate = bytesPerSecond();
-        var isThrottled = rate != ByteBudget.Unlimited && IsListed(partition, owner) && !IsInSync(partition, follower);
+        var isThrottled = rate != ByteBudget.Unlimited && IsListed(partition, owner) && !IsExempt(partition, follower);
         return isThrottled ? budget.HeldForMs(rate) : 0;
     }
 
     private bool IsListed(Partition partition, BrokerId owner) =>
         throttledReplicasOf(partition.Topic.Policy).Contains(partition.Name.Partition, owner.Value);
 
-    /// <summary>A leader uses its own ISR, which can be ahead of the metadata that a follower uses.</summary>
-    private static bool IsInSync(Partition partition, BrokerId follower)
+    /// <summary>
+    /// An in-sync replica must keep up. Below the minimum ISR, nothing is committed until another replica has caught
+    /// up, so only the replicas that a reassignment is adding stay throttled.
+    /// </summary>
+    private static bool IsExempt(Partition partition, BrokerId follower)
     {
-        var isr = partition.IsLeader ? partition.Leader.Isr : partition.Registration?.Isr;
-        return isr is not null && Array.IndexOf(isr, follower.Value) >= 0;
+        if (partition.Registration is not { } registration)
+            return false;
+
+        // A leader uses its own ISR, which can be ahead of the metadata that a follower uses.
+        var isr = partition.IsLeader ? partition.Leader.Isr : registration.Isr;
+        if (isr.Contains(follower.Value))
+            return true;
+
+        var minIsr = registration.MinIsrCap.Apply(partition.Topic.Policy.MinInsyncReplicas);
+        return isr.Length < minIsr && !partition.IsAddingReplica(follower.Value);
     }
 }
 

@@ -275,6 +275,31 @@ public sealed class FollowerStateMachineTests
     }
 
     [Fact]
+    public void A_partition_is_fetched_soon_after_its_throttle_stops_applying()
+    {
+        var throttleMs = 11_000L;
+        var machine = new FollowerStateMachine(new(1), () => new(101), new()) { ThrottledForMs = _ => throttleMs };
+        machine.Follow(Key(0), Epoch, new(new(4), Epoch, Offset.Zero, Offset.Zero));
+        Assert.Null(machine.BuildNextFetch(0));
+        Assert.Null(machine.BuildNextFetch(500));
+        throttleMs = 0;
+        Assert.Equal(1_000, machine.NextDueMs);
+        Assert.Equal("0@4", FetchOffsetsOf(machine.BuildNextFetch(1_000)!));
+    }
+
+    [Fact]
+    public void A_throttle_does_not_end_the_suspension_of_a_partition()
+    {
+        var throttleMs = 300L;
+        var machine = new FollowerStateMachine(new(1), () => new(101), new()) { ThrottledForMs = _ => throttleMs };
+        machine.Follow(Key(0), Epoch, new(new(4), Epoch, Offset.Zero, Offset.Zero));
+        machine.Suspend(new(Key(0), Epoch, FollowerAction.TruncateTo, new Offset(2)));
+        Assert.Null(machine.BuildNextFetch(0));
+        throttleMs = 0;
+        Assert.Null(machine.BuildNextFetch(300));
+    }
+
+    [Fact]
     public void A_follower_whose_next_records_are_only_remote_continues_after_them()
     {
         var machine = new FollowerStateMachine(new(1), () => new(101), new()) { HasRemoteStorage = true };

@@ -42,5 +42,25 @@ public sealed class ReplicationThrottleTests
         Assert.Equal(0, throttle.GetThrottleMs(_partition, Leader, Lagging));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Below_the_minimum_ISR_only_replicas_that_a_move_adds_are_throttled(int self)
+    {
+        var fixture = new ReplicaFixture(new MemoryFileSystem(), minInsyncReplicas: 2, self);
+        var (owner, added) = (new BrokerId(self), new BrokerId(4));
+        int[] replicas = [1, 2, 3, 4];
+        var partition = fixture.Host("weather", replicas, isr: [1]);
+        fixture.Apply(partition, replicas, isr: [1], leader: 1, epoch: 0, partitionEpoch: 1, adding: [4]);
+        _listed = ThrottledReplicas.Of(["*"]);
+        var throttle = Throttle();
+        throttle.Record(partition, owner, 9_000);
+        Assert.Equal(0, throttle.GetThrottleMs(partition, owner, Lagging));
+        Assert.NotEqual(0, throttle.GetThrottleMs(partition, owner, added));
+
+        fixture.Apply(partition, replicas, isr: [1, 2], leader: 1, epoch: 0, partitionEpoch: 2, adding: [4]);
+        Assert.NotEqual(0, throttle.GetThrottleMs(partition, owner, Lagging));
+    }
+
     private ReplicationThrottle Throttle() => new(new(_fixture.Time, QuotaWindow.Default), () => _rate, _ => _listed);
 }

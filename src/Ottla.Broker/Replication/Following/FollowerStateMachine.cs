@@ -48,6 +48,12 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     /// </summary>
     private const int SuspendedWaitMs = 20;
 
+    /// <summary>
+    /// How often a throttled partition is checked again. Its throttle can stop applying at any time, for example when
+    /// this replica joins the ISR, and clients then wait for it.
+    /// </summary>
+    private const int ThrottleRecheckMs = 500;
+
     private readonly Dictionary<FollowKey, FollowedPartition> _followed = [];
 
     /// <summary>The partitions that the next incremental fetch must add, update or remove.</summary>
@@ -80,7 +86,7 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     /// <summary>Whether the leader's session still holds a partition that this fetcher no longer fetches.</summary>
     public bool HasPartitionsToForget => _toForget.Count > 0;
 
-    /// <summary>Returns how long a partition is throttled, or 0. It is left out of fetches for that time.</summary>
+    /// <summary>Returns how long a partition is throttled, or 0. It is left out of fetches meanwhile.</summary>
     public Func<FollowKey, long>? ThrottledForMs { get; init; }
 
     /// <summary>Called once when the leader keeps returning errors for a partition.</summary>
@@ -416,11 +422,11 @@ internal sealed class FollowerStateMachine(BrokerId self, Func<BrokerEpoch> self
     /// </summary>
     private void AddToRequestOrDelay(FollowedPartition partition, FetchRequest request, long nowMs)
     {
-        if (partition.State == FollowState.Fetching)
+        if (partition.MayFetch(nowMs))
         {
             var throttleMs = ThrottledForMs?.Invoke(partition.Key) ?? 0;
             if (throttleMs > 0)
-                partition.DelayUntil(nowMs + throttleMs);
+                partition.DelayUntil(nowMs + Math.Min(throttleMs, ThrottleRecheckMs));
         }
 
         if (partition.MayFetch(nowMs))
